@@ -121,9 +121,9 @@ def run_member(group, protocol, name, deadline):
     next_commit = time.monotonic()
     while time.monotonic() < deadline and not stop_consuming.is_set():
         message = client.poll(0.2)
-        if message and message.error():
+        if message is not None and message.error():
             emit("note", name, "cannot read:", message.error().name())
-        elif message:
+        elif message is not None:
             emit(
                 "read",
                 group,
@@ -165,14 +165,14 @@ def read_all():
     ended = set()
     while len(ended) < len(PARTITIONS):
         message = client.poll(1)
-        if message and not message.error():
+        if message is not None and not message.error():
             emit(
                 "stored",
                 f"{message.topic()}-{message.partition()}",
                 message.offset(),
                 message.value().split()[0].decode(),
             )
-        elif message and message.error().code() == KafkaError._PARTITION_EOF:
+        elif message is not None and message.error().code() == KafkaError._PARTITION_EOF:
             ended.add((message.topic(), message.partition()))
     client.close()
 

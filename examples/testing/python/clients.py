@@ -21,7 +21,8 @@ def subscribe(servers: str, group: str, topic: str) -> Consumer:
 
 def receive(consumer: Consumer) -> Iterator[Message]:
     """Yields the records up to the end of a topic with one partition."""
-    while message := consumer.poll(30):
+    # Compare with None, because a message with a null or empty value is false.
+    while (message := consumer.poll(30)) is not None:
         error = message.error()
         if error is None:
             yield message

@@ -26,7 +26,7 @@ export const CODE = {
       'conf["enable.idempotence"] = True',
       "def done(error, record):\n  print(error or record.offset())",
       'conf["acks"] = "all"',
-      "record = consumer.poll(1.0)\nif record and not record.error():\n  charge(record.value())",
+      "record = consumer.poll()\nif not record.error():\n  charge(record.value())",
       "consumer.commit(\n  asynchronous=False)",
     ],
   },
