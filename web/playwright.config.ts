@@ -23,6 +23,7 @@ export default defineConfig({
     launchOptions: { executablePath: process.env.CHROMIUM ?? onPath },
   },
   projects: [
+    { name: "unit", testMatch: "*.unit.ts" },
     { name: "checks", testMatch: "*.spec.ts" },
     { name: "speed", testMatch: "*.speed.ts" },
     { name: "scale", testMatch: "*.scale.ts" },
