@@ -1,5 +1,6 @@
 """Configures and measures the brokers under test: Ottla, Apache Kafka, and the minimal brokers of `src/bin/sink.rs`."""
 
+import collections
 import json
 import os
 import pathlib
@@ -86,8 +87,10 @@ class Broker(Node):
         return machine.proc_counter(f"{self.process.pid}/io", "read_bytes")
 
     def wakeups(self):
+        """Returns the wakeups by thread. A total would decrease whenever a thread exits."""
         threads = pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()
-        return sum(machine.proc_counter(thread / "status", "voluntary_ctxt_switches") for thread in threads)
+        counts = {thread.name: machine.proc_counter(thread / "status", "voluntary_ctxt_switches") for thread in threads}
+        return collections.Counter(counts)
 
     def wait(self, timeout=60):
         self.wait_until_serving(timeout, 0.002, min_brokers=0)

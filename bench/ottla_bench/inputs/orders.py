@@ -3,9 +3,9 @@
 import json
 import struct
 
-from ..protocol import varint
-
 from harness.paths import HarnessError
+
+from ..protocol import varint
 
 # Name, Avro type and value. The last field is the padding.
 FIELDS = [

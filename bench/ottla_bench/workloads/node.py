@@ -46,7 +46,7 @@ def idle(broker, seconds):
         "rss_mib": total / MIB,
         "rss_anon_mib": anonymous / MIB,
         "cpu_s_per_hour": (broker.cpu() - before) / elapsed * 3600,
-        "wakeups_per_s": (broker.wakeups() - wakeups) / elapsed,
+        "wakeups_per_s": (broker.wakeups() - wakeups).total() / elapsed,
     }
 
 
