@@ -9,9 +9,9 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId};
 
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
+use crate::primitives::time::Mono;
 use crate::replica::Replicas;
-use crate::time::Mono;
 
 /// The number of replicas that one step visits.
 const SLICE_REPLICAS: usize = 500;
@@ -61,7 +61,8 @@ pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
     let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {
-        let (now, producer_id_expiration_ms) = (cx.now.wall, cx.config.producer_id_expiration_ms);
+        let now = cx.now.wall;
+        let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
         let uploaded_end = if replica.is_tiered() { replica.stored_end() } else { Offset::ZERO };
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, uploaded_end }));
     }

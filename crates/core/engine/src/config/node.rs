@@ -258,7 +258,8 @@ impl NodeConfig {
         let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
         let http_allowed_hosts = reader.http_allowed_hosts().map_err(|error| errors.push(error)).unwrap_or_default();
         let store = reader.store().map_err(|error| errors.push(error)).unwrap_or_default();
-        let (is_broker, is_controller) = (reader.has_role("broker"), reader.has_role("controller"));
+        let is_broker = reader.has_role("broker");
+        let is_controller = reader.has_role("controller");
         if errors.is_empty() {
             let checked = listener::check_roles(&listeners, is_broker, is_controller);
             checked.unwrap_or_else(|error| errors.push(error));
@@ -270,7 +271,8 @@ impl NodeConfig {
         }
         let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
         let connection_limits = reader.connection_limits(&listeners).map_err(|error| Vec::from([error]))?;
-        let (log_dirs, cordoned_log_dirs) = (reader.log_dirs(), reader.list(CORDONED_LOG_DIRS).join(","));
+        let log_dirs = reader.log_dirs();
+        let cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
         let checked = cordoned::check(&cordoned_log_dirs, &log_dirs);
         checked.map_err(|message| Vec::from([ConfigError::new(CORDONED_LOG_DIRS, message)]))?;
         Ok(Self {
@@ -368,7 +370,8 @@ impl NodeConfig {
 
 impl Reader<'_> {
     fn node_id(&self) -> Result<NodeId, ConfigError> {
-        let (node, legacy) = (self.integer("node.id"), self.integer("broker.id"));
+        let node = self.integer("node.id");
+        let legacy = self.integer("broker.id");
         let has_node_id = self.is_set("node.id");
         if self.is_set("broker.id") && legacy >= 0 && has_node_id && legacy != node {
             let message = format!("broker.id ({legacy}) conflicts with node.id ({node}); remove broker.id");
@@ -380,8 +383,9 @@ impl Reader<'_> {
 
     /// One round of checks applies retention and expires producers, so the shorter interval counts.
     fn retention_check_interval_ms(&self) -> i64 {
-        let for_producers = Some("producer.id.expiration.check.interval.ms").filter(|name| self.is_set(name));
-        self.integer("log.retention.check.interval.ms").min(for_producers.map_or(i64::MAX, |name| self.integer(name)))
+        let interval_ms = self.integer("log.retention.check.interval.ms");
+        let for_producers = "producer.id.expiration.check.interval.ms";
+        if self.is_set(for_producers) { interval_ms.min(self.integer(for_producers)) } else { interval_ms }
     }
 
     fn log_dirs(&self) -> Vec<String> {
@@ -390,17 +394,19 @@ impl Reader<'_> {
     }
 
     fn metadata_log(&self) -> MetadataLogConfig {
+        let snapshot_interval_ms = self.integer("metadata.log.max.snapshot.interval.ms");
+        let verify_interval_ms = self.integer("ottla.metadata.log.verify.interval.ms");
         MetadataLogConfig {
             max_record_bytes_between_snapshots: self
                 .integer("metadata.log.max.record.bytes.between.snapshots")
                 .unsigned_abs(),
-            max_snapshot_interval_ms: Some(self.integer("metadata.log.max.snapshot.interval.ms")).filter(|ms| *ms > 0),
+            max_snapshot_interval_ms: (snapshot_interval_ms > 0).then_some(snapshot_interval_ms),
             segment_bytes: match self.unsigned("internal.metadata.log.segment.bytes") {
                 0 => self.unsigned("metadata.log.segment.bytes"),
                 internal => internal,
             },
             segment_ms: self.integer("metadata.log.segment.ms"),
-            verify_interval_ms: Some(self.integer("ottla.metadata.log.verify.interval.ms")).filter(|ms| *ms > 0),
+            verify_interval_ms: (verify_interval_ms > 0).then_some(verify_interval_ms),
         }
     }
 

@@ -7,7 +7,7 @@ use ottla_protocol::messages::RequestBody;
 use super::{Controller, ControllerRequest};
 use crate::api::ApiError;
 use crate::metadata::{CoordinatorTopic, MetadataCause};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The mutation quota as it applies to one request.
 #[derive(Debug)]
@@ -36,7 +36,8 @@ impl Controller {
             _ => return None,
         };
         let MetadataCause::Request(caller) = &request.cause else { return None };
-        let (user, client_id) = (caller.principal.name(), caller.client_id.as_deref().unwrap_or_default());
+        let user = caller.principal.name();
+        let client_id = caller.client_id.as_deref().unwrap_or_default();
         let limit = self.image.security.quotas().for_client(QuotaKey::ControllerMutationRate, user, client_id)?;
         Some(MutationQuota { limit, is_strict: request.version >= first_strict_version, now, throttle_time_ms: 0 })
     }
@@ -51,7 +52,10 @@ impl Controller {
     ) -> Result<(), ApiError> {
         // Do not charge for a coordinator's topic. It is created on behalf of whichever client happens to need it
         // first.
-        let Some(quota) = quota.filter(|_| CoordinatorTopic::by_name(topic).is_none()) else { return Ok(()) };
+        if CoordinatorTopic::by_name(topic).is_some() {
+            return Ok(());
+        }
+        let Some(quota) = quota else { return Ok(()) };
         let mut record = |amount| {
             let tokens = self.mutations.record(&quota.limit, amount, quota.now.as_micros());
             TokenBucket::delay_ms(tokens, quota.limit.rate)

@@ -29,7 +29,7 @@ use super::leadership::RESERVED_DIRECTORY_IDS;
 use super::{Controller, Operation};
 use crate::config::{Listener, NodeConfig};
 use crate::metadata::{Broker, FEATURES, Feature, KRAFT_VERSION};
-use crate::raft::Raft;
+use crate::quorum::raft::Raft;
 
 impl Controller {
     /// Handles BrokerRegistration. A new incarnation is fenced until a heartbeat unfences it.
@@ -159,7 +159,8 @@ impl Controller {
     pub(crate) fn registration_request(config: &NodeConfig, incarnation_id: Uuid) -> ControllerRegistrationRequest {
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
-            let (name, security_protocol) = (listener.name.clone(), listener.protocol.code());
+            let name = listener.name.clone();
+            let security_protocol = listener.protocol.code();
             controller_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
         let feature = |feature: &Feature| controller_registration_request::Feature {

@@ -8,11 +8,11 @@ use ottla_protocol::messages::RequestBody;
 
 use super::metadata::exceeds_step;
 use super::{View, handle_read_request};
-use crate::authorization::Access;
+use crate::api::authorization::Access;
 use crate::config::NodeConfig;
 use crate::context::Context;
-use crate::effect::{Deferred, Effect, Response};
-use crate::input::Request;
+use crate::interface::effect::{Deferred, Effect, Response};
+use crate::interface::input::Request;
 
 /// Completes a request with [`Effect::RespondLater`] if its response is too large to build in a step. Returns whether
 /// it did so. The response reflects the current metadata and ACLs.
@@ -25,8 +25,11 @@ pub(crate) fn try_defer(request: &Request, properties: &Arc<NodeConfig>, cx: &mu
     if !cx.requests.close(request.id) {
         return true;
     }
-    let (id, request) = (request.id, request.clone());
-    let (image, properties, config) = (Arc::clone(cx.image), Arc::clone(properties), Arc::clone(cx.config));
+    let id = request.id;
+    let request = request.clone();
+    let image = Arc::clone(cx.image);
+    let properties = Arc::clone(properties);
+    let config = Arc::clone(cx.config);
     let build = move || {
         let view = View { image: &image, config: &properties, request: &request, loggers: None };
         let mut body = handle_read_request(view).expect("only Metadata requests are deferred");

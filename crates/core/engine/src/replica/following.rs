@@ -14,9 +14,9 @@ use super::Replica;
 use super::acks::Completion;
 use super::append::InFlight;
 use super::progress::Advance;
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, Events};
-use crate::time::Now;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, Events};
+use crate::primitives::time::Now;
 
 /// The position that a follower sends in a Fetch request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,11 +60,11 @@ impl Replica {
 
     /// Returns the epoch of the last record, ignoring epochs that have no records.
     fn last_epoch(&self) -> Option<LeaderEpoch> {
-        self.epoch_below(self.log_end_offset).filter(|_| self.log_start_offset < self.log_end_offset)
+        if self.log_start_offset < self.log_end_offset { self.epoch_below(self.log_end_offset) } else { None }
     }
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
-    /// [`VerifiedResponse`](crate::input::VerifiedResponse), because their checksums are not verified here.
+    /// [`VerifiedResponse`](crate::interface::input::VerifiedResponse), because their checksums are not verified here.
     ///
     /// Batches from an epoch later than the current leader epoch are dropped too. They might not be a continuation of
     /// this log: between validating the fetch and reading the records, the leader was deposed and may have truncated
@@ -89,7 +89,8 @@ impl Replica {
             };
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
             let header = batch.header();
-            let (base_offset, next) = (header.base_offset, header.next_offset());
+            let base_offset = header.base_offset;
+            let next = header.next_offset();
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
             if leader_epoch > self.leader_epoch {
                 break;

@@ -27,7 +27,10 @@ pub fn inspect_takeover(disk: &dyn Disk, config: &LogManagerConfig) -> Result<Op
     for log_dir in &taken_over {
         check_partitions(disk, log_dir)?;
     }
-    let Some(log_dir) = config.metadata_dir().filter(|_| !taken_over.is_empty()) else { return Ok(None) };
+    if taken_over.is_empty() {
+        return Ok(None);
+    }
+    let Some(log_dir) = config.metadata_dir() else { return Ok(None) };
     let mut stored = StoredMetadata::default();
     let dir = log_dir.join(names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0)));
     let _ = read_metadata(disk, &dir, &mut stored);
@@ -64,7 +67,8 @@ fn segment_paths(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// The first message is enough, because Kafka does not support lowering the message format of a topic.
 fn starts_with_legacy_message(disk: &dyn Disk, segment: &Path) -> io::Result<bool> {
-    let (file, mut header) = (disk.open(segment, FileMode::Read)?, [0; HEADER_BYTES]);
+    let file = disk.open(segment, FileMode::Read)?;
+    let mut header = [0; HEADER_BYTES];
     file.read_at(0, &mut header)?;
     let Some(size_bytes) = legacy_message_bytes(&header) else { return Ok(false) };
     if size_bytes as u64 > file.len()? {

@@ -46,7 +46,8 @@ pub(super) struct IndexEntry {
 
 impl RemoteStorage {
     pub(super) fn download_manifest(&self, segment: &RemoteSegment, need: Need) -> Outcome<Download> {
-        let (bucket, key) = (Arc::clone(&self.bucket), key(&self.config.key_prefix, segment, MANIFEST));
+        let bucket = Arc::clone(&self.bucket);
+        let key = key(&self.config.key_prefix, segment, MANIFEST);
         let request = async move { bucket.require(&key, None).await };
         self.cache.get((segment.id, Part::Manifest), MANIFEST_BYTES, need, request.boxed())
     }
@@ -67,7 +68,8 @@ impl RemoteStorage {
         let indexes = &open.manifest.segment_indexes;
         open.producers().await?;
         let epochs = checkpoint::decode_epochs(&open.index(indexes.leader_epoch).await?).map(EpochCache::from_entries);
-        let (offsets, end_offset) = (&segment.offsets, segment.offsets.end);
+        let offsets = &segment.offsets;
+        let end_offset = segment.offsets.end;
         let matches = |epochs: &EpochCache| epochs.first_difference(&segment.epochs, offsets) == end_offset;
         let epochs = epochs.ok().filter(matches).ok_or_else(|| open.damaged(INDEXES, "its leader epochs are wrong"))?;
         Ok(LogPrefix { end_offset, epochs, producer_snapshot: open.index(indexes.producer_snapshot).await? })
@@ -160,7 +162,8 @@ impl OpenSegment<'_> {
     ) -> Outcome<Download> {
         let RemoteStorage { config, bucket, cache, .. } = self.storage;
         let size_bytes = decompressed_bytes.unwrap_or(range.end - range.start);
-        let (bucket, key) = (Arc::clone(bucket), key(&config.key_prefix, self.segment, suffix));
+        let bucket = Arc::clone(bucket);
+        let key = key(&config.key_prefix, self.segment, suffix);
         let download = async move { download_range(&*bucket, &key, range, checksum, decompressed_bytes).await };
         cache.get((self.segment.id, part), size_bytes, need, download.boxed())
     }
@@ -238,19 +241,21 @@ impl OpenSegment<'_> {
             return Ok(None);
         }
         let header = parse_header(&self.bytes(at.bytes..at.bytes + HEADER_BYTES as u64).await?).ok();
-        let is_in_order =
-            |it: &BatchHeader| it.base_offset >= at.next_offset && it.next_offset() <= self.segment.offsets.end;
-        let end = header.filter(is_in_order).map(|header| at.bytes + u64::from(header.size_bytes));
-        let mut end = end.filter(|end| *end <= self.segment.size_bytes.into());
-        // The plugin writes no checksums, which leaves those of the batches.
-        if let Some(to) = end.filter(|_| self.manifest.indexes_checksum().is_none()) {
-            let batch = self.bytes(at.bytes..to).await?;
-            end = end.filter(|_| BatchView::parse(&batch).is_ok_and(|batch| batch.check_crc().is_ok()));
+        let corrupt = |reader: &Self| reader.damaged(LOG, &format!("the batch at byte {} is corrupt", at.bytes));
+        let Some(header) = header else { return Err(corrupt(self)) };
+        let end = at.bytes + u64::from(header.size_bytes);
+        let is_in_order = header.base_offset >= at.next_offset && header.next_offset() <= self.segment.offsets.end;
+        if !is_in_order || end > u64::from(self.segment.size_bytes) {
+            return Err(corrupt(self));
         }
-        let Some((header, bytes)) = header.zip(end) else {
-            return Err(self.damaged(LOG, &format!("the batch at byte {} is corrupt", at.bytes)));
-        };
-        *at = Position { bytes, next_offset: header.next_offset() };
+        // The plugin writes no checksums, which leaves those of the batches.
+        if self.manifest.indexes_checksum().is_none() {
+            let batch = self.bytes(at.bytes..end).await?;
+            if BatchView::parse(&batch).and_then(|batch| batch.check_crc()).is_err() {
+                return Err(corrupt(self));
+            }
+        }
+        *at = Position { bytes: end, next_offset: header.next_offset() };
         Ok(Some(header))
     }
 
@@ -261,7 +266,8 @@ impl OpenSegment<'_> {
 
     /// Returns a range of the batches. It is copied only if it spans chunks.
     pub(super) async fn bytes(&mut self, range: Range<u64>) -> Outcome<Bytes> {
-        let (mut joined, mut from) = (BytesMut::new(), range.start);
+        let mut joined = BytesMut::new();
+        let mut from = range.start;
         while from < range.end {
             let at = self.chunk_at(from);
             let chunk = match self.current.take().filter(|(current, _)| *current == at) {

@@ -14,7 +14,7 @@ use ottla_protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, Del
 use super::lists::{Denied, each, remove_denied};
 use super::{Authorize, Check, Rejection, Verdict, amend};
 use crate::api::ListenerType;
-use crate::authorization::Guard;
+use crate::api::authorization::Guard;
 use crate::metadata::{TopicRef, names};
 
 impl Authorize for CreateTopicsRequest {
@@ -37,7 +37,9 @@ impl Authorize for CreateTopicsRequest {
             let created = response.topics.iter_mut().filter(|topic| topic.error_code == 0);
             for topic in created.filter(|topic| !access.may(DescribeConfigs, ResourceType::Topic, &topic.name)) {
                 topic.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
-                (topic.num_partitions, topic.replication_factor, topic.configs) = (-1, -1, Some(Vec::new()));
+                topic.num_partitions = -1;
+                topic.replication_factor = -1;
+                topic.configs = Some(Vec::new());
             }
             denied.merge_into(&mut response.topics);
         })

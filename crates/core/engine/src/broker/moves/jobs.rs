@@ -7,8 +7,8 @@ use ottla_protocol::log::{DiskJob, LogId, LogMove, MoveReport, MoveStep, Storage
 use super::{Moves, Phase};
 use crate::broker::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::event::MoveChange;
+use crate::interface::effect::Effect;
+use crate::interface::event::MoveChange;
 use crate::replica::Replicas;
 
 /// The bounds of the bytes that a step copies. A step ends with an fsync, so the upper bound also limits the target's
@@ -80,7 +80,8 @@ impl Moves {
         self.running_jobs -= 1;
         if let Ok(MoveReport::Copied(progress) | MoveReport::Swapped { progress, .. }) = result {
             self.throttle.record(cx.now.mono, progress.copied_bytes);
-            (it.progress, it.is_paused) = (*progress, false);
+            it.progress = *progress;
+            it.is_paused = false;
         }
         match (result, replicas.get(log).filter(|replica| replica.is_online())) {
             // A future log that could not be deleted is found again at the next start.

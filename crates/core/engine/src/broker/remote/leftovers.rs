@@ -12,7 +12,7 @@ use ottla_protocol::remote::{RemoteJob, RemoteReport, RemoteSegment};
 use super::ids::Ids;
 use super::start;
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// How long a deletion waits, as a multiple of `remote.log.manager.task.interval.ms`. That is two minutes by default.
 const DELAY_INTERVALS: i64 = 4;
@@ -47,10 +47,17 @@ impl Leftovers {
 
     /// Returns `false` for the report of another job.
     pub(super) fn on_report(&mut self, report: &RemoteReport, cx: &mut Context<'_>) -> bool {
-        let is_own = self.running.take_if(|ticket| *ticket == report.ticket).is_some();
-        if is_own && let (RemoteJob::Delete(job), Err(_)) = (&report.job, &report.result) {
-            job.segments.iter().for_each(|segment| self.push(Arc::clone(segment), cx));
+        if self.running != Some(report.ticket) {
+            return false;
         }
-        is_own
+        self.running = None;
+        if report.result.is_err()
+            && let RemoteJob::Delete(job) = &report.job
+        {
+            for segment in &job.segments {
+                self.push(Arc::clone(segment), cx);
+            }
+        }
+        true
     }
 }

@@ -13,8 +13,8 @@ use super::queue::Backoff;
 use super::{Remote, start, warn};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::{Context, RemoteTimer};
-use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
-use crate::problem::Problem;
+use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
+use crate::interface::problem::Problem;
 use crate::replica::{Replica, Replicas};
 
 /// A broker's use of remote storage.
@@ -101,7 +101,8 @@ pub(super) fn has_store_failed(result: &Result<RemoteOutcome, StorageError>) -> 
 }
 
 pub(super) fn report(log: LogId, change: RemoteChange, replicas: &Replicas, cx: &mut Context<'_>) {
-    let (part, node) = (replicas.get(log).map(|replica| replica.name.clone()), cx.config.node_id);
+    let part = replicas.get(log).map(|replica| replica.name.clone());
+    let node = cx.config.node_id;
     cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
 }
 
@@ -113,7 +114,8 @@ impl Health {
     /// Checks the store at start-up, and after any job has failed.
     pub(super) fn check_store(&mut self, cx: &mut Context<'_>) {
         if !self.is_checked && !self.is_checking && !self.check_backoff.is_running(cx.now.mono) {
-            (self.is_checked, self.is_checking) = (true, true);
+            self.is_checked = true;
+            self.is_checking = true;
             start(RemoteJob::Check { is_read_only: cx.config.remote_storage.is_read_only }, cx);
         }
     }
@@ -266,9 +268,12 @@ impl Remote {
     /// Lists the problems that concern no single partition.
     pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = Problem> {
         let failing = self.health.store_error.clone().map(Problem::RemoteStorageFailing);
-        let no_store = || format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into();
-        let overdue =
-            self.lacks_store.then(no_store).or_else(|| self.backups.health.problem()).map(Problem::BackupOverdue);
+        let reason = if self.lacks_store {
+            Some(format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into())
+        } else {
+            self.backups.health.problem()
+        };
+        let overdue = reason.map(Problem::BackupOverdue);
         [failing, overdue, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
     }
 

@@ -12,8 +12,8 @@ use crate::broker::shared::BrokerState;
 use crate::broker::tiered;
 use crate::config::TopicConfig;
 use crate::context::Context;
-use crate::effect::{Effect, SecurityChange};
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::{Effect, SecurityChange};
+use crate::interface::event::{Cause, EventKind};
 use crate::metadata::{Change, HostedPartition, TopicConfigs};
 use crate::replica::Advance;
 
@@ -104,7 +104,8 @@ impl Broker {
             && !replica.has_min_isr()
             && self.warning_limiter.should_warn(format!("isr:{}", replica.name.topic), cx.now.mono)
         {
-            let (part, in_sync) = (replica.name.clone(), replica.isr().len());
+            let part = replica.name.clone();
+            let in_sync = replica.isr().len();
             cx.events.report(Cause::Node, || EventKind::UnderMinIsr { part, in_sync });
         }
         if (replica.leader(), replica.leader_epoch()) == previous {

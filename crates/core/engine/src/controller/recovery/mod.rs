@@ -30,9 +30,9 @@ use super::Controller;
 use super::leadership::Excluded;
 use super::partition_change::Preference;
 use crate::config::ElectionConfig;
+use crate::interface::peer::CallId;
 use crate::metadata::{MetadataEventKind, Partition, Topic};
-use crate::peer::CallId;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 use partition::{Next, PartitionRecovery};
 pub(crate) use queries::LogRequest;
@@ -138,9 +138,10 @@ impl Controller {
     /// If the recovery timer has expired, advances every recovery: queries logs, elects leaders, and warns about
     /// partitions that have waited for `WARN_AFTER_MS`.
     pub(super) fn recover_partitions(&mut self, now: Mono) {
-        if self.recoveries.due.take_if(|due| *due <= now).is_none() {
+        if self.recoveries.due.is_none_or(|due| due > now) {
             return;
         }
+        self.recoveries.due = None;
         let mut run = Run::default();
         for (log, mut recovery) in core::mem::take(&mut self.recoveries.partitions) {
             let Some(topic) = self.image.topics.by_id(log.topic_id).cloned() else { continue };
@@ -172,16 +173,20 @@ impl Controller {
         // The timeout applies only to brokers that are down. A broker that is still loading its logs will report
         // eventually.
         let is_awaited = recovery.missing(partition).any(|node| self.is_starting(node, now));
-        run.deadlines.extend(is_awaited.then(|| now.plus_ms(POLL_MS)));
+        if is_awaited {
+            run.deadlines.push(now.plus_ms(POLL_MS));
+        }
         let timeout_ms = (!is_awaited).then_some(self.config.unclean_recovery_timeout_ms);
         match recovery.next(partition, &self.image, now, timeout_ms) {
             Next::Elect(leader) => {
                 let config = self.election_config(topic, &mut run.election_config);
-                let (next, preference) = (partition.clone(), Preference::BestLog(leader));
+                let next = partition.clone();
+                let preference = Preference::BestLog(leader);
                 if let Some(change) =
                     self.plan_change(topic, log.partition, next, config, preference, Excluded::default())
                 {
-                    let (topic, logs) = (topic.name.clone(), recovery.describe(partition));
+                    let topic = topic.name.clone();
+                    let logs = recovery.describe(partition);
                     let event = MetadataEventKind::UncleanRecovery { topic, partition: log.partition, leader, logs };
                     self.recoveries.events.push(event);
                     self.emit(change);
@@ -189,9 +194,12 @@ impl Controller {
                 }
             }
             Next::Dispute(best) if !recovery.has_disputed => {
-                (recovery.has_warned, recovery.has_disputed) = (true, true);
-                let (topic, logs) = (topic.name.clone(), recovery.describe(partition));
-                let (partition, leader_epoch) = (log.partition, current_epoch);
+                recovery.has_warned = true;
+                recovery.has_disputed = true;
+                let topic = topic.name.clone();
+                let logs = recovery.describe(partition);
+                let partition = log.partition;
+                let leader_epoch = current_epoch;
                 let event = MetadataEventKind::RecoveryDisputed { topic, partition, leader_epoch, best, logs };
                 self.recoveries.events.push(event);
             }
@@ -205,13 +213,16 @@ impl Controller {
         // With every replica down, the partition is simply offline. A separate event reports that, so no warning is
         // needed here.
         let has_replica = partition.replicas.iter().any(|node| self.image.is_active(*node));
-        let warn_at = recovery.waiting_since(has_replica, now).map(|since| since.plus_ms(WARN_AFTER_MS));
-        match warn_at.filter(|_| !recovery.has_warned) {
-            Some(at) if at <= now => {
+        if let Some(since) = recovery.waiting_since(has_replica, now)
+            && !recovery.has_warned
+        {
+            let warn_at = since.plus_ms(WARN_AFTER_MS);
+            if warn_at <= now {
                 recovery.has_warned = true;
                 run.overdue.push(log);
+            } else {
+                run.deadlines.push(warn_at);
             }
-            at => run.deadlines.extend(at),
         }
         false
     }
@@ -227,7 +238,9 @@ impl Controller {
         let event = overdue.first().and_then(|log| {
             let topic = self.image.topics.by_id(log.topic_id)?;
             let logs = self.recoveries.partitions.get(log)?.describe(topic.partition(log.partition)?);
-            let (topic, partition, partitions) = (topic.name.clone(), log.partition, overdue.len());
+            let topic = topic.name.clone();
+            let partition = log.partition;
+            let partitions = overdue.len();
             Some(MetadataEventKind::RecoveryWaiting { topic, partition, logs, partitions })
         });
         self.recoveries.events.extend(event);
@@ -247,8 +260,9 @@ impl Controller {
     pub(crate) fn on_log_response(&mut self, id: CallId, response: Option<&OffsetForLeaderEpochResponse>, now: Mono) {
         let Some(results) = self.recoveries.queries.complete(id, response, now) else { return };
         for (query, log) in results.logs {
-            let recovery = self.recoveries.partitions.get_mut(&query.log);
-            if let Some(recovery) = recovery.filter(|recovery| recovery.leader_epoch == query.current_epoch) {
+            if let Some(recovery) = self.recoveries.partitions.get_mut(&query.log)
+                && recovery.leader_epoch == query.current_epoch
+            {
                 recovery.record((results.broker, results.broker_epoch), query.up_to_epoch, log);
             }
         }

@@ -1,7 +1,7 @@
 //! The OffsetForLeaderEpoch requests with which the controller inspects the logs of leaderless partitions.
 //!
 //! Each broker has at most one request in flight, for all of its partitions. See
-//! [`offset_for_leader_epoch`](crate::query::offset_for_leader_epoch) for the broker's side.
+//! [`offset_for_leader_epoch`](crate::partitions::query::offset_for_leader_epoch) for the broker's side.
 
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
@@ -17,8 +17,8 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::peer::{COMMITTED_END_TAG, CallId, Link};
-use crate::time::Mono;
+use crate::interface::peer::{COMMITTED_END_TAG, CallId, Link};
+use crate::primitives::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.
 const MIN_BACKOFF_MS: i64 = 10;
@@ -145,7 +145,8 @@ fn request(queries: &[Query]) -> OffsetForLeaderEpochRequest {
 fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
     match ErrorCode::from_code(entry.error_code) {
         Some(ErrorCode::None) => {
-            let (epoch, offset) = (LeaderEpoch::from_wire(entry.leader_epoch), Offset::from_wire(entry.end_offset)?);
+            let epoch = LeaderEpoch::from_wire(entry.leader_epoch);
+            let offset = Offset::from_wire(entry.end_offset)?;
             let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_END_TAG);
             let committed = field.and_then(|(_, field)| {
                 let (epoch, offset) = field.split_first_chunk()?;

@@ -15,13 +15,13 @@ use ottla_protocol::messages::{
 };
 
 use super::driver::{Disk, LOG_DIR, Node, batch_count};
-use crate::effect::Response;
-use crate::input::Input;
+use crate::interface::effect::Response;
+use crate::interface::input::Input;
 use crate::metadata::{MetadataCause, MetadataEventKind};
-use crate::publisher::Publisher;
-use crate::raft::batches::{Batch, Content, Control, Entry, decode};
-use crate::raft::snapshot_file;
-use crate::snapshot_id::SnapshotId;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::publisher::Publisher;
+use crate::quorum::raft::batches::{Batch, Content, Control, Entry, decode};
+use crate::quorum::raft::snapshot_file;
 
 pub(crate) fn create(name: &str, partitions: i32) -> CreateTopicsRequest {
     let topic =
@@ -89,7 +89,8 @@ fn restart_replays_the_log_and_bumps_epochs() {
         let partition = topic.partition(PartitionId::new(2)).unwrap();
         (topic.id, partition.leader, partition.leader_epoch, partition.isr.clone())
     };
-    let (id, isr) = (leader(&before).0, vec![NodeId::new(1)]);
+    let id = leader(&before).0;
+    let isr = vec![NodeId::new(1)];
     assert_eq!(leader(&before), (id, Some(NodeId::new(1)), LeaderEpoch::new(0), isr.clone()));
     // The leader epoch is bumped twice: when the old incarnation loses leadership, and when the new incarnation is
     // elected. So no epoch is reused.

@@ -21,7 +21,7 @@ use ottla_protocol::messages::{FindCoordinatorRequest, ResponseBody};
 
 use super::driver::{Node, encodes};
 use super::lifecycle::{create, init};
-use crate::input::RequestId;
+use crate::interface::input::RequestId;
 use crate::metadata::{MetadataCause, MetadataEventKind};
 
 fn api_versions(node: &mut Node, version: i16, edit: impl FnOnce(&mut ApiVersionsRequest)) -> ApiVersionsResponse {
@@ -133,8 +133,8 @@ fn metadata_returns_the_requested_topics_at_every_version() {
     node.request(7, create("a", 1));
     let id = node.image().topics.by_name("b").unwrap().id;
     for version in 0..=13 {
-        let all = MetadataRequest { topics: (version > 0).then_some(vec![]).filter(|_| false), ..Default::default() };
-        let all = if version == 0 { MetadataRequest { topics: Some(vec![]), ..all } } else { all };
+        let topics = if version == 0 { Some(vec![]) } else { None };
+        let all = MetadataRequest { topics, ..Default::default() };
         assert_eq!(topic_errors(&metadata(&mut node, version, all)), [(Some("a"), 0), (Some("b"), 0)]);
         if version > 0 {
             let none = MetadataRequest { topics: Some(vec![]), ..Default::default() };
@@ -306,7 +306,8 @@ fn describe_topic_partitions_paginates() {
     for (name, partitions) in [("b", 3), ("a", 2), ("c", 1)] {
         node.request(7, create(name, partitions));
     }
-    let (mut described, mut cursor): (Vec<(String, i32)>, Option<(String, i32)>) = (Vec::new(), None);
+    let mut described: Vec<(String, i32)> = Vec::new();
+    let mut cursor: Option<(String, i32)> = None;
     for _ in 0..10 {
         let from = cursor.as_ref().map(|(name, partition)| (name.as_str(), *partition));
         let page = pages(&mut node, &[], 2, from);

@@ -22,12 +22,12 @@ use proptest::prelude::*;
 
 use super::driver::Node;
 use super::lifecycle::{create, init};
-use crate::input::RequestId;
+use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
-use crate::publisher::Publisher;
-use crate::raft::batches;
-use crate::raft::snapshot_file;
-use crate::snapshot_id::SnapshotId;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::publisher::Publisher;
+use crate::quorum::raft::batches;
+use crate::quorum::raft::snapshot_file;
 
 const NAMES: [&str; 4] = ["a", "b", "c.d", "c_d"];
 
@@ -231,7 +231,8 @@ proptest! {
     #[test]
     fn random_histories_preserve_invariants(steps in steps(), bytes in prop_oneof![Just("1500"), Just("20971520")]) {
         let mut node = Node::with(&[("metadata.log.max.record.bytes.between.snapshots", bytes)]);
-        let (mut client, mut observer) = (Client::default(), Observer::default());
+        let mut client = Client::default();
+        let mut observer = Observer::default();
         observer.observe_start(&node);
         for step in steps {
             match &step {

@@ -1,0 +1,191 @@
+//! OffsetFetch (API key 9).
+//!
+//! | version | groups per request | a group error is reported |
+//! |---|---|---|
+//! | 1 | one | on each partition |
+//! | 2-7 | one | at the top level |
+//! | 8+ | many (KIP-709) | on the group |
+//!
+//! A partition without a committed offset is not an error. It gets offset -1, and the consumer applies
+//! `auto.offset.reset`. If the request sets `require_stable`, a partition with a pending transactional offset gets
+//! UNSTABLE_OFFSET_COMMIT. The consumer then retries (KIP-447).
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+use core::cell::Cell;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
+use ottla_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
+use ottla_protocol::messages::offset_fetch_response::{
+    OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopics,
+};
+use ottla_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
+
+use super::{Committed, Offsets};
+use crate::api::{MAX_OFFSET_FETCH_BYTES, offset_entry_bytes, single_group_offsets, to_batched_group};
+use crate::metadata::{Image, TopicIds, Viewer};
+
+const FIRST_VERSION_WITH_GROUPS: i16 = 8;
+
+fn too_large_group_response(group: &OffsetFetchRequestGroup) -> OffsetFetchResponseGroup {
+    let error_code = ErrorCode::MessageTooLarge.code();
+    OffsetFetchResponseGroup { group_id: group.group_id.clone(), error_code, ..Default::default() }
+}
+
+/// Builds the response to a request. `offsets` looks up a group's offsets, returning `None` for an unknown group.
+pub fn fetch_response<'a>(
+    request: OffsetFetchRequest,
+    version: i16,
+    image: &Image,
+    offsets: impl Fn(&OffsetFetchRequestGroup) -> Result<Option<&'a Offsets>, ErrorCode>,
+) -> OffsetFetchResponse {
+    let left = Cell::new(MAX_OFFSET_FETCH_BYTES);
+    let require_stable = request.require_stable;
+    let group_response = |group: &OffsetFetchRequestGroup| match offsets(group) {
+        Ok(offsets) if !reserve(group, version, image, offsets, &left) => too_large_group_response(group),
+        Ok(offsets) => {
+            let mut topics = topics(group, version, image, offsets.unwrap_or(&Offsets::default()));
+            if let Some(offsets) = offsets.filter(|offsets| require_stable && offsets.has_open_transaction()) {
+                topics.iter_mut().for_each(|topic| withhold_unstable(topic, image, offsets));
+            }
+            OffsetFetchResponseGroup { group_id: group.group_id.clone(), topics, ..Default::default() }
+        }
+        Err(code) => {
+            OffsetFetchResponseGroup { group_id: group.group_id.clone(), error_code: code.code(), ..Default::default() }
+        }
+    };
+    if version >= FIRST_VERSION_WITH_GROUPS {
+        return OffsetFetchResponse {
+            groups: request.groups.iter().map(group_response).collect(),
+            ..Default::default()
+        };
+    }
+    let group = to_batched_group(request);
+    let response = group_response(&group);
+    single_group_offsets(&group, response, version)
+}
+
+/// Sets UNSTABLE_OFFSET_COMMIT on each partition that has a pending transactional offset, and clears its offset.
+fn withhold_unstable(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets) {
+    let name = image.topics.by_id(topic.topic_id).map_or(topic.name.as_str(), |known| &known.name);
+    for partition in &mut topic.partitions {
+        if offsets.is_pending(name, PartitionId::new(partition.partition_index)) {
+            *partition = partition_result(partition.partition_index, None, ErrorCode::UnstableOffsetCommit.code());
+        }
+    }
+}
+
+/// Subtracts the size of a group's response from `left`, the remaining response budget in bytes. Returns `false` if the
+/// group's response does not fit.
+fn reserve(
+    group: &OffsetFetchRequestGroup,
+    version: i16,
+    image: &Image,
+    offsets: Option<&Offsets>,
+    left: &Cell<usize>,
+) -> bool {
+    let bytes = |committed: Option<&Committed>| offset_entry_bytes(committed.map_or("", |it| &it.metadata));
+    let needed: usize = match &group.topics {
+        None => {
+            let all = offsets.into_iter().flat_map(Offsets::iter).flat_map(|(_, partitions)| partitions.values());
+            all.map(|committed| bytes(Some(committed))).sum()
+        }
+        Some(topics) => {
+            let of_topic = |topic: &OffsetFetchRequestTopics| -> usize {
+                let known = resolve_topic(topic, version, image);
+                let committed = |index: &i32| committed(topic, known, *index, offsets?);
+                topic.partition_indexes.iter().map(|index| bytes(committed(index))).sum()
+            };
+            topics.iter().map(of_topic).sum()
+        }
+    };
+    let rest = left.get().checked_sub(needed);
+    left.set(rest.unwrap_or(left.get()));
+    rest.is_some()
+}
+
+fn topics(
+    group: &OffsetFetchRequestGroup,
+    version: i16,
+    image: &Image,
+    offsets: &Offsets,
+) -> Vec<OffsetFetchResponseTopics> {
+    match &group.topics {
+        Some(topics) => topics.iter().map(|topic| topic_response(topic, version, image, offsets)).collect(),
+        None => offsets.iter().filter_map(|(name, _)| all_topic_offsets(name, version, image, offsets)).collect(),
+    }
+}
+
+/// Returns the id and name of a requested topic, or `None` if it does not exist.
+fn resolve_topic<'a>(topic: &OffsetFetchRequestTopics, version: i16, image: &'a Image) -> Option<(TopicId, &'a str)> {
+    let is_by_id = TopicIds::OFFSET_FETCH.are_used(version);
+    let known = if is_by_id { image.topics.by_id(topic.topic_id) } else { image.topics.by_name(&topic.name) };
+    known.map(|known| (known.id, &*known.name))
+}
+
+fn topic_response(
+    topic: &OffsetFetchRequestTopics,
+    version: i16,
+    image: &Image,
+    offsets: &Offsets,
+) -> OffsetFetchResponseTopics {
+    let known = resolve_topic(topic, version, image);
+    let is_unknown = TopicIds::OFFSET_FETCH.are_used(version) && known.is_none();
+    let code = if is_unknown { ErrorCode::UnknownTopicId } else { ErrorCode::None };
+    let partition = |index: &i32| {
+        let committed = if is_unknown { None } else { committed(topic, known, *index, offsets) };
+        partition_result(*index, committed, code.code())
+    };
+    OffsetFetchResponseTopics {
+        name: topic.name.clone(),
+        topic_id: topic.topic_id,
+        partitions: topic.partition_indexes.iter().map(partition).collect(),
+        ..Default::default()
+    }
+}
+
+fn committed<'a>(
+    topic: &OffsetFetchRequestTopics,
+    known: Option<(TopicId, &str)>,
+    index: i32,
+    offsets: &'a Offsets,
+) -> Option<&'a Committed> {
+    let name = known.map_or(topic.name.as_str(), |(_, name)| name);
+    offsets.get(name, known.map(|(id, _)| id), PartitionId::new(index))
+}
+
+/// Returns all committed offsets of a topic. `None` if there are none, or if this version needs a topic id and the
+/// topic no longer exists.
+fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets) -> Option<OffsetFetchResponseTopics> {
+    let id: Option<TopicId> = image.topics.by_name(name).map(|topic| topic.id);
+    let is_by_id = TopicIds::OFFSET_FETCH.are_used(version);
+    let partitions = offsets.committed.get(name)?.keys();
+    let partitions: Vec<_> = partitions
+        .filter_map(|partition| Some(partition_result(partition.get(), Some(offsets.get(name, id, *partition)?), 0)))
+        .collect();
+    if partitions.is_empty() || !Viewer::Client.sees(image, name) || (is_by_id && id.is_none()) {
+        return None;
+    }
+    Some(OffsetFetchResponseTopics {
+        name: if is_by_id { String::new() } else { name.to_string() },
+        topic_id: if is_by_id { id.unwrap_or_default() } else { TopicId::ZERO },
+        partitions,
+        ..Default::default()
+    })
+}
+
+fn partition_result(
+    partition_index: i32,
+    committed: Option<&Committed>,
+    error_code: i16,
+) -> OffsetFetchResponsePartitions {
+    OffsetFetchResponsePartitions {
+        partition_index,
+        committed_offset: committed.map_or(-1, |committed| committed.offset.get()),
+        committed_leader_epoch: committed.and_then(|committed| committed.leader_epoch).map_or(-1, LeaderEpoch::get),
+        metadata: Some(committed.map_or_else(String::new, |committed| committed.metadata.clone())),
+        error_code,
+        ..Default::default()
+    }
+}

@@ -1,0 +1,172 @@
+//! The committed offsets of one group.
+//!
+//! [`admit`] turns a request into records. The offsets change only when `Offsets::replay` applies those records. The
+//! same method rebuilds the offsets when the log is loaded.
+
+mod commit;
+mod expiry;
+mod fetch;
+#[cfg(test)]
+mod tests;
+
+use alloc::string::String;
+use alloc::sync::Arc;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
+use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
+use ottla_protocol::records::TransactionResult;
+
+pub use commit::{Admission, admit, fail_admitted};
+pub use expiry::Retention;
+pub use fetch::fetch_response;
+
+/// The committed offset of one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Committed {
+    /// The next offset to consume, as sent by the client. It may be outside the log's range.
+    pub offset: Offset,
+    /// The leader epoch of the last consumed record, if the consumer sent it (KIP-320).
+    pub leader_epoch: Option<LeaderEpoch>,
+    /// Opaque metadata supplied by the consumer.
+    pub metadata: String,
+    /// The commit time.
+    pub committed_at: Timestamp,
+    /// The expiry time, if the client set a retention time (OffsetCommit up to version 4).
+    pub expires_at: Option<Timestamp>,
+    /// The topic id; zero if unknown.
+    pub topic_id: TopicId,
+    /// The offset of the commit's record in `__consumer_offsets`. If two commits conflict, the commit with the higher
+    /// record offset wins.
+    pub record_offset: Offset,
+}
+
+impl Committed {
+    fn new(value: OffsetCommitValue, record_offset: Offset) -> Self {
+        Self {
+            offset: Offset::new(value.offset),
+            leader_epoch: LeaderEpoch::from_wire(value.leader_epoch),
+            metadata: value.metadata,
+            committed_at: Timestamp::new(value.commit_timestamp),
+            expires_at: (value.expire_timestamp != -1).then(|| Timestamp::new(value.expire_timestamp)),
+            topic_id: value.topic_id,
+            record_offset,
+        }
+    }
+}
+
+/// Offsets by topic name and partition. Every topic in the map has at least one partition.
+type Table = OrdMap<Arc<str>, OrdMap<PartitionId, Committed>>;
+
+fn insert(table: &mut Table, topic: &str, partition: PartitionId, committed: Committed) {
+    match table.get_mut(topic) {
+        Some(partitions) => drop(partitions.insert(partition, committed)),
+        None => drop(table.insert(topic.into(), OrdMap::from([(partition, committed)]))),
+    }
+}
+
+fn remove(table: &mut Table, topic: &str, partition: PartitionId) {
+    if let Some(partitions) = table.get_mut(topic) {
+        partitions.remove(&partition);
+        if partitions.is_empty() {
+            table.remove(topic);
+        }
+    }
+}
+
+/// The offsets of one group.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Offsets {
+    committed: Table,
+    /// The offsets in each producer's open transaction. They take effect when that transaction commits (KIP-98).
+    pending: OrdMap<ProducerId, Table>,
+}
+
+impl Offsets {
+    /// Applies the record at `record_offset`. A `value` of `None` is a tombstone, which also cancels the partition's
+    /// pending offsets.
+    pub fn replay(&mut self, key: &OffsetCommitKey, value: Option<OffsetCommitValue>, record_offset: Offset) {
+        let partition = PartitionId::new(key.partition);
+        if let Some(value) = value {
+            return insert(&mut self.committed, &key.topic, partition, Committed::new(value, record_offset));
+        }
+        remove(&mut self.committed, &key.topic, partition);
+        self.pending.retain(|_, table| {
+            remove(table, &key.topic, partition);
+            !table.is_empty()
+        });
+    }
+
+    /// Applies a record that is part of a producer's transaction.
+    pub fn replay_pending(
+        &mut self,
+        producer_id: ProducerId,
+        key: &OffsetCommitKey,
+        value: OffsetCommitValue,
+        record_offset: Offset,
+    ) {
+        let table = self.pending.entry(producer_id).or_default();
+        insert(table, &key.topic, PartitionId::new(key.partition), Committed::new(value, record_offset));
+    }
+
+    /// Applies a producer's transaction marker. Calls `on_commit` for each offset that takes effect.
+    ///
+    /// A pending offset is dropped if the partition's committed offset comes from a later record in the log. Compaction
+    /// keeps the later record, so any other rule would give different offsets after a reload.
+    pub fn end_transaction(
+        &mut self,
+        producer_id: ProducerId,
+        result: TransactionResult,
+        mut on_commit: impl FnMut(&Arc<str>, PartitionId, Offset),
+    ) {
+        let Some(pending) = self.pending.remove(&producer_id) else { return };
+        if result != TransactionResult::Commit {
+            return;
+        }
+        for (topic, partitions) in pending {
+            for (partition, pending) in partitions {
+                if self.get(&topic, None, partition).is_none_or(|it| it.record_offset < pending.record_offset) {
+                    on_commit(&topic, partition, pending.offset);
+                    insert(&mut self.committed, &topic, partition, pending);
+                }
+            }
+        }
+    }
+
+    /// Returns whether an open transaction may still change a partition's offset (KIP-447).
+    #[must_use]
+    pub fn is_pending(&self, topic: &str, partition: PartitionId) -> bool {
+        self.pending.values().any(|table| table.get(topic).is_some_and(|it| it.contains_key(&partition)))
+    }
+
+    /// Returns whether any offset is pending.
+    #[must_use]
+    pub fn has_open_transaction(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    /// Returns the committed offset of a partition. If `topic_id` is given, an offset that was committed with a
+    /// different topic id is ignored, because it belongs to a deleted topic with the same name (KIP-516).
+    #[must_use]
+    pub fn get(&self, topic: &str, topic_id: Option<TopicId>, partition: PartitionId) -> Option<&Committed> {
+        let committed = self.committed.get(topic)?.get(&partition)?;
+        let is_for_deleted_topic = !committed.topic_id.is_zero() && topic_id.is_some_and(|id| id != committed.topic_id);
+        (!is_for_deleted_topic).then_some(committed)
+    }
+
+    /// Returns all committed offsets, by topic.
+    pub fn iter(&self) -> impl Iterator<Item = (&Arc<str>, &OrdMap<PartitionId, Committed>)> {
+        self.committed.iter()
+    }
+
+    /// Returns the committed offsets stored under this topic name, including those of deleted topics.
+    pub fn of_topic(&self, topic: &str) -> Option<&OrdMap<PartitionId, Committed>> {
+        self.committed.get(topic)
+    }
+
+    /// Returns whether there are neither committed nor pending offsets.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.committed.is_empty() && self.pending.is_empty()
+    }
+}
