@@ -12,7 +12,6 @@ GO_CLIENTS = {"franz-go": "franz", "sarama": "sarama", "kafka-go": "kafkago"}
 GO_PROGRAMS = (*GO_CLIENTS.values(), "load")
 # The programs that Debian does not package, with their conda-forge packages.
 CONDA_PACKAGES = {
-    "actionlint": "actionlint",
     "docker-compose": "docker-compose",
     "etcd": "etcd",
     "helm": "kubernetes-helm",

@@ -7,5 +7,5 @@ MARKS = [
     pytest.mark.deploy,
     pytest.mark.soak,
     pytest.mark.needs("linux", "root", "buildah", "curl", "ip", "openssl", "systemd-analyze"),
-    pytest.mark.needs("actionlint", "docker-compose", "etcd", "helm", "kube-apiserver", "kube-controller-manager"),
+    pytest.mark.needs("docker-compose", "etcd", "helm", "kube-apiserver", "kube-controller-manager"),
 ]

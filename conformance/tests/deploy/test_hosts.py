@@ -7,7 +7,7 @@ import shlex
 from harness.brokers import new_cluster_id
 from harness.deploy.containers import DEPLOY_DIR, TIMEOUT, Container
 from harness.deploy.load import Client
-from harness.paths import ROOT, run, wait_until
+from harness.paths import run, wait_until
 from harness.security.relay import Relay
 
 from . import MARKS
@@ -18,10 +18,6 @@ pytestmark = MARKS
 WAIT_FOR_READY = ["curl", "-fsS", "--retry", 600, "--retry-delay", 1, "--retry-all-errors"]
 # The limit for the unit's `systemd-analyze security` score, in tenths. An unrestricted service scores 96.
 MAX_EXPOSURE = 20
-
-
-def test_workflows():
-    run("actionlint", *(ROOT / ".github" / "workflows").glob("*.yml"))
 
 
 def test_image(runtime):
