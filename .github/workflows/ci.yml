@@ -40,7 +40,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - xtask: clippy rustdoc macos msrv
+          - xtask: clippy rustdoc msrv
             cache: lints
           - xtask: tests simulation simulator sweep
             cache: tests

@@ -48,6 +48,7 @@ jobs:
             apt: busybox-static
           - xtask: monitoring
             apt: prometheus
+          - xtask: macos
           - xtask: portable
           - xtask: console
           - xtask: site

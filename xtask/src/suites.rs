@@ -47,7 +47,6 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("web", "TypeScript types, lints, formatting and unit tests", web::check).needs(&[NODE]),
         Step::new("clippy", "Rust lints", lints::clippy).needs(&[CC]),
         Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
-        Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
         Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         TESTS,
         SIMULATION,
@@ -101,6 +100,7 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(CLIENT_TOOLS),
         Step::pytest("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults")
             .needs(&[CC, PROMETHEUS, PYTHON]),
+        Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("console", "the web console with 5,000 topics and 1,000 groups", web::test_at_scale)
             .needs(&[CC, CHROMIUM, NODE]),
