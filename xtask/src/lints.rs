@@ -67,7 +67,7 @@ pub(crate) fn minimum_rust(workspace: &Workspace) -> Result<()> {
         workspace.command("rustup", &install).run().context(Unreachable("the minimum Rust version"))?;
     }
     let check = ["run", MINIMUM_RUST, "cargo", "check", "--quiet", "--workspace", "--locked"];
-    workspace.command("rustup", &check).run()
+    workspace.command("rustup", &check).env("CARGO_INCREMENTAL", "0").run()
 }
 
 pub(crate) fn licenses(workspace: &Workspace) -> Result<()> {

@@ -1,6 +1,5 @@
 //! Tests of the producer against a broker that misbehaves.
 
-
 use std::future::pending;
 use std::io;
 use std::pin::pin;
