@@ -26,9 +26,7 @@ record Replicas(Node node, TopicPartition partition, File directory) {
             return Servers.get(node, call);
         }
         boolean isFuture = call.name().equals("futureLocalLogOrException") || Boolean.TRUE.equals(call.arg(1));
-        String name = Pattern.quote(partition.toString()) + (isFuture ? "\\..*-future" : "");
-        Optional<Replicas> replica = logDirs.stream().map(File::listFiles).filter(Objects::nonNull).flatMap(Stream::of)
-            .filter(it -> it.getName().matches(name)).findAny().map(it -> new Replicas(node, partition, it));
+        Optional<Replicas> replica = find(logDirs, partition, isFuture).map(it -> new Replicas(node, partition, it));
         Object log = replica.isEmpty() ? null : Call.standIn(UnifiedLog.class, replica.get()::log);
         Object state = replica.isEmpty() ? null : Call.standIn(Partition.class, it -> replica.get().state(it, log));
         return switch (call.name()) {
@@ -38,6 +36,17 @@ record Replicas(Node node, TopicPartition partition, File directory) {
             case "getPartitionOrException" -> Objects.requireNonNull(state);
             default -> throw call.unsupported();
         };
+    }
+
+    private static Optional<File> find(List<File> logDirs, TopicPartition partition, boolean isFuture) {
+        List<File> files = logDirs.stream().map(File::listFiles).filter(Objects::nonNull).flatMap(Stream::of).toList();
+        String futureName = Pattern.quote(partition.toString()) + "\\..*-future";
+        Optional<File> future = files.stream().filter(it -> it.getName().matches(futureName)).findAny();
+        if (isFuture) {
+            return future;
+        }
+        // A move ends with two renames, so a listing can find only the future log. Kafka's replica never disappears.
+        return files.stream().filter(it -> it.getName().equals(partition.toString())).findAny().or(() -> future);
     }
 
     private Object log(Call call) throws IOException {
