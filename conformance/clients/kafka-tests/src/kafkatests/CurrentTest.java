@@ -48,6 +48,11 @@ public final class CurrentTest implements InvocationInterceptor {
         return directory;
     }
 
+    /** Whether the nodes belong to the class, so that its next test needs them too. */
+    static boolean sharesNodes() {
+        return directory.equals(classDirectory);
+    }
+
     /** Whether the test belongs to those that send raw requests, instead of using a client. */
     static boolean isRequestTest() {
         return isRequestTest;

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.apache.kafka.common.test.api.DetectThreadLeak;
+import org.apache.kafka.common.utils.Utils;
 import org.junit.platform.engine.FilterResult;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
@@ -95,5 +96,9 @@ public final class Worker implements TestExecutionListener {
         String error = CurrentTest.describeFailure(result.getThrowable().orElse(null));
         results.add(new Result(methodOf(test).map(MethodSource::getMethodName).orElse(null), test.getDisplayName(),
             error, CurrentTest.directory().toString(), (System.nanoTime() - startedNanos) / 1e9));
+        if (hasFailed && !CurrentTest.sharesNodes()) {
+            // The test kit does not stop a cluster that has failed to start. Its nodes would disturb the next tests.
+            Utils.closeQuietly(Node::killAll, "the nodes");
+        }
     }
 }
