@@ -15,9 +15,7 @@ def diff_lines(value):
 
 def path(case):
     group, name = case.split("/", 1)
-    if group == "wire":
-        return EXPECTED_DIR / f"{case}.json"
-    if group == "security":
+    if group in ("wire", "security"):
         return EXPECTED_DIR / group / f"{name.split('/')[0]}.json"
     return EXPECTED_DIR / f"{group}.json"
 
