@@ -87,7 +87,10 @@ class SecureNode(brokers.Node):
         self.environment = self.environment | {"XDG_CONFIG_HOME": str(self.dir)}
 
     def command(self):
-        return self.ottla_command(brokers.ottla_binary(), {}, "--secure", "--no-registry")
+        store = self.dir / "store"
+        store.mkdir(parents=True, exist_ok=True)
+        properties = {"ottla.remote.storage.url": store.as_uri()}
+        return self.ottla_command(brokers.ottla_binary(), properties, "--secure", "--no-registry")
 
     def start(self):
         super().start()
@@ -97,6 +100,8 @@ class SecureNode(brokers.Node):
         password.write_text(brokers.new_cluster_id())
         run(ottla, "user", "create", "prometheus", "--password-stdin", input=password.read_text(), env=environment)
         run(ottla, "acl", "add", "--principal", "prometheus", "--cluster", "--operation", "describe", env=environment)
+        # The metrics of uploads exist only for tiered partitions.
+        run(ottla, "topic", "create", "tiered", "--set", "remote.storage.enable=true", env=environment)
 
 
 def scrape(node):
