@@ -18,6 +18,7 @@ pub mod elections;
 pub mod failure;
 pub mod groups;
 pub mod health;
+mod http;
 pub mod impact;
 pub mod lag;
 pub mod migration;

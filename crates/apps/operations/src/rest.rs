@@ -7,13 +7,12 @@ use bytes::Bytes;
 pub use hyper::Method;
 use hyper::{Request, header};
 use ottla_client::transport::Connector;
-use ottla_client::transport::http::{self, Response};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::failure::Failure;
+use crate::http::{self, HttpError, Response};
 use crate::registry::Url;
-use crate::registry::http::RESPONSE_BYTES_MAX;
 
 /// A server at a URL. The URL may contain credentials, which `Display` and `Debug` omit. An `https:` server is verified
 /// with the system's root certificates.
@@ -71,10 +70,16 @@ impl Server {
             #[serde(alias = "error")]
             message: String,
         }
-        let Response { status, body } = tokio::time::timeout(timeout, Box::pin(self.send(method, path, body)))
-            .await
-            .map_err(|_| self.error(Failure::TimedOut, "did not respond in time"))?
-            .map_err(|reason| self.error(Failure::Unreachable, format!("is not reachable: {reason}")))?;
+        let Response { status, body } = match Box::pin(self.send(method, path, body, timeout)).await {
+            Ok(response) => response,
+            Err(HttpError::Invalid(reason)) => {
+                return Err(self.error(Failure::Invalid, format!("cannot be sent this request: {reason}")));
+            }
+            Err(HttpError::ConnectTimedOut | HttpError::TimedOut(_)) => {
+                return Err(self.error(Failure::TimedOut, "did not respond in time"));
+            }
+            Err(error) => return Err(self.error(Failure::Unreachable, format!("is not reachable: {error}"))),
+        };
         let failure = match status.as_u16() {
             200..300 => return Ok(body),
             400 => Failure::Invalid,
@@ -88,18 +93,17 @@ impl Server {
         Err(self.error(failure, format!("rejected the request: {reason}")))
     }
 
-    async fn send(&self, method: Method, path: &str, body: Bytes) -> Result<Response, String> {
+    async fn send(&self, method: Method, path: &str, body: Bytes, timeout: Duration) -> Result<Response, HttpError> {
         let mut request = Request::builder()
             .method(method)
-            .uri(format!("{}{path}", self.url.prefix))
-            .header(header::HOST, self.url.address.to_string())
+            .uri(format!("{}{path}", self.url))
             .header(header::CONTENT_TYPE, "application/json");
         if let Some(authorization) = self.url.authorization() {
             request = request.header(header::AUTHORIZATION, authorization);
         }
-        let request = request.body(body).map_err(|error| error.to_string())?;
-        let sender = http::connect(&self.url.address, self.transport.tls().map(|tls| &**tls)).await;
-        http::exchange(&mut sender.map_err(|error| error.to_string())?, request, RESPONSE_BYTES_MAX).await
+        let request = request.body(body).map_err(|error| HttpError::Invalid(error.to_string()))?;
+        let client = http::client(&self.transport, timeout)?;
+        http::send(&client, request, timeout).await
     }
 
     pub(crate) fn error(&self, failure: Failure, predicate: impl fmt::Display) -> Error {

@@ -1,19 +1,18 @@
 //! HTTP/1.1 requests, with or without TLS, to the first of several equivalent servers that responds.
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::{Method, Request, header};
-use ottla_client::ConnectionFailure;
-use ottla_client::transport::http::{self, Response, Sender};
-use tokio::time::{Instant, timeout};
+use reqwest::Client;
+use tokio::time::Instant;
 
 use super::security::Security;
 use super::{Error, ErrorKind, Result, Url};
+use crate::http::{self, HttpError, Response};
 
 pub(super) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
-/// Enough for the list of a million subjects.
-pub(crate) const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug)]
 pub(super) struct HttpClient {
@@ -22,19 +21,8 @@ pub(super) struct HttpClient {
     security: Security,
     /// The limit for one request, including its attempts on all servers.
     timeout: Duration,
-    /// An idle connection to the first server.
-    idle: Option<Sender>,
-}
-
-/// Why one server gave no response.
-enum Failure {
-    /// The request was not sent.
-    Connect(String),
-    /// The TLS handshake failed, so the request was not sent.
-    Tls(String),
-    /// The server may have executed the request.
-    Exchange(String),
-    TimedOut(Duration),
+    /// A client with an idle connection to the first server.
+    idle: Option<Client>,
 }
 
 impl HttpClient {
@@ -57,20 +45,14 @@ impl HttpClient {
                 Ok(response) => return Ok(response),
                 Err(failure) => failure,
             };
-            let may_be_executed = !matches!(failure, Failure::Connect(_) | Failure::Tls(_));
-            let reason = match failure {
-                Failure::Connect(reason) | Failure::Exchange(reason) => reason,
-                Failure::Tls(reason) => {
-                    kind = ErrorKind::Tls;
-                    reason
-                }
-                Failure::TimedOut(limit) => {
-                    kind = ErrorKind::TimedOut;
-                    format!("no response within {limit:.1?}")
-                }
-            };
-            reasons.push(format!("{}: {reason}", self.urls[0]));
-            if may_be_executed && *method == Method::DELETE {
+            match &failure {
+                HttpError::Invalid(reason) => return Err(invalid_request(reason)),
+                HttpError::Tls(_) => kind = ErrorKind::Tls,
+                HttpError::TimedOut(_) => kind = ErrorKind::TimedOut,
+                HttpError::Connect(_) | HttpError::ConnectTimedOut | HttpError::Exchange(_) => {}
+            }
+            reasons.push(format!("{}: {failure}", self.urls[0]));
+            if failure.may_be_executed() && *method == Method::DELETE {
                 return Err(Error::new(kind, "the deletion may or may not have happened").why(reasons.join("; ")));
             }
             self.urls.rotate_left(1);
@@ -87,8 +69,7 @@ impl HttpClient {
         let url = &self.urls[0];
         let mut request = Request::builder()
             .method(method.clone())
-            .uri(format!("{}{path}", url.prefix))
-            .header(header::HOST, url.address.to_string())
+            .uri(format!("{url}{path}"))
             .header(header::ACCEPT, MEDIA_TYPE)
             .header(header::CONTENT_TYPE, MEDIA_TYPE);
         if let Some(authorization) = self.security.authorization(url).await? {
@@ -97,7 +78,7 @@ impl HttpClient {
         request.body(body.clone()).map_err(invalid_request)
     }
 
-    async fn attempt(&mut self, request: &Request<Bytes>, limit: Duration) -> Result<Response, Failure> {
+    async fn attempt(&mut self, request: &Request<Bytes>, limit: Duration) -> Result<Response, HttpError> {
         let url = &self.urls[0];
         let method = request.method();
         let path = request.uri().path();
@@ -110,36 +91,23 @@ impl HttpClient {
         }
         loop {
             let is_reused = idle.is_some();
-            let mut sender = match idle.take() {
-                Some(sender) => sender,
-                None => connect(url, &self.security, limit.saturating_sub(started_at.elapsed())).await?,
-            };
             let remaining = limit.saturating_sub(started_at.elapsed());
-            let result = timeout(remaining, http::exchange(&mut sender, request.clone(), RESPONSE_BYTES_MAX)).await;
-            match result.map_err(|_| Failure::TimedOut(limit))? {
+            let client = match idle.take() {
+                Some(client) => client,
+                None => http::client(&self.security.transport, remaining)?,
+            };
+            match http::send(&client, request.clone(), remaining).await {
                 Ok(response) => {
-                    self.idle = Some(sender);
+                    self.idle = Some(client);
                     return Ok(response);
                 }
-                Err(_) if is_reused => {}
-                Err(reason) => return Err(Failure::Exchange(reason)),
+                Err(HttpError::Exchange(_)) if is_reused => {}
+                Err(error) => return Err(error),
             }
         }
     }
 }
 
-async fn connect(url: &Url, security: &Security, limit: Duration) -> Result<Sender, Failure> {
-    let tls = if url.is_https { security.transport.tls().map(|tls| &**tls) } else { None };
-    match timeout(limit, http::connect(&url.address, tls)).await {
-        Ok(Ok(sender)) => Ok(sender),
-        Ok(Err(error)) => {
-            let reason = error.io_error().map_or_else(|| error.to_string(), ToString::to_string);
-            Err(if error.failure == ConnectionFailure::Tls { Failure::Tls(reason) } else { Failure::Connect(reason) })
-        }
-        Err(_) => Err(Failure::Connect(format!("no connection within {limit:.1?}"))),
-    }
-}
-
-pub(super) fn invalid_request(error: hyper::http::Error) -> Error {
+pub(super) fn invalid_request(error: impl Display) -> Error {
     Error::new(ErrorKind::Invalid, "cannot build the request to the schema registry").why(error)
 }

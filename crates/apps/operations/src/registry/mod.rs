@@ -5,7 +5,7 @@ mod deletion;
 mod diff;
 mod encoder;
 mod error;
-pub(crate) mod http;
+mod http;
 mod model;
 mod references;
 mod security;
@@ -18,7 +18,6 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use hyper::{Method, Request, StatusCode, header};
 use ottla_client::Admin;
-use ottla_client::transport::http::Response;
 use ottla_schema::limits::excerpt;
 use ottla_schema::wire::SchemaKey;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -36,6 +35,7 @@ pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVers
 pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
 use self::security::{Security, connector};
 pub use self::url::Url;
+use crate::http::Response;
 use crate::responsive::registry_outage;
 
 /// The compatibility levels.

@@ -1,4 +1,4 @@
-//! A minimal HTTP/1.1 client, for OAuth endpoints, schema registries, Kafka Connect and a node's HTTP API.
+//! A minimal HTTP/1.1 client, for OAuth endpoints.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -26,16 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const BODY_BYTES_MAX: usize = 1024 * 1024;
 
 /// Sends requests on one connection, which closes when this is dropped.
-pub type Sender = http1::SendRequest<Full<Bytes>>;
-
-/// A complete response.
-#[derive(Debug)]
-pub struct Response {
-    /// The status.
-    pub status: StatusCode,
-    /// The body.
-    pub body: Bytes,
-}
+type Sender = http1::SendRequest<Full<Bytes>>;
 
 /// Why content could not be obtained.
 #[derive(Debug)]
@@ -67,29 +58,13 @@ impl From<ConnectionError> for Failure {
 }
 
 /// Opens an HTTP connection, with TLS if `tls` is given. The caller sets the timeout.
-///
-/// # Errors
-/// See [`ConnectionFailure`].
-pub async fn connect(address: &Address, tls: Option<&ClientTls>) -> Result<Sender, ConnectionError> {
+async fn connect(address: &Address, tls: Option<&ClientTls>) -> Result<Sender, ConnectionError> {
     let handshake = http1::handshake(TokioIo::new(open(address, tls).await?)).await;
     let (sender, connection) =
         handshake.map_err(|cause| ConnectionError::broken(address.clone(), std::io::Error::other(cause)))?;
     // The task's result can be ignored, because `sender` also reports connection errors.
     tokio::spawn(connection);
     Ok(sender)
-}
-
-/// Sends a request, and reads its response. The caller sets the timeout.
-///
-/// # Errors
-/// Fails if the connection breaks, or if the body exceeds `max_bytes`.
-pub async fn exchange(sender: &mut Sender, request: Request<Bytes>, max_bytes: usize) -> Result<Response, String> {
-    sender.ready().await.map_err(|error| error.to_string())?;
-    let response = sender.send_request(request.map(Full::new)).await;
-    let (head, body) = response.map_err(|error| error.to_string())?.into_parts();
-    let body = Limited::new(body, max_bytes).collect().await;
-    let body = body.map_err(|error| format!("cannot read the response: {error}"))?;
-    Ok(Response { status: head.status, body: body.to_bytes() })
 }
 
 /// Returns the content at an `http:`, `https:` or `file:` URL. Without `tls`, an `https:` server is verified with the
@@ -160,8 +135,12 @@ async fn connect_with_system_roots(address: &Address) -> Result<Sender, Failure>
 }
 
 async fn round_trip(mut sender: Sender, request: Request<Bytes>) -> Result<Bytes, Failure> {
-    let Response { status, body } = exchange(&mut sender, request, BODY_BYTES_MAX).await.map_err(Failure::retriable)?;
-    if status.is_success() { Ok(body) } else { Err(Failure::of_status(status)) }
+    let broken = |error: hyper::Error| Failure::retriable(error.to_string());
+    sender.ready().await.map_err(broken)?;
+    let (head, body) = sender.send_request(request.map(Full::new)).await.map_err(broken)?.into_parts();
+    let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+    let body = body.map_err(|error| Failure::retriable(format!("cannot read the response: {error}")))?;
+    if head.status.is_success() { Ok(body.to_bytes()) } else { Err(Failure::of_status(head.status)) }
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
