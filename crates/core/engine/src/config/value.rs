@@ -206,7 +206,11 @@ fn check_client_match(items: &[String]) -> Result<(), String> {
 /// syntax. Ottla never evaluates the pattern, so it also accepts constructs that the Rust parser does not support, such
 /// as look-around and Unicode classes.
 fn is_pattern(text: &str) -> bool {
-    let is_java_only = |message: &str| ["not supported", "Unicode"].iter().any(|word| message.contains(word));
+    let is_java_only = |message: &str| {
+        // The earlier lines quote the pattern.
+        let reason = message.lines().last().unwrap_or_default();
+        reason.contains("not supported") || reason.contains("Unicode")
+    };
     !text.is_empty()
         && !text.contains('=')
         // The explorer cannot set such a config, so its download need not include the parser.

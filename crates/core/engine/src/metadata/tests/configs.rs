@@ -136,6 +136,7 @@ fn incremental_alter_rejects_invalid_requests_like_kafka() {
         (METRICS, "m", vec![(SET, "no.such.key", Some("1"))], 42),
         (METRICS, "m", vec![(SET, "match", Some("client=a"))], 40),
         (METRICS, "m", vec![(SET, "match", Some("client_id=["))], 40),
+        (METRICS, "m", vec![(SET, "match", Some("client_id=[Unicode is not supported"))], 40),
         (GROUP, "g", vec![(SET, "consumer.session.timeout.ms", Some("70000"))], 40),
         (GROUP, "g", vec![(SET, "share.record.lock.duration.ms", Some("70000"))], 40),
         (GROUP, "g", vec![(SET, "share.auto.offset.reset", Some("by_duration:1h"))], 40),
