@@ -362,7 +362,7 @@ pub enum MachineFault {
     FlushesStalled,
     /// The node was down or shutting down.
     Down,
-    /// The node was paused, or its network links were partitioned or slow.
+    /// The node was paused, or its network links were partitioned or slow. Requests may have been held back.
     Isolated,
     /// The node led this partition according to its own metadata, although newer metadata had taken that leadership
     /// away. This can outlast any fault of the node itself, because no node gets metadata while the quorum has no
@@ -490,10 +490,9 @@ impl History {
             .chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
     }
 
-    /// Returns whether the responding machine was isolated or catching up after isolation during the operation, or was
-    /// deposed as the operation's leader or coordinator. Always false without replication. A leader or coordinator that
-    /// was replaced without noticing commits nothing, but can serve stale state: as in Apache Kafka, reads are served
-    /// without a lease.
+    /// Returns whether the responding machine was deposed as the operation's leader or coordinator, without knowing it.
+    /// Such a node commits nothing, but can serve stale state: as in Apache Kafka, reads are served without a lease. A
+    /// fault alone excuses nothing. Always false without replication.
     #[must_use]
     pub fn may_be_stale(&self, op: &Operation) -> bool {
         let is_for_coordinator = matches!(
@@ -505,7 +504,6 @@ impl History {
                 | OpKind::DescribeGroup { .. }
         );
         self.faults_of_server(op).any(|fault| match fault {
-            MachineFault::Isolated => true,
             MachineFault::DeposedCoordinator => is_for_coordinator,
             MachineFault::DeposedLeader(log) => !is_for_coordinator && op.kind.tp().is_some_and(|tp| tp.may_be(log)),
             _ => false,

@@ -10,9 +10,6 @@ use ottla_sim::history::Exemptions;
 use ottla_sim::simulation::PlannedTransactions;
 use ottla_sim::{Disaster, Plan, Report, Simulation};
 
-/// A shorter sweep does not fail because of its exemptions, whose share varies too much from seed to seed.
-const MIN_SEEDS_FOR_LIMITS: u64 = 400;
-
 /// The flags that modify the simulation plan generated from a seed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlanOptions {
@@ -96,7 +93,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
                     operations.fetch_add(report.history.operations.len() as u64, Ordering::Relaxed);
                     crashes.fetch_add(u64::from(report.crashes), Ordering::Relaxed);
                     let mut total = exemptions.lock().unwrap_or_else(PoisonError::into_inner);
-                    report.history.exemptions.borrow().iter().for_each(|(name, tally, _)| total.add(name, tally));
+                    report.history.exemptions.borrow().iter().for_each(|(name, tally)| total.add(name, tally));
                     if !report.anomalies.is_empty() {
                         failed_seeds.fetch_add(1, Ordering::Relaxed);
                         let _ = print_report(&mut io::stderr().lock(), seed, &report);
@@ -124,21 +121,41 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
         writeln!(io::stderr(), "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{flags} --events")?;
     }
     let exemptions = exemptions.into_inner().unwrap_or_else(PoisonError::into_inner);
-    Ok(print_exemptions(&exemptions, seeds >= MIN_SEEDS_FOR_LIMITS)? && failed_seeds == 0)
+    Ok(print_exemptions(&mut io::stdout(), &exemptions, seeds)? && failed_seeds == 0)
 }
 
-/// Prints what each checker has exempted. Returns `false` if `has_limits` and a checker has exempted too much.
-fn print_exemptions(exemptions: &Exemptions, has_limits: bool) -> Result<bool> {
+/// Prints what each checker has exempted. Returns `false` if that is too much for a sweep of this many seeds.
+fn print_exemptions(out: &mut impl io::Write, exemptions: &Exemptions, seeds: u64) -> Result<bool> {
     let mut is_within_limits = true;
-    for (name, tally, limit) in exemptions.iter().filter(|(_, tally, _)| tally.exempted > 0) {
+    for (name, tally) in exemptions.iter().filter(|(_, tally)| tally.exempted > 0) {
         let exempted = tally.exempted;
         let examined = tally.examined;
         let percent = tally.percent();
-        writeln!(io::stdout(), "{name} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
-        if has_limits && percent > limit {
+        writeln!(out, "{name} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
+        let limit = Exemptions::limit(name, seeds);
+        if percent > limit {
             is_within_limits = false;
-            writeln!(io::stderr(), "{name} may exempt at most {limit}% of its operations; narrow its exemption")?;
+            writeln!(out, "{name} may exempt at most {limit}% of its operations; narrow its exemption")?;
         }
     }
     Ok(is_within_limits)
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_sim::history::Tally;
+
+    use super::*;
+
+    #[test]
+    fn a_sweep_fails_if_a_checker_exempts_too_much() {
+        let passes = |exempted, seeds| {
+            let mut exemptions = Exemptions::default();
+            exemptions.add("stale-end", Tally { examined: 100, exempted });
+            print_exemptions(&mut io::sink(), &exemptions, seeds).unwrap()
+        };
+        assert!(passes(5, 40));
+        assert!(!passes(6, 40));
+        assert!(!passes(5, 400));
+    }
 }

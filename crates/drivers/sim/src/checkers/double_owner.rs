@@ -1,12 +1,12 @@
 //! Detects `double-owner`: two members of a group owned the same partition at the same time.
 //!
-//! An overlap is allowed if one member's coordinator is isolated from the cluster. That coordinator does not know that
+//! An overlap is allowed if one member's coordinator has been deposed. That coordinator does not know that
 //! it has been replaced and keeps accepting heartbeats, so its members keep partitions that the new coordinator assigns
 //! to other members. Committed offsets stay safe, because the old coordinator's members cannot commit.
 //!
-//! An overlap is also allowed if the coordinator that made a member's assignment is isolated, even if the member has
-//! since moved to the new coordinator. The isolated coordinator misses that member's heartbeats and evicts it. If the
-//! isolated node is elected leader again, the eviction is committed, as it would be in Apache Kafka. The member's
+//! An overlap is also allowed if the coordinator that made a member's assignment is deposed, even if the member has
+//! since moved to the new coordinator. The deposed coordinator misses that member's heartbeats and evicts it. If the
+//! deposed node is elected leader again, the eviction is committed, as it would be in Apache Kafka. The member's
 //! partitions can then be reassigned while it still owns them.
 
 use ottla_collections::OrdMap;
@@ -48,12 +48,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     found
 }
 
-/// Returns whether the coordinator that made the assignment in `one`, or that member's last coordinator, was isolated
+/// Returns whether the coordinator that made the assignment in `one`, or that member's last coordinator, was deposed
 /// while the two ownership periods overlapped.
 fn is_excused(history: &History, one: &Operation, other: &Operation) -> bool {
     let invoked = one.invoked.max(other.invoked);
     let completed = one.completed.min(other.completed);
     let assigned_by = if let OpKind::Own { assigned_by, .. } = one.kind { assigned_by } else { None };
-    let was_isolated = |server| history.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
-    was_isolated(one.server) || was_isolated(assigned_by)
+    let was_deposed = |server| history.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
+    was_deposed(one.server) || was_deposed(assigned_by)
 }

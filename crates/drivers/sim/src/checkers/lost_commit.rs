@@ -1,6 +1,6 @@
 //! Detects `lost-commit`: OffsetFetch returned an offset other than the group's latest commit. An acknowledged commit
-//! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
-//! deposed coordinator may return a replaced commit, or none.
+//! must be returned until a later one replaces it, and a rejected commit must never be returned. A deposed
+//! coordinator may return a replaced commit, or none.
 //!
 //! The offsets in a transaction count as committed only if the transaction commits.
 //! OffsetFetch must return them as soon as the producer has received the EndTxn response, even if the markers are still

@@ -22,8 +22,7 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
         }
     }
     let mut found = Vec::new();
-    // Skip polls that may be stale, because an isolated follower advances its log start offset only after it reconnects
-    // to the leader.
+    // A deposed leader does not learn of the deletions that its successor confirms.
     let is_authoritative =
         |op: &Operation, tp: &Tp| tp.id.is_some() && !history.exempts("resurrected", history.may_be_stale(op));
     for (op, tp, _, response) in history.polls().filter(|(op, tp, ..)| is_authoritative(op, tp)) {

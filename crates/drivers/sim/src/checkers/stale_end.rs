@@ -1,12 +1,12 @@
 //! Detects `stale-end`: a leader returned an end offset that excludes a record acknowledged before the request was
 //! sent.
 //!
-//! As in Apache Kafka, leaders hold no lease. A leader that is isolated, or has no disk space for new metadata, cannot
-//! learn that it has been replaced, so it is allowed to return a stale end offset.
+//! As in Apache Kafka, leaders hold no lease. A leader that has not yet learned that it is deposed may therefore
+//! return a stale end offset.
 
 use super::Anomaly;
 use super::acknowledged::by_partition;
-use crate::history::{History, MachineFault, OpKind};
+use crate::history::{History, OpKind};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let partitions = by_partition(history);
@@ -14,8 +14,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for op in &history.operations {
         if let OpKind::EndOffset { tp, offset: Some(reported) } = &op.kind
             && let Some(end) = partitions.get(tp).and_then(|batches| batches.end_before(op.invoked))
-            && !history
-                .exempts("stale-end", history.may_be_stale(op) || history.server_had_fault(MachineFault::DiskFull, op))
+            && !history.exempts("stale-end", history.may_be_stale(op))
             && *reported < end
         {
             let detail = format!(

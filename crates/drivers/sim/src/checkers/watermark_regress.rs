@@ -4,7 +4,7 @@
 //! With replication, the high watermark, last stable offset and log start offset are monotonic only per replica and
 //! incarnation. The reason is that followers learn these offsets from the leader, a restarted replica starts from its
 //! checkpoints, and one that is reassigned away and back starts empty. The end offset from ListOffsets must be
-//! monotonic across replicas (KIP-207), unless it comes from an isolated leader that has been replaced.
+//! monotonic across replicas (KIP-207), unless it comes from a deposed leader.
 
 use ottla_collections::OrdMap;
 

@@ -2,20 +2,24 @@
 
 use ottla_collections::OrdMap;
 
-/// The highest share of its operations that each checker may exempt in a sweep, in percent. Each limit is about a
-/// quarter above the share in clusters with three replicas, or more where exemptions are rare and their share varies
-/// widely. A checker that is not listed may exempt nothing.
+/// The highest share of its operations that any checker may exempt, in percent.
+const MAX_PERCENT: f64 = 5.0;
+/// A shorter sweep has no limits, because one seed can dominate its shares.
+const MIN_SEEDS: u64 = 40;
+/// From this many seeds on, the shares are steady enough for [`LIMITS`].
+const LONG_SWEEP_SEEDS: u64 = 400;
+/// Each checker's limit in a long sweep, in percent. A checker that is not listed may exempt nothing.
 const LIMITS: [(&str, f64); 10] = [
-    ("stale-end", 34.0),
-    ("watermark-regress", 32.0),
-    ("lost-commit", 30.0),
+    ("stale-end", 2.0),
+    ("watermark-regress", 2.0),
+    ("lost-commit", 2.0),
     ("double-owner", 0.2),
-    ("resurrected", 28.0),
+    ("resurrected", 2.0),
     ("double-acquire", 0.5),
-    ("timestamp-lookup", 23.0),
+    ("timestamp-lookup", 2.0),
     ("lost-acknowledgement", 0.1),
     ("start-offset-regress", 0.1),
-    ("epoch-regress", 27.0),
+    ("epoch-regress", 2.0),
 ];
 
 /// The operations of one checker.
@@ -47,9 +51,18 @@ impl Exemptions {
         total.exempted += tally.exempted;
     }
 
-    /// Returns each checker's name and tally, and the highest share that it may exempt, in percent.
-    pub fn iter(&self) -> impl Iterator<Item = (&'static str, Tally, f64)> {
-        let limit = |name| LIMITS.iter().find(|(listed, _)| *listed == name).map_or(0.0, |(_, limit)| *limit);
-        self.0.iter().map(move |(name, tally)| (*name, *tally, limit(*name)))
+    /// Returns each checker's name and tally.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, Tally)> {
+        self.0.iter().map(|(name, tally)| (*name, *tally))
+    }
+
+    /// Returns the highest share that the checker `name` may exempt in a sweep of this many seeds, in percent.
+    #[must_use]
+    pub fn limit(name: &str, seeds: u64) -> f64 {
+        match seeds {
+            ..MIN_SEEDS => 100.0,
+            MIN_SEEDS..LONG_SWEEP_SEEDS => MAX_PERCENT,
+            LONG_SWEEP_SEEDS.. => LIMITS.iter().find(|(listed, _)| *listed == name).map_or(0.0, |(_, limit)| *limit),
+        }
     }
 }

@@ -9,7 +9,7 @@ use super::{CLOSED_WITHIN_US, Machine, SPACE_SEEN_WITHIN_US, ScheduledEvent, Sim
 use crate::client::ClientEvent;
 use crate::history::{FaultWindow, MachineFault};
 
-/// Time allowed for followers to catch up after an isolation ends.
+/// Time allowed for delayed requests to arrive after an isolation ends.
 const CATCH_UP_WITHIN_US: u64 = 3_000_000;
 
 impl Simulation {

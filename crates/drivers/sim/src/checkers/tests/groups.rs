@@ -116,38 +116,53 @@ fn a_commit_is_lost() {
     assert_eq!(check(&[commit(44, Outcome::Ok, 2)], -1), ["lost-commit"]);
 }
 
-/// Returns the anomaly names when `operation` is served by a machine that was isolated until time 40.
-fn anomalies_when_isolated(operation: Operation, before: Vec<Operation>) -> Vec<&'static str> {
+/// Returns the anomaly names when `operation` is served by a machine that was deposed until time 40.
+fn anomalies_when_deposed(operation: Operation, before: Vec<Operation>) -> Vec<&'static str> {
+    let log = LogId { topic_id: tp(0).id.unwrap(), partition: PartitionId::new(0) };
+    anomalies_with_faults(&[MachineFault::DeposedCoordinator, MachineFault::DeposedLeader(log)], operation, before)
+}
+
+fn anomalies_with_faults(faults: &[MachineFault], operation: Operation, before: Vec<Operation>) -> Vec<&'static str> {
     let operation = Operation { server: Some(Server { machine: 1, incarnation: 1 }), ..operation };
-    let fault_windows = vec![FaultWindow { machine: 1, kind: MachineFault::Isolated, from: 0, until: 40 }];
+    let fault_windows = faults.iter().map(|&kind| FaultWindow { machine: 1, kind, from: 0, until: 40 }).collect();
     let sent = by(9, send(0, Outcome::Unknown, &[1, 2], None));
     let operations = [vec![sent], before, vec![operation]].concat();
     anomalies(&History { is_replicated: true, fault_windows, ..history(operations, vec![record(0, 1), record(1, 2)]) })
 }
 
 #[test]
-fn isolated_node_may_return_stale_state() {
+fn node_that_is_not_deposed_must_not_return_stale_state() {
+    let faults = [MachineFault::Isolated, MachineFault::DiskFull];
+    let read = poll(0, 0, vec![record(0, 1), record(1, 2)], 2);
+    let before = vec![read, commit(0, Outcome::Ok, 1), commit(10, Outcome::Ok, 2)];
+    assert_eq!(anomalies_with_faults(&faults, committed(30, 1), before), ["lost-commit"]);
+    let end = |at, offset| op(at, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(offset) });
+    assert_eq!(anomalies_with_faults(&faults, end(30, 1), vec![end(0, 2)]), ["watermark-regress"]);
+}
+
+#[test]
+fn deposed_node_may_return_stale_state() {
     let commits = vec![commit(0, Outcome::Ok, 1), commit(10, Outcome::Ok, 2)];
     let read = poll(0, 0, vec![record(0, 1), record(1, 2)], 2);
     let before = [vec![read], commits].concat();
-    assert_eq!(anomalies_when_isolated(committed(30, 1), before.clone()), [""; 0]);
-    assert_eq!(anomalies_when_isolated(committed(41, 1), before.clone()), ["lost-commit"]);
-    assert_eq!(anomalies_when_isolated(committed(30, 7), before), ["lost-commit"], "offset 7 was never committed");
+    assert_eq!(anomalies_when_deposed(committed(30, 1), before.clone()), [""; 0]);
+    assert_eq!(anomalies_when_deposed(committed(41, 1), before.clone()), ["lost-commit"]);
+    assert_eq!(anomalies_when_deposed(committed(30, 7), before), ["lost-commit"], "offset 7 was never committed");
     let heartbeat = |at, epoch| {
         op(at, Outcome::Ok, OpKind::JoinOrHeartbeat { group: group(), member: Arc::from("m"), epoch: Some(epoch) })
     };
-    assert_eq!(anomalies_when_isolated(heartbeat(30, 2), vec![heartbeat(0, 3)]), [""; 0]);
-    assert_eq!(anomalies_when_isolated(heartbeat(41, 2), vec![heartbeat(0, 3)]), ["epoch-regress"]);
+    assert_eq!(anomalies_when_deposed(heartbeat(30, 2), vec![heartbeat(0, 3)]), [""; 0]);
+    assert_eq!(anomalies_when_deposed(heartbeat(41, 2), vec![heartbeat(0, 3)]), ["epoch-regress"]);
     let end = |at, offset| op(at, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(offset) });
-    assert_eq!(anomalies_when_isolated(end(30, 1), vec![end(0, 2)]), [""; 0]);
-    assert_eq!(anomalies_when_isolated(end(41, 1), vec![end(0, 2)]), ["watermark-regress"]);
-    let owned = |from, to| anomalies_when_isolated(own(from, to), vec![by(3, own(from - 1, to - 1))]);
+    assert_eq!(anomalies_when_deposed(end(30, 1), vec![end(0, 2)]), [""; 0]);
+    assert_eq!(anomalies_when_deposed(end(41, 1), vec![end(0, 2)]), ["watermark-regress"]);
+    let owned = |from, to| anomalies_when_deposed(own(from, to), vec![by(3, own(from - 1, to - 1))]);
     assert_eq!(owned(30, 50), [""; 0]);
     assert_eq!(owned(45, 50), ["double-owner"]);
     let assigned_by = Some(Server { machine: 1, incarnation: 1 });
     let assigned = |from| {
         let assigned = Operation { kind: OpKind::Own { group: group(), tp: tp(0), assigned_by }, ..own(from, 50) };
-        anomalies_when_isolated(heartbeat(0, 1), vec![assigned, by(3, own(from - 1, 49))])
+        anomalies_when_deposed(heartbeat(0, 1), vec![assigned, by(3, own(from - 1, 49))])
     };
     assert_eq!(assigned(30), [""; 0]);
     assert_eq!(assigned(45), ["double-owner"]);
