@@ -20,8 +20,10 @@ const CLIENT_TOOLS: &[Tool] = &[CC, GO, JAVA, KCAT, MAVEN, NODE, PYTHON];
 const JAVA_TOOLS: &[Tool] = &[CC, JAVA, MAVEN, PYTHON];
 const LOAD_TOOLS: &[Tool] = &[CC, GO, JAVA, MAVEN, PYTHON];
 
-/// Filters for the tests that run many simulations. Only `check` runs them, to keep `test` short.
-const SIMULATOR_TESTS: [&str; 4] = [
+const MODEL_TESTS: &str = "recovery::model::";
+/// Filters for the tests that run many simulations or check a model. Only `check` runs them, to keep `test` short.
+const SIMULATOR_TESTS: [&str; 5] = [
+    MODEL_TESTS,
     "detected_by_expected_check",
     "tests::builtin_scenarios::scenarios_pass_with_another_seed",
     "tests::narration::narration_stays_true_under_random_commands",
@@ -50,7 +52,7 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         TESTS,
         SIMULATION,
-        Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
+        Step::new("simulator", "injected bugs, scenarios with random faults, and the model of recovery", simulator)
             .needs(&[CC]),
         Step::new("sweep", "100 more simulated runs", sweep).needs(&[CC]),
         Step::pytest("conformance", "real clients, compared with Apache Kafka").needs(CLIENT_TOOLS),
@@ -75,6 +77,7 @@ pub(crate) const SOAK: Suite = Suite {
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 11,000 on three", soak_simulation).needs(&[CC]),
         Step::new("disasters", "5,000 new seeds in which clusters are lost and restored", disasters).needs(&[CC]),
+        Step::new("model", "the model of replication and recovery, with larger bounds", model).needs(&[CC]),
         Step::pytest("conformance", "all cases on three nodes, then 1,000 faults").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "all of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
         Step::pytest("damage", "each kind of file of three nodes, damaged in each way").needs(&[CC, PYTHON]),
@@ -128,6 +131,10 @@ fn tests(workspace: &Workspace) -> Result<()> {
 fn simulator(workspace: &Workspace) -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--lib", "--no-fail-fast", "--"];
     workspace.command("cargo", &args).args(SIMULATOR_TESTS).run()
+}
+
+fn model(workspace: &Workspace) -> Result<()> {
+    workspace.cargo(&["test", "--quiet", "--workspace", "--lib", "--", "--ignored", MODEL_TESTS])
 }
 
 fn simulation(workspace: &Workspace) -> Result<()> {

@@ -10,8 +10,8 @@ use ottla_protocol::messages::{ApiVersionsRequest, FetchRequest, RequestBody};
 pub use crate::primitives::endpoint::{Endpoint, host_with_port};
 
 /// The tagged field with which a replica that unclean recovery inspects reports the leader epoch of its last committed
-/// record (`int32`) and its high watermark (`int64`). Apache Kafka numbers its tags from 0, and ignores unknown ones
-/// (KIP-482).
+/// record (`int32`, -1 if unknown) and its high watermark (`int64`). Apache Kafka numbers its tags from 0, and ignores
+/// unknown ones (KIP-482).
 pub(crate) const COMMITTED_END_TAG: u32 = 20_300;
 
 /// Returns whether a fetch claims to come from a broker that repairs its log (ADR 0019). Tools use the same replica id,

@@ -48,7 +48,7 @@ mod replicas;
 mod report;
 mod restore;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod throttle;
 mod transactions;
 mod unwritten;

@@ -49,7 +49,16 @@ fn hosted(leader: Option<NodeId>, leader_epoch: i32, partition_epoch: i32) -> Ho
     }
 }
 
-fn empty_log() -> LogState {
+/// Opens a replica of a partition whose ISR has one other member.
+pub(crate) fn open_replica(is_leader: bool, leader_epoch: i32, state: LogState) -> Replica {
+    let other = NodeId::new(2);
+    let leader = if is_leader { ME } else { other };
+    let partition =
+        HostedPartition { replicas: vec![ME, other], isr: vec![ME, other], ..hosted(Some(leader), leader_epoch, 1) };
+    Harness::of(&partition, 1, None, state).replica
+}
+
+pub(crate) fn empty_log() -> LogState {
     LogState {
         log_dir: Uuid::from_u128(1000),
         log_start_offset: Offset::ZERO,

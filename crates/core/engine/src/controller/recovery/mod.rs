@@ -16,6 +16,8 @@
 //! a new controller queries again. See `docs/adr/0009-unclean-recovery.md`.
 
 mod choice;
+#[cfg(test)]
+mod model;
 mod partition;
 mod queries;
 

@@ -150,7 +150,7 @@ fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
             let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_END_TAG);
             let committed = field.and_then(|(_, field)| {
                 let (epoch, offset) = field.split_first_chunk()?;
-                let epoch = Some(LeaderEpoch::from_wire(i32::from_be_bytes(*epoch))?);
+                let epoch = LeaderEpoch::from_wire(i32::from_be_bytes(*epoch));
                 // An older Ottla broker reports only the epoch.
                 let offset = offset.first_chunk().and_then(|it| Offset::from_wire(i64::from_be_bytes(*it)));
                 Some(LogEnd { epoch, offset: offset.unwrap_or(Offset::ZERO) })

@@ -53,10 +53,10 @@ pub(crate) fn offset_for_leader_epoch(
                 && let Ok(log) = log
                 && let Some(replica) = replicas.get(log)
                 && replica.leader().is_none()
-                && let Some(epoch) = replica.committed_epoch()
             {
+                let epoch = replica.committed_epoch().map_or(-1, LeaderEpoch::get);
                 let end = replica.high_watermark();
-                let field = Bytes::from([&epoch.get().to_be_bytes()[..], &end.get().to_be_bytes()].concat());
+                let field = Bytes::from([&epoch.to_be_bytes()[..], &end.get().to_be_bytes()].concat());
                 entry.unknown_tagged_fields.push(COMMITTED_END_TAG, field);
             }
             entry

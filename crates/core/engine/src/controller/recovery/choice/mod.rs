@@ -10,6 +10,9 @@
 //! one in figure 8, so the ranking alone cannot settle a divergence. That takes an *anchor*: a record that the last
 //! leader's log is known to contain. A log that ends in an earlier epoch than the anchor never wins. If two logs
 //! diverge after the anchor, either may hold the committed records, and the operator must decide.
+//!
+//! A log whose records are all deleted has no last epoch, but its end offset shows how far the partition had committed.
+//! Another log wins against it only if its own records below that offset are known to be the committed ones.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -42,7 +45,7 @@ pub(super) enum ReplicaLog {
     /// The log is online.
     Online {
         end: LogEnd,
-        /// The end of the records below the replica's high watermark, if their epoch is known.
+        /// The replica's high watermark, if it has reported one. It has no epoch if the record below it is deleted.
         committed: Option<LogEnd>,
     },
     /// The broker has restarted without the log directory.
@@ -95,6 +98,28 @@ impl Candidate<'_> {
         let found = self.prefixes.iter().find(|(queried, _)| *queried == epoch);
         found.map(|(_, prefix)| *prefix).ok_or(Choice::NeedsPrefix(self.node, epoch))
     }
+
+    /// Returns whether the log has the record before `end`, or has deleted the record at that offset.
+    fn contains(&self, end: LogEnd) -> Result<bool, Choice> {
+        let prefix = self.end_up_to(end.epoch)?;
+        if prefix.epoch.is_none() || end.epoch.is_none() {
+            return Ok(prefix.offset >= end.offset);
+        }
+        Ok(prefix >= end)
+    }
+
+    /// Returns whether the log has gone on to a later epoch without the anchor. A log that is only behind has not.
+    fn bypasses(&self, anchor: LogEnd) -> Result<bool, Choice> {
+        let has_later_epoch = self.end().is_some_and(|end| end.epoch > anchor.epoch);
+        Ok(has_later_epoch && !self.contains(anchor)?)
+    }
+
+    /// Returns whether the records below `offset` are known to be those of the last leader.
+    fn is_verified_up_to(&self, offset: Offset, anchor: LogEnd) -> Result<bool, Choice> {
+        let ReplicaLog::Online { committed, .. } = self.log else { return Ok(false) };
+        let high_watermark = committed.unwrap_or_default().offset;
+        Ok(high_watermark >= offset || (anchor.offset >= offset && !self.bypasses(anchor)?))
+    }
 }
 
 /// The result of a comparison.
@@ -117,7 +142,7 @@ pub(super) fn choose(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch
     let anchor = anchor(candidates, leaderless_epoch);
     let is_outdated = |it: &Candidate<'_>| it.end().is_some_and(|end| end.epoch.is_some() && end.epoch < anchor.epoch);
     let current: Vec<Candidate<'_>> = candidates.iter().copied().filter(|it| !is_outdated(it)).collect();
-    let winner = match rank(&current) {
+    let winner = match rank(&current, anchor) {
         Ok(Some(winner)) => winner,
         Ok(None) => return None,
         Err(query) => return Some(query),
@@ -166,7 +191,7 @@ fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd
 }
 
 /// Returns the candidate with the best log, if any. Fails with the query that must be sent first.
-fn rank<'a>(candidates: &[Candidate<'a>]) -> Result<Option<Candidate<'a>>, Choice> {
+fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candidate<'a>>, Choice> {
     let (complete, mut others): (Vec<Candidate<'_>>, Vec<_>) = candidates.iter().partition(|it| it.was_complete);
     let Some((fallback, base)) = best(&complete) else {
         if let Some(unreported) = complete.iter().find(|it| it.log == ReplicaLog::Unreported) {
@@ -176,10 +201,12 @@ fn rank<'a>(candidates: &[Candidate<'a>]) -> Result<Option<Candidate<'a>>, Choic
     };
     while let Some((contender, end)) = best(&others) {
         let is_longer = end.offset > base.offset && end.is_ahead_of(base);
-        // An empty log has no epoch that could show a divergence.
-        let is_either_empty = base.epoch.is_none() || end.epoch.is_none();
-        if is_longer && (is_either_empty || contender.end_up_to(base.epoch)? >= base) {
-            return Ok(Some(contender));
+        if is_longer && contender.contains(base)? {
+            // A base that is empty or has lost its tail does not show every divergence.
+            let has_diverged = anchor > base && contender.bypasses(anchor)?;
+            if !has_diverged {
+                return Ok(Some(contender));
+            }
         }
         others.retain(|other| other.node != contender.node);
     }
@@ -193,8 +220,8 @@ fn disputes(rival: &Candidate<'_>, winner: &Candidate<'_>, anchor: LogEnd) -> Re
         return Ok(false);
     }
     if rival_end.epoch.is_none() {
-        // The rival's records were committed and then deleted, so nothing shows whether the winner had the same ones.
-        return Ok(rival.was_complete && !winner.was_complete && anchor.offset < rival_end.offset);
+        // The rival's records were committed and then deleted, so they cannot be compared with the winner's.
+        return Ok(!winner.is_verified_up_to(rival_end.offset, anchor)?);
     }
     let reaches_anchor = rival.end_up_to(winner_end.epoch)? >= anchor;
     if !reaches_anchor {

@@ -147,6 +147,26 @@ fn a_longer_log_is_disputed_if_the_complete_log_is_empty_and_has_no_epoch() {
 }
 
 #[test]
+fn a_longer_log_loses_to_an_emptied_log_whose_last_record_it_never_had() {
+    // Epoch 5 ends at offset 90 in the longer log.
+    for (emptied_at, leader) in [(101, 0), (90, 1)] {
+        let logs = [(log(None, emptied_at, Some(5)), true), (log(Some(6), 148, None), false)];
+        assert_eq!(choose_among(logs), Some(Choice::Leader(NodeId::new(leader))));
+    }
+}
+
+#[test]
+fn a_log_that_has_deleted_the_same_records_as_an_emptied_log_is_not_disputed() {
+    let end = LogEnd { epoch: Some(LeaderEpoch::new(5)), offset: Offset::new(148) };
+    let outcome = |deleted_below| {
+        let committed = Some(LogEnd { epoch: None, offset: Offset::new(deleted_below) });
+        choose_among([(log(None, 101, None), true), (ReplicaLog::Online { end, committed }, true)]).unwrap()
+    };
+    assert_eq!(outcome(101), Choice::Leader(NodeId::new(1)));
+    assert_eq!(outcome(100), Choice::Disputed(NodeId::new(1)), "its disk may be outdated");
+}
+
+#[test]
 fn a_lost_log_is_never_elected() {
     let unreported = |was_complete| choose_among([(ReplicaLog::Lost, true), (ReplicaLog::Unreported, was_complete)]);
     assert_eq!([false, true].map(unreported), [None, Some(Choice::Leader(NodeId::new(1)))]);
