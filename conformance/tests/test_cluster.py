@@ -4,6 +4,7 @@ import pytest
 
 from harness.cluster import faults, network
 from harness.cluster.driver import Violations
+from harness.cluster.history import History
 from harness.cluster.nodes import Cluster
 from harness.cluster.runner import Runner
 
@@ -40,5 +41,31 @@ def test_checks_detect_loss(kafka, partitionable_network, directory):
         runner.start()
         with pytest.raises(Violations):
             for node in cluster.nodes:
-                runner.inject(faults.isolate, node, cluster.check_balanced)
+                runner.inject(isolate_until_replaced, node, cluster.check_balanced)
             runner.finish()
+
+
+def isolate_until_replaced(runner, node):
+    """`faults.isolate` ends when all partitions accept writes, which with acks=1 is before any failover."""
+    peer = next(other for other in runner.cluster.nodes if other is not node)
+
+    def check_replaced():
+        _, partitions = runner.cluster.metadata(peer)
+        return any(leader == node.number for leader, _, _ in partitions.values()) and f"{node} is still a leader"
+
+    with runner.cluster.network.block(faults.links_of(runner, node)):
+        runner.wait_for_records(f"while {node} is isolated")
+        runner.wait(check_replaced, f"while {node} is isolated")
+
+
+@pytest.mark.parametrize(
+    ("producer", "failed", "is_allowed"),
+    [("java-0", 2, True), ("java-0", 1, False), ("java-0", 3, False), ("franz-go-0", 2, False)],
+)
+def test_checks_allow_duplicates_only_right_after_a_failed_record(producer, failed, is_allowed):
+    history = History(set())
+    history.handle(f"failed plain-0 {producer}.{failed}.key TimeoutException")
+    for offset, number in enumerate([1, 2, 3, 4, 3, 4]):
+        history.handle(f"stored plain-0 {offset} {producer}.{number}.key")
+    history.check()
+    assert (not history.violations()) == is_allowed

@@ -63,13 +63,13 @@ def others(runner, node):
     return [other.number for other in runner.cluster.nodes if other is not node]
 
 
+def links_of(runner, node):
+    return [link for other in others(runner, node) for link in ((node.number, other), (other, node.number))]
+
+
 def isolate(runner, node):
     """Partitions the node from all other nodes. Clients can still reach every node."""
-    block(
-        runner,
-        [link for other in others(runner, node) for link in ((node.number, other), (other, node.number))],
-        f"while {node} is isolated",
-    )
+    block(runner, links_of(runner, node), f"while {node} is isolated")
 
 
 def drop_inbound(runner, node):

@@ -17,6 +17,7 @@ class History:
         self.found_violations = defaultdict(list)  # (partition, kind) -> messages
         self.counts = Counter()
         self.acked = defaultdict(set)  # partition -> acknowledged records
+        self.failed = set()  # (partition, producer, sequence) of the records that a producer has given up on
         self.last_acked_send_ms = Counter()  # partition -> latest send time of an acknowledged record
         self.observed = defaultdict(dict)  # partition -> offset -> record, from acks and reads
         self.stored = defaultdict(list)  # partition -> [(offset, record)], from the final read
@@ -64,7 +65,9 @@ class History:
             self.observe(partition, int(offset), record)
 
     def on_failed(self, partition, record, error):
-        """A failed record may or may not be in the log, so there is nothing to check."""
+        """A failed record may or may not be in the log."""
+        producer, number, _ = record.split(".")
+        self.failed.add((partition, producer, int(number)))
 
     def on_note(self, *words):
         """Notes are free text for a person who reads the events file, so there is nothing to check."""
@@ -172,11 +175,16 @@ class History:
                 )
 
     def check_order(self, partition, rows):
-        """Checks that each producer's records appear once and in the order in which they were sent."""
+        """Checks that each producer's records appear once and in the order in which they were sent.
+
+        When the Java producer gives up on a batch, it bumps its epoch and sends the following batches again with new
+        sequence numbers. No broker can recognize those as retries, so its records may start over at exactly that point.
+        """
         last, before = {}, -1
         for offset, record in rows:
             producer, number, _ = record.split(".")
-            if int(number) <= last.get(producer, 0):
+            may_start_over = producer.startswith("java") and (partition, producer, int(number) - 1) in self.failed
+            if int(number) <= last.get(producer, 0) and not may_start_over:
                 self.add_violation(
                     "order",
                     partition,
