@@ -1,6 +1,5 @@
 //! HTTP/1.1 requests, with or without TLS, to the first of several equivalent servers that responds.
 
-use std::fmt::Display;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -46,10 +45,10 @@ impl HttpClient {
                 Err(failure) => failure,
             };
             match &failure {
-                HttpError::Invalid(reason) => return Err(invalid_request(reason)),
                 HttpError::Tls(_) => kind = ErrorKind::Tls,
                 HttpError::TimedOut(_) => kind = ErrorKind::TimedOut,
-                HttpError::Connect(_) | HttpError::ConnectTimedOut | HttpError::Exchange(_) => {}
+                HttpError::Invalid(_) | HttpError::Connect(_) | HttpError::ConnectTimedOut | HttpError::Exchange(_) => {
+                }
             }
             reasons.push(format!("{}: {failure}", self.urls[0]));
             if failure.may_be_executed() && *method == Method::DELETE {
@@ -108,6 +107,6 @@ impl HttpClient {
     }
 }
 
-pub(super) fn invalid_request(error: impl Display) -> Error {
+pub(super) fn invalid_request(error: hyper::http::Error) -> Error {
     Error::new(ErrorKind::Invalid, "cannot build the request to the schema registry").why(error)
 }

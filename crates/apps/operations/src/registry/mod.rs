@@ -235,6 +235,10 @@ impl Transport {
 /// Escapes a subject for use in a path or a query.
 pub fn escape(subject: &str) -> String {
     const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+    // A URL cannot have these segments, so use the name that is qualified with the default context.
+    if matches!(subject, "." | "..") {
+        return escape(&format!(":.:{subject}"));
+    }
     utf8_percent_encode(subject, ESCAPED).to_string()
 }
 

@@ -74,6 +74,16 @@ fn versions_are_registered_listed_printed_and_deleted() {
 }
 
 #[test]
+fn subjects_that_look_like_relative_paths_are_listed_and_deleted() {
+    let it = Fixture::new();
+    for subject in [".", ".."] {
+        it.run(&format!("schema register ./order.avsc -s {subject}")).success();
+        assert_eq!(it.item("schema list")["subject"], subject);
+        it.run(&format!("schema delete {subject} --yes")).success();
+    }
+}
+
+#[test]
 fn check_and_register_explain_an_incompatibility() {
     let it = Fixture::new();
     assert!(it.run("schema check ./order.avsc -s s").stderr.contains("has no versions"));
