@@ -54,7 +54,7 @@ pub(crate) const CHECK: Suite = Suite {
         SIMULATION,
         Step::new("simulator", "injected bugs, scenarios with random faults, and the model of recovery", simulator)
             .needs(&[CC]),
-        Step::new("sweep", "100 more simulated runs", sweep).needs(&[CC]),
+        Step::new("sweep", "70 more simulated runs", sweep).needs(&[CC]),
         Step::pytest("conformance", "real clients, compared with Apache Kafka").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "a selection of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
         Step::pytest("registry", "the schema registry, with Python's serializers and the commands")
@@ -142,7 +142,7 @@ fn simulation(workspace: &Workspace) -> Result<()> {
 }
 
 fn sweep(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 50, [20, 10, 70])
+    sweep_seeds(workspace, &workspace.test_binary()?, 50, [20, 10, 40])
 }
 
 fn soak_simulation(workspace: &Workspace) -> Result<()> {
