@@ -88,6 +88,25 @@ impl Candidate<'_> {
         }
     }
 
+    const fn committed(&self) -> Option<LogEnd> {
+        match self.log {
+            ReplicaLog::Online { committed, .. } => committed,
+            ReplicaLog::Lost | ReplicaLog::Unreported => None,
+        }
+    }
+
+    /// Returns the epoch of the last record, if it is known. The record may be deleted.
+    fn last_epoch(&self) -> Option<LeaderEpoch> {
+        self.end()?.epoch.or_else(|| self.committed()?.epoch)
+    }
+
+    /// Returns the high watermark, unless an older broker has left it out, or has reported only its epoch.
+    fn high_watermark(&self) -> Option<Offset> {
+        let committed = self.committed()?;
+        let has_only_epoch = committed.epoch.is_some() && committed.offset == Offset::ZERO;
+        (!has_only_epoch).then_some(committed.offset)
+    }
+
     /// Returns the end of the records up to `epoch`. Fails with the query that must be sent first.
     fn end_up_to(&self, epoch: Option<LeaderEpoch>) -> Result<LogEnd, Choice> {
         let end = self.end().unwrap_or_default();
@@ -108,17 +127,17 @@ impl Candidate<'_> {
         Ok(prefix >= end)
     }
 
-    /// Returns whether the log has gone on to a later epoch without the anchor. A log that is only behind has not.
-    fn bypasses(&self, anchor: LogEnd) -> Result<bool, Choice> {
+    /// Returns whether the log has a later epoch at the anchor's offset, which proves that it has diverged. The lack
+    /// of the anchor's epoch does not, because compaction can remove a whole epoch before a replica copies the log.
+    fn contradicts(&self, anchor: LogEnd) -> Result<bool, Choice> {
         let has_later_epoch = self.end().is_some_and(|end| end.epoch > anchor.epoch);
-        Ok(has_later_epoch && !self.contains(anchor)?)
+        Ok(has_later_epoch && self.end_up_to(anchor.epoch)?.offset < anchor.offset)
     }
 
     /// Returns whether the records below `offset` are known to be those of the last leader.
     fn is_verified_up_to(&self, offset: Offset, anchor: LogEnd) -> Result<bool, Choice> {
-        let ReplicaLog::Online { committed, .. } = self.log else { return Ok(false) };
-        let high_watermark = committed.unwrap_or_default().offset;
-        Ok(high_watermark >= offset || (anchor.offset >= offset && !self.bypasses(anchor)?))
+        let has_committed = self.high_watermark().map_or(self.was_complete, |high_watermark| high_watermark >= offset);
+        Ok(has_committed || (anchor.offset >= offset && self.contains(anchor)?))
     }
 }
 
@@ -140,7 +159,7 @@ pub(super) enum Choice {
 /// DeleteRecords request.
 pub(super) fn choose(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> Option<Choice> {
     let anchor = anchor(candidates, leaderless_epoch);
-    let is_outdated = |it: &Candidate<'_>| it.end().is_some_and(|end| end.epoch.is_some() && end.epoch < anchor.epoch);
+    let is_outdated = |it: &Candidate<'_>| it.last_epoch().is_some() && it.last_epoch() < anchor.epoch;
     let current: Vec<Candidate<'_>> = candidates.iter().copied().filter(|it| !is_outdated(it)).collect();
     let winner = match rank(&current, anchor) {
         Ok(Some(winner)) => winner,
@@ -203,7 +222,7 @@ fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candi
         let is_longer = end.offset > base.offset && end.is_ahead_of(base);
         if is_longer && contender.contains(base)? {
             // A base that is empty or has lost its tail does not show every divergence.
-            let has_diverged = anchor > base && contender.bypasses(anchor)?;
+            let has_diverged = anchor > base && contender.contradicts(anchor)?;
             if !has_diverged {
                 return Ok(Some(contender));
             }
@@ -217,7 +236,8 @@ fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candi
 fn disputes(rival: &Candidate<'_>, winner: &Candidate<'_>, anchor: LogEnd) -> Result<bool, Choice> {
     let (Some(rival_end), Some(winner_end)) = (rival.end(), winner.end()) else { return Ok(false) };
     if winner_end.epoch.is_none() {
-        return Ok(false);
+        // An unclean election may have abandoned the winner's deleted records, and the rival's may be newer.
+        return Ok(rival.was_complete && !winner.was_complete && rival_end.epoch > winner.last_epoch());
     }
     if rival_end.epoch.is_none() {
         // The rival's records were committed and then deleted, so they cannot be compared with the winner's.

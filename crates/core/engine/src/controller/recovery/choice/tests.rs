@@ -167,6 +167,33 @@ fn a_log_that_has_deleted_the_same_records_as_an_emptied_log_is_not_disputed() {
 }
 
 #[test]
+fn a_complete_log_of_an_older_broker_is_not_disputed_for_lack_of_a_high_watermark() {
+    let end = LogEnd { epoch: Some(LeaderEpoch::new(5)), offset: Offset::new(148) };
+    for committed in [None, Some(LogEnd { offset: Offset::ZERO, ..end })] {
+        let logs = [(ReplicaLog::Online { end, committed }, true), (log(None, 101, None), false)];
+        assert_eq!(choose_among(logs), Some(Choice::Leader(NodeId::new(0))));
+    }
+}
+
+#[test]
+fn an_emptied_log_from_before_an_unclean_election_is_not_elected() {
+    let outcome = |committed_epoch, deleted_epoch| {
+        choose_among([(log(Some(6), 148, committed_epoch), true), (log(None, 1000, deleted_epoch), false)]).unwrap()
+    };
+    assert_eq!(outcome(Some(6), Some(5)), Choice::Leader(NodeId::new(0)));
+    assert_eq!(outcome(None, Some(5)), Choice::Disputed(NodeId::new(1)));
+    assert_eq!(outcome(Some(6), None), Choice::Disputed(NodeId::new(1)));
+    assert_eq!(outcome(Some(6), Some(6)), Choice::Leader(NodeId::new(1)), "the complete log has lost its tail");
+}
+
+#[test]
+fn a_log_that_may_have_lost_the_anchor_to_compaction_is_disputed() {
+    let mut replicas = replicas(&[(&[], true), (&[4, 5], false), (&[4, 4, 6], false)]);
+    replicas[1].committed = 2;
+    assert_eq!(compare(&replicas, MUCH_LATER), (2, true));
+}
+
+#[test]
 fn a_lost_log_is_never_elected() {
     let unreported = |was_complete| choose_among([(ReplicaLog::Lost, true), (ReplicaLog::Unreported, was_complete)]);
     assert_eq!([false, true].map(unreported), [None, Some(Choice::Leader(NodeId::new(1)))]);

@@ -75,9 +75,12 @@ impl Crashed {
         self.elected().is_some_and(|at| !is_intact(&self.disks[at]))
     }
 
-    /// Returns whether the controller waits for an operator, although no record is deleted and no logs have diverged.
+    /// Returns whether the controller waits for an operator, although no logs have diverged, and every replica knows
+    /// that the deleted records were committed.
     pub(super) fn disputes_without_cause(&self) -> bool {
-        self.disks.iter().all(|disk| disk.log.start == 0) && !self.has_diverged() && self.elected().is_none()
+        let deleted_below = self.disks.iter().map(|disk| disk.log.start).max().unwrap();
+        let is_comparable = self.disks.iter().all(|disk| disk.log.high_watermark >= deleted_below);
+        is_comparable && !self.has_diverged() && self.elected().is_none()
     }
 
     pub(super) fn has_diverged(&self) -> bool {
