@@ -25,6 +25,7 @@ fn full_file_system_rejects_only_writes() {
 }
 
 #[test]
+#[cfg_attr(ottla_portable, ignore = "the fallback cannot preallocate, so it has no reserve")]
 fn reserve_works_on_a_real_file_system() {
     on_tmpfs("reserve_works_on_a_real_file_system", "2m", crate::reserve::restart_and_delete_on_a_full_disk);
 }
