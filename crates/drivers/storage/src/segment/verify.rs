@@ -180,9 +180,14 @@ impl Verifier {
             if previous.is_none()
                 && let Some(epoch) = epoch
                 && let Some(next_epoch) = next.leader_epoch
-                && epoch.get() - next_epoch.get() >= MAX_EPOCH_STEP
+                && epoch > next_epoch
             {
-                return false;
+                // During recovery, the cache ends with the preceding batch, so it stands in for that neighbour.
+                let is_uncached = own.base_offset >= self.expected.epochs_end;
+                let next_fits = self.expected.epochs.latest().is_some_and(|latest| latest <= next_epoch);
+                if (is_uncached && next_fits) || epoch.get() - next_epoch.get() >= MAX_EPOCH_STEP {
+                    return false;
+                }
             }
         }
         let epoch = epoch.unwrap_or(LeaderEpoch::new(0));

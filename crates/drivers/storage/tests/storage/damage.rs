@@ -68,6 +68,26 @@ fn recovery_does_not_accept_a_wrong_leader_epoch_that_no_checkpoint_covers() {
 }
 
 #[test]
+fn raised_leader_epoch_at_the_start_of_a_segment_does_not_change_the_epochs_of_other_batches() {
+    let batch_bytes = batch(0, &[1]).bytes.len();
+    let config = LogConfig { segment_bytes: (2 * batch_bytes).try_into().unwrap(), ..config() };
+    for epoch_byte in 12..16 {
+        let disk = MemDisk::new(1);
+        let node = Harness::on(&disk).start();
+        open(&node, config.clone());
+        for offset in 0..4 {
+            append(&node, vec![batch(offset, &[1])]).unwrap();
+        }
+        disk.flip_bit(Path::new("/data/d0/t-0/00000000000000000002.log"), epoch_byte, 0).unwrap();
+        let node = Harness::on(&disk.crash(CrashKind::Process)).start();
+        let state = open(&node, config.clone());
+        assert_eq!(state.derived.epochs().entries(), [(LeaderEpoch::new(0), at(0))], "byte {epoch_byte}");
+        let read = node.load_records(LOG, at(2), 1);
+        assert_eq!(read.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "byte {epoch_byte}");
+    }
+}
+
+#[test]
 fn damaged_header_of_an_old_batch_does_not_corrupt_a_read_of_recent_ones() {
     let source = Replica::new(Topic::Plain);
     let file = &source.files(".log")[1];
