@@ -106,14 +106,14 @@ impl Model for Partition {
                 "a dispute has a cause",
                 |_, state| !matches!(state, State::Crashed(crashed) if crashed.disputes_without_cause()),
             ),
-            Property::sometimes(
-                "a divergence is settled",
-                |_, state| matches!(state, State::Crashed(crashed) if crashed.has_diverged() && crashed.elected().is_some()),
-            ),
-            Property::sometimes(
-                "a divergence is disputed",
-                |_, state| matches!(state, State::Crashed(crashed) if crashed.has_diverged() && crashed.elected().is_none()),
-            ),
+            Property::sometimes("a divergence is settled", |_, state| match state {
+                State::Running(_) => false,
+                State::Crashed(crashed) => crashed.has_diverged() && crashed.elected().is_some(),
+            }),
+            Property::sometimes("a divergence is disputed", |_, state| match state {
+                State::Running(_) => false,
+                State::Crashed(crashed) => crashed.has_diverged() && crashed.elected().is_none(),
+            }),
         ]
     }
 }
