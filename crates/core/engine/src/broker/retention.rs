@@ -11,7 +11,7 @@ use ottla_protocol::log::{DiskJob, LogId};
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::primitives::time::Mono;
-use crate::replica::Replicas;
+use crate::replica::{Replica, Replicas, RetentionBy};
 
 /// The number of replicas that one step visits.
 const SLICE_REPLICAS: usize = 500;
@@ -63,8 +63,8 @@ pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
     if replica.next_offset() > Offset::ZERO {
         let now = cx.now.wall;
         let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
-        let uploaded_end = if replica.is_tiered() { replica.stored_end() } else { Offset::ZERO };
-        cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, uploaded_end }));
+        let limits = replica.retention_limits(retention_by(replica, cx));
+        cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, limits }));
     }
     // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
     if replica.has_verifications()
@@ -72,4 +72,13 @@ pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
     {
         replica.expire_verifications(cx.now.mono);
     }
+}
+
+/// A follower leaves retention to its leader for as long as it knows that it is in sync.
+fn retention_by(replica: &Replica, cx: &Context<'_>) -> RetentionBy {
+    if replica.is_leader() || replica.leader().is_none() || cx.may_be_fenced {
+        return RetentionBy::Replica;
+    }
+    let is_in_sync = cx.image.partition(replica.log).is_some_and(|it| it.isr.contains(&cx.config.node_id));
+    if is_in_sync { RetentionBy::Leader } else { RetentionBy::Replica }
 }

@@ -42,7 +42,7 @@ pub(crate) struct Context<'a> {
     pub(crate) config: &'a Arc<NodeConfig>,
     pub(crate) image: &'a Arc<Image>,
     /// Whether the controller may have given the node's partitions to other brokers without the node knowing it yet,
-    /// because the node has lost contact with it or has asked it for a controlled shutdown.
+    /// because the node has lost contact with it or has asked it for a controlled shutdown (ADR 0031).
     pub(crate) may_be_fenced: bool,
     pub(crate) effects: &'a mut Effects,
     pub(crate) events: Events<'a>,

@@ -4,30 +4,19 @@ use alloc::format;
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_protocol::ids::{Offset, ProducerIdAndEpoch, Sequence};
 use ottla_protocol::log::{AppendReport, DiskJob, LogWrite, PendingBatch, SequenceCheck};
 use ottla_protocol::records::{CheckedBatch, TimestampType, end_txn_batch};
 
 use super::Replica;
-use super::acks::{Acked, Acks, AppendError, Completion, Waiter};
-use super::progress::{Advance, WrittenAppend};
-use super::transactions::{Marker, TransactionCheck};
+use super::progress::Advance;
+use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};
+use super::state::tail::InFlight;
+use super::state::verifications::{Guard, Marker, TransactionCheck};
+use super::state::watermarks::WrittenAppend;
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::event::{Cause, EventKind, Events};
-use crate::primitives::time::Now;
-
-/// An append whose result the storage has not reported yet.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct InFlight {
-    pub(super) base: Offset,
-    pub(super) end: Offset,
-    pub(super) size_bytes: u32,
-    /// The batch's producer id, if the producer is idempotent and this replica appends the batch as the leader.
-    pub(super) producer_id: Option<ProducerId>,
-    /// Whether this replica fetched the batches as a follower.
-    pub(super) is_fetched: bool,
-    pub(super) cause: Cause,
-}
+use crate::primitives::time::{Mono, Now};
 
 /// A batch for the leader to append.
 #[derive(Debug)]
@@ -73,22 +62,22 @@ impl Replica {
     ) -> Result<(), AppendError> {
         self.check_appendable(acks)?;
         let summary = batch.summary;
-        let base_offset = self.next_offset;
+        let base_offset = self.next_offset();
         if expected_offset.is_some_and(|expected| expected != base_offset) {
             return Err(ErrorCode::OffsetOutOfRange.into());
         }
         let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
-        let state = summary.producer.and_then(|producer| self.unwritten.producer(producer.id, &self.derived));
-        self.check_transaction(&summary, &check, state.as_ref())?;
+        let state = summary.producer.and_then(|producer| self.tail.producer(producer.id, &self.derived));
+        self.verifications.check_transaction(&summary, &check, state.as_ref())?;
         if state.is_none() {
             self.verifications.check_first_batch(&summary, now.mono)?;
         }
         let marker = if let TransactionCheck::Marker(marker) = &check { Some(&marker.end) } else { None };
-        match self.unwritten.admit(&summary, marker, base_offset..end, state).map_err(|error| error.code())? {
+        match self.tail.admit(&summary, marker, end, state, waiter.cause()).map_err(|error| error.code())? {
             SequenceCheck::Duplicate { base_offset, timestamp } => {
                 let acked = Acked { base_offset, log_append_time: Some(timestamp), is_duplicate: true };
                 let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
-                self.wait(end, acks, waiter, Ok(acked));
+                self.waiters.wait(end, acks, waiter, Ok(acked));
                 self.acknowledge(done);
             }
             // The batch is a duplicate, but it is so old that its offset is no longer known. A correct producer sends
@@ -96,31 +85,22 @@ impl Replica {
             // still in flight to the unresponsive old leader, and then retries this batch. If the current leader epoch
             // starts at offset 0, no earlier leader can have written the batch. The request is then a client bug, and
             // gets the same error as in Apache Kafka.
-            SequenceCheck::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
+            SequenceCheck::OldDuplicate { .. } if self.role.epoch_start() == Offset::ZERO => {
                 return Err(ErrorCode::OutOfOrderSequenceNumber.into());
             }
             // OUT_OF_ORDER_SEQUENCE_NUMBER would make the Java producer write the batch again under a new producer
             // epoch, so return DUPLICATE_SEQUENCE_NUMBER instead. Clients treat that as success, so the response must
             // wait until `acks` is satisfied.
             SequenceCheck::OldDuplicate { before } => {
-                self.wait(before, acks, waiter, Err(ErrorCode::DuplicateSequenceNumber));
+                self.waiters.wait(before, acks, waiter, Err(ErrorCode::DuplicateSequenceNumber));
                 self.acknowledge(done);
             }
             SequenceCheck::New => {
-                self.next_offset = end;
                 self.verifications.on_appended(&summary, &check);
-                self.in_flight.push_back(InFlight {
-                    base: base_offset,
-                    end,
-                    size_bytes: summary.size_bytes,
-                    producer_id: summary.producer.map(|producer| producer.id),
-                    is_fetched: false,
-                    cause: waiter.cause(),
-                });
                 let log_append_time =
                     (summary.timestamp_type == TimestampType::LogAppendTime).then_some(summary.max_timestamp);
-                self.wait(end, acks, waiter, Ok(Acked { base_offset, log_append_time, is_duplicate: false }));
-                let leader_epoch = self.leader_epoch;
+                self.waiters.wait(end, acks, waiter, Ok(Acked { base_offset, log_append_time, is_duplicate: false }));
+                let leader_epoch = self.leader_epoch();
                 let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
                 effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
             }
@@ -135,21 +115,13 @@ impl Replica {
         }
         // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
         // duplicate one of them, which cannot be detected until they are written.
-        if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
+        if self.tail.oldest().is_some_and(|oldest| oldest.is_fetched) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         if acks == Acks::All && !self.has_min_isr() {
             return Err(ErrorCode::NotEnoughReplicas);
         }
         Ok(())
-    }
-
-    fn wait(&mut self, end: Offset, acks: Acks, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
-        match acks {
-            // Even `acks=0` waits for the write, because the connection must be closed if the write fails.
-            Acks::None | Acks::Leader => self.leader_acks.wait(end, waiter, outcome),
-            Acks::All => self.all_acks.wait(end, waiter, outcome),
-        }
     }
 
     /// Handles the completion of the oldest in-flight append.
@@ -161,9 +133,9 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        // A failed append clears `in_flight`, because the storage rejects all later appends until the log is reopened.
-        // A report of a successful append is therefore unexpected while `in_flight` is empty.
-        let oldest = self.in_flight.pop_front();
+        // A failed append abandons all later ones, because the storage rejects them until the log is reopened.
+        // A report of a successful append is therefore unexpected while none is in flight.
+        let oldest = self.tail.oldest();
         let written = format_args!("offsets {}..{} were written", report.base_offset, report.log_end_offset);
         let Some(append) = self.expect_report(oldest, written, done, events) else { return Advance::default() };
         if report.base_offset != append.base || report.log_end_offset != append.end {
@@ -174,14 +146,10 @@ impl Replica {
             self.on_violation("storage-mismatch", detail, done, events);
             return Advance::default();
         }
-        self.recent_appends.on_append(self.log_end_offset, now.mono);
-        self.log_end_offset = append.end;
-        if let Some(id) = append.producer_id {
-            self.unwritten.written(id, append.end);
-        }
+        self.tail.on_written(now.mono);
         self.report_append(&append, report, events);
-        let needs_flush = self.requires_flush(append.end);
-        self.awaiting_flush.push_back(WrittenAppend { end: append.end, size_bytes: report.size_bytes, needs_flush });
+        let needs_flush = self.flusher.is_required(append.end, &self.config.log);
+        self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes: report.size_bytes, needs_flush });
         self.flush_if_due(now, effects);
         let cause = Cause::Event(self.last_append_event);
         let advance = self.advance_offsets(cause, now, done, effects, events);
@@ -192,13 +160,13 @@ impl Replica {
         if report.rolled {
             events.report(append.cause, || EventKind::LogRolled {
                 part: self.name.clone(),
-                node: self.node,
+                node: self.role.node(),
                 segment: report.segment_base,
             });
         }
         self.last_append_event = events.report(append.cause, || EventKind::LogAppended {
             part: self.name.clone(),
-            node: self.node,
+            node: self.role.node(),
             base: append.base,
             last: Offset::new(append.end.get() - 1),
             leo: append.end,
@@ -207,6 +175,30 @@ impl Replica {
             producer_id: append.producer_id,
             is_fetched: append.is_fetched,
         });
+    }
+
+    /// Starts the verification of a producer's batch (KIP-890), unless it needs none.
+    pub(crate) fn begin_verification(
+        &mut self,
+        producer: ProducerIdAndEpoch,
+        base_sequence: Option<Sequence>,
+        now: Mono,
+    ) -> Option<Guard> {
+        let state = self.tail.producer(producer.id, &self.derived);
+        self.verifications.begin(producer, base_sequence, state.as_ref(), now)
+    }
+
+    /// Forgets a verification that the coordinator has rejected.
+    pub(crate) fn cancel_verification(&mut self, producer: ProducerIdAndEpoch, guard: Guard) {
+        self.verifications.cancel(producer, guard);
+    }
+
+    pub(crate) fn has_verifications(&self) -> bool {
+        !self.verifications.is_empty()
+    }
+
+    pub(crate) fn expire_verifications(&mut self, now: Mono) {
+        self.verifications.expire(now);
     }
 }
 

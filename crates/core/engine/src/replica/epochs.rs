@@ -23,14 +23,14 @@ impl Replica {
     ) -> Result<Option<OffsetAndEpoch>, ErrorCode> {
         // On a follower, an offset past the log end is out of range but does not imply divergence, because the follower
         // may simply lag behind the consumer.
-        if from < self.log_start_offset || (from > self.log_end_offset && !self.is_leader()) {
+        if from < self.log_start_offset() || (from > self.log_end_offset() && !self.is_leader()) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         if let Some(last_epoch) = last_epoch {
             let found = if self.is_leader() {
                 self.end_offset_for(last_epoch)
             } else {
-                self.derived.with_epochs(|epochs| epochs.end_offset_for(last_epoch, self.log_end_offset))
+                self.derived.with_epochs(|epochs| epochs.end_offset_for(last_epoch, self.log_end_offset()))
             };
             let found = found.ok_or(ErrorCode::OffsetOutOfRange)?;
             if found.leader_epoch < last_epoch || found.end_offset < from {
@@ -42,7 +42,7 @@ impl Replica {
 
     /// Returns the largest epoch at or below `requested`, and its end offset. See [`EpochCache::end_offset_for`].
     pub(crate) fn end_offset_for(&self, requested: LeaderEpoch) -> Option<OffsetAndEpoch> {
-        self.with_leader_epochs(|epochs| epochs.end_offset_for(requested, self.log_end_offset))
+        self.with_leader_epochs(|epochs| epochs.end_offset_for(requested, self.log_end_offset()))
     }
 
     /// Returns the leader epoch of the record at `offset`, or of the next record if `offset` is the log end offset.
@@ -56,19 +56,22 @@ impl Replica {
     /// empty log, returns no epoch and the log end offset.
     pub(crate) fn written_epoch_end(&self, requested: LeaderEpoch) -> (Option<LeaderEpoch>, Offset) {
         let mut epochs = self.derived.with_epochs(EpochCache::clone);
-        epochs.truncate_start(self.log_start_offset);
-        epochs.truncate_end(self.log_end_offset);
+        epochs.truncate_start(self.log_start_offset());
+        epochs.truncate_end(self.log_end_offset());
         if let Some(last) = epochs.latest()
-            && let Some(found) = epochs.end_offset_for(requested.min(last), self.log_end_offset)
+            && let Some(found) = epochs.end_offset_for(requested.min(last), self.log_end_offset())
         {
             return (Some(found.leader_epoch), found.end_offset);
         }
-        (None, self.log_end_offset)
+        (None, self.log_end_offset())
     }
 
     /// Returns the leader epoch of the last record that this replica knows to be committed, even if it is deleted.
     pub(crate) fn committed_epoch(&self) -> Option<LeaderEpoch> {
-        self.epoch_below(self.high_watermark)
+        if self.high_watermark() == self.bounds.start() {
+            return self.bounds.epoch_before_start();
+        }
+        self.epoch_below(self.high_watermark())
     }
 
     /// Returns the leader epoch of the record before `end`, if the epoch cache covers it.
@@ -79,12 +82,12 @@ impl Replica {
 
     fn with_leader_epochs<T>(&self, read: impl FnOnce(&EpochCache) -> T) -> T {
         // Clamp the start of the current epoch, because the log start offset may have advanced past it.
-        let start = self.leader_epoch_start.max(self.log_start_offset);
+        let start = self.role.epoch_start().max(self.log_start_offset());
         self.derived.with_epochs(|epochs| {
-            let mut epochs = epochs.as_leader(self.leader_epoch, start, self.log_end_offset);
+            let mut epochs = epochs.as_leader(self.leader_epoch(), start, self.log_end_offset());
             // Unlike Apache Kafka's cache, that of an emptied log also covers its last deleted record.
-            if epochs.entries().first().is_some_and(|(_, first)| *first < self.log_start_offset) {
-                epochs.to_mut().truncate_start(self.log_start_offset);
+            if epochs.entries().first().is_some_and(|(_, first)| *first < self.log_start_offset()) {
+                epochs.to_mut().truncate_start(self.log_start_offset());
             }
             read(&epochs)
         })

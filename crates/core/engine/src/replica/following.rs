@@ -6,14 +6,14 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
 use ottla_protocol::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 use ottla_protocol::records::{BatchError, batches};
 
 use super::Replica;
-use super::acks::Completion;
-use super::append::InFlight;
 use super::progress::Advance;
+use super::state::acks::Completion;
+use super::state::tail::InFlight;
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::event::{Cause, Events};
 use crate::primitives::time::Now;
@@ -45,22 +45,22 @@ impl Replica {
     pub(crate) fn fetch_position(&self) -> Option<FetchPosition> {
         let is_ready = self.is_online()
             && !self.is_leader()
-            && self.in_flight.is_empty()
-            && self.ackable_offset == self.next_offset
+            && self.tail.in_flight_count() == 0
+            && self.watermarks.ackable_offset() == self.next_offset()
             && !self.is_reopening()
-            && self.restart_epoch != Some(self.leader_epoch)
-            && !self.is_truncation_postponed;
+            && !self.awaits_restart()
+            && !self.flusher.delays_truncation();
         is_ready.then(|| FetchPosition {
-            from: self.next_offset,
+            from: self.next_offset(),
             last_epoch: self.last_epoch(),
-            log_start_offset: self.log_start_offset,
-            leader_epoch: self.leader_epoch,
+            log_start_offset: self.log_start_offset(),
+            leader_epoch: self.leader_epoch(),
         })
     }
 
     /// Returns the epoch of the last record, ignoring epochs that have no records.
     fn last_epoch(&self) -> Option<LeaderEpoch> {
-        if self.log_start_offset < self.log_end_offset { self.epoch_below(self.log_end_offset) } else { None }
+        if self.log_start_offset() < self.log_end_offset() { self.epoch_below(self.log_end_offset()) } else { None }
     }
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
@@ -78,7 +78,7 @@ impl Replica {
     ///
     /// Fails if the batches are malformed or overlap this log. Nothing is appended, and the caller should fetch again.
     pub(crate) fn append_fetched(&mut self, bytes: &Bytes, now: Now, effects: &mut Effects) -> Result<(), String> {
-        let mut end = self.next_offset;
+        let mut end = self.next_offset();
         let mut pending = Vec::new();
         let mut size_bytes = 0;
         let mut new_start = None;
@@ -92,15 +92,15 @@ impl Replica {
             let base_offset = header.base_offset;
             let next = header.next_offset();
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
-            if leader_epoch > self.leader_epoch {
+            if leader_epoch > self.leader_epoch() {
                 break;
             }
             if base_offset < end {
-                let is_empty = pending.is_empty() && self.log_start_offset == self.log_end_offset;
+                let is_empty = pending.is_empty() && self.log_start_offset() == self.log_end_offset();
                 // The local log must be damaged, because it ends inside one of the leader's batches. Truncate the log,
                 // or every fetch would return the same batch again.
                 if !is_empty && pending.is_empty() && next > end {
-                    self.truncate(base_offset.max(self.log_start_offset), effects);
+                    self.truncate(base_offset.max(self.log_start_offset()), effects);
                 }
                 if !is_empty || next <= end {
                     return Err(format!(
@@ -116,15 +116,13 @@ impl Replica {
         let Some(first) = pending.first() else { return Ok(()) };
         let base = first.base_offset;
         if let Some(start) = new_start {
-            if self.postpone_truncation() {
+            if self.flusher.postpone_truncation() {
                 return Ok(());
             }
-            self.log_start_target.raise(self.log_start_offset);
             self.truncate_fully_and_start_at(start, effects);
         }
-        self.next_offset = end;
-        let cause = self.leader.map_or(Cause::Node, Cause::Leader);
-        self.in_flight.push_back(InFlight { base, end, size_bytes, producer_id: None, is_fetched: true, cause });
+        let cause = self.leader().map_or(Cause::Node, Cause::Leader);
+        self.tail.push(InFlight { base, end, size_bytes, producer_id: None, is_fetched: true, cause });
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches: pending, now: now.wall })));
         Ok(())
     }
@@ -140,7 +138,7 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        self.leader_high_watermark = up_to;
+        self.role.on_leader_high_watermark(up_to);
         self.advance_offsets(Cause::Node, now, done, effects, events)
     }
 
@@ -148,7 +146,7 @@ impl Replica {
     /// truncates to the end of an earlier epoch, and the next fetch compares the logs again. Returns `false` if there
     /// is nothing to truncate, which means that the leader's response is inconsistent.
     pub(crate) fn truncate_to_diverging_epoch(&mut self, diverging: OffsetAndEpoch, effects: &mut Effects) -> bool {
-        let end = self.log_end_offset;
+        let end = self.log_end_offset();
         let own = self.derived.with_epochs(|epochs| epochs.end_offset_for(diverging.leader_epoch, end));
         let to = match own {
             Some(own) if own.leader_epoch == diverging.leader_epoch => own.end_offset.min(diverging.end_offset),
@@ -169,12 +167,19 @@ impl Replica {
     /// watermark, this replica could then commit records that the leader never had. The reset loses no record, because
     /// this whole log is below the leader's log start offset. Like any reset, it clears the producer state.
     pub(crate) fn reset_if_unverifiable(&mut self, leader_log_start: Offset, effects: &mut Effects) -> bool {
-        let end = self.log_end_offset;
+        let end = self.log_end_offset();
         let is_unverifiable =
-            end <= leader_log_start && self.high_watermark < end && self.last_epoch() != Some(self.leader_epoch);
+            end <= leader_log_start && self.high_watermark() < end && self.last_epoch() != Some(self.leader_epoch());
         if is_unverifiable {
             self.truncate_fully_and_start_at(leader_log_start, effects);
         }
         is_unverifiable
+    }
+
+    /// Returns whether this replica is a follower in `isr`, and `isr` would satisfy `min.insync.replicas` without it.
+    pub(crate) fn is_dispensable_follower(&self, isr: &[NodeId]) -> bool {
+        !self.is_leader()
+            && isr.contains(&self.role.node())
+            && isr.len() > (self.config.min_insync_replicas as usize).max(1)
     }
 }

@@ -6,10 +6,11 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 use ottla_protocol::log::LogId;
 
-use super::acks::Completion;
-use super::leadership::{FollowerPosition, JoinCondition};
+use super::Replica;
 use super::progress::Advance;
-use super::{Leadership, Replica};
+use super::state::acks::Completion;
+use super::state::leadership::{FollowerPosition, JoinCondition, Leadership};
+use super::state::role::IsrOutcome;
 use crate::interface::effect::Effects;
 use crate::interface::event::{Cause, Events};
 use crate::primitives::time::Now;
@@ -25,17 +26,6 @@ pub(crate) struct IsrProposal {
     pub(crate) isr: Vec<(NodeId, Option<BrokerEpoch>)>,
 }
 
-/// The controller's decision on an ISR proposal.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum IsrOutcome {
-    /// The controller committed this ISR.
-    Changed { leader_epoch: LeaderEpoch, partition_epoch: PartitionEpoch, isr: Vec<NodeId> },
-    /// The proposal was definitely not committed. The leader may make another one.
-    Rejected,
-    /// The leader's partition state is stale. It must wait for newer metadata.
-    Outdated,
-}
-
 impl Replica {
     /// Records a follower's fetch offset as its log end offset, and advances the high watermark if possible.
     pub(crate) fn on_follower_fetch(
@@ -47,26 +37,26 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let leader_end = self.log_end_offset;
-        let has_changed = self.leadership.as_mut().is_some_and(|it| it.on_fetch(position, leader_end, now.mono));
+        let leader_end = self.log_end_offset();
+        let has_changed = self.role.leadership_mut().is_some_and(|it| it.on_fetch(position, leader_end, now.mono));
         if has_changed { self.advance_offsets(cause, now, done, effects, events) } else { Advance::default() }
     }
 
     /// Returns whether the leader has already recorded this follower position. If so, further fetches at the position
     /// only update timestamps, as long as this replica does not change.
     pub(crate) fn has_recorded(&self, position: FollowerPosition) -> bool {
-        self.leadership.as_ref().is_some_and(|it| it.has_recorded(position))
+        self.role.leadership().is_some_and(|it| it.has_recorded(position))
     }
 
     /// Returns whether this replica is the leader, and a follower may time out or join the ISR.
     pub(crate) fn needs_isr_check(&self) -> bool {
         self.has_followers()
-            && self.leadership.as_ref().is_some_and(|it| it.depends_on_time(self.node, self.log_end_offset))
+            && self.role.leadership().is_some_and(|it| it.depends_on_time(self.role.node(), self.log_end_offset()))
     }
 
     /// Returns whether this replica is the leader and `node` is one of its followers.
     pub(crate) fn has_follower(&self, node: NodeId) -> bool {
-        self.leadership.as_ref().is_some_and(|it| it.has_follower(node))
+        self.role.leadership().is_some_and(|it| it.has_follower(node))
     }
 
     /// Updates a follower's ISR eligibility, and advances the high watermark if possible.
@@ -79,7 +69,7 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let has_changed = self.leadership.as_mut().is_some_and(|it| it.on_broker_changed(node, is_eligible));
+        let has_changed = self.role.leadership_mut().is_some_and(|it| it.on_broker_changed(node, is_eligible));
         if has_changed { self.advance_offsets(Cause::Node, now, done, effects, events) } else { Advance::default() }
     }
 
@@ -89,18 +79,18 @@ impl Replica {
             return None;
         }
         // An ISR member can be elected, so it needs all committed records and all records from earlier epochs.
-        let min_end_offset = self.high_watermark.max(self.leader_epoch_start);
+        let min_end_offset = self.high_watermark().max(self.role.epoch_start());
         // Below `min.insync.replicas`, a follower must also catch up with the log end offset, because the high
         // watermark stalls while `acks=1` writes continue. If a follower joined at the high watermark, its node would
         // report ready without having those writes. Restarting the leader would then lose them.
         let join = JoinCondition { min_end_offset, must_be_caught_up: !self.has_min_isr() };
-        let leader = (self.node, broker_epoch);
-        let end = self.log_end_offset;
-        let lag_ms = self.lag_time_max_ms;
-        let isr = self.leadership.as_mut()?.propose(leader, self.log_start_offset..end, join, now.mono, lag_ms)?;
+        let leader = (self.role.node(), broker_epoch);
+        let offsets = self.log_start_offset()..self.log_end_offset();
+        let lag_ms = self.role.lag_time_max_ms();
+        let isr = self.role.leadership_mut()?.propose(leader, offsets, join, now.mono, lag_ms)?;
         let log = self.log;
-        let leader_epoch = self.leader_epoch;
-        let partition_epoch = self.partition_epoch;
+        let leader_epoch = self.leader_epoch();
+        let partition_epoch = self.role.partition_epoch();
         Some(IsrProposal { log, leader_epoch, partition_epoch, isr })
     }
 
@@ -115,20 +105,8 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        if based_on != self.partition_epoch {
+        if !self.role.on_isr_outcome(based_on, outcome) {
             return Advance::default();
-        }
-        let Some(leadership) = &mut self.leadership else { return Advance::default() };
-        match outcome {
-            IsrOutcome::Changed { leader_epoch, partition_epoch, isr } => {
-                if *leader_epoch != self.leader_epoch {
-                    return Advance::default();
-                }
-                self.partition_epoch = *partition_epoch;
-                leadership.confirm(isr);
-            }
-            IsrOutcome::Rejected => leadership.clear_proposal(),
-            IsrOutcome::Outdated => return Advance::default(),
         }
         self.advance_offsets(Cause::Node, now, done, effects, events)
     }
@@ -136,7 +114,7 @@ impl Replica {
     /// Returns whether a proposal is still based on the current partition state. A newer state already reflects the
     /// proposal's outcome.
     pub(crate) fn awaits_outcome_of(&self, proposal: &IsrProposal) -> bool {
-        self.is_leader() && self.partition_epoch == proposal.partition_epoch
+        self.is_leader() && self.role.partition_epoch() == proposal.partition_epoch
     }
 
     /// Re-evaluates the high watermark, after `min.insync.replicas` has changed or a follower may have timed out.
@@ -162,7 +140,7 @@ impl Replica {
 
     /// Returns the ISR size that `acks=all` writes need.
     pub(super) fn min_isr(&self) -> usize {
-        (self.config.min_insync_replicas as usize).min(self.replica_count)
+        (self.config.min_insync_replicas as usize).min(self.replica_count())
     }
 
     /// Returns whether this replica is the leader and the ISR would satisfy `min.insync.replicas` without it.
@@ -173,9 +151,7 @@ impl Replica {
     /// Gives up leadership for the rest of this epoch, after the controller has removed this replica from the ISR.
     pub(crate) fn resign(&mut self, done: &mut impl Extend<Completion>) {
         if self.is_leader() {
-            self.resigned_epoch = Some(self.leader_epoch);
-            self.leader = None;
-            self.leadership = None;
+            self.role.resign();
             self.fail_waiting(ErrorCode::NotLeaderOrFollower, done);
         }
     }
@@ -183,31 +159,27 @@ impl Replica {
     /// Returns whether the high watermark has reached the start of this leader epoch. Only then does the high watermark
     /// cover everything that earlier leaders acknowledged (KIP-207).
     pub(crate) fn is_high_watermark_current(&self) -> bool {
-        self.high_watermark >= self.leader_epoch_start || !self.has_followers()
+        self.high_watermark() >= self.role.epoch_start() || !self.has_followers()
     }
 
     /// Returns whether this replica leads a partition that has other replicas.
     pub(crate) fn has_followers(&self) -> bool {
-        self.replica_count > 1 && self.leadership.is_some()
+        self.replica_count() > 1 && self.is_leader()
+    }
+
+    /// Returns whether another replica may have replaced this leader without its knowledge (ADR 0031). The argument is
+    /// [`Context::may_be_fenced`](crate::context::Context::may_be_fenced).
+    pub(crate) fn may_have_successor(&self, may_be_fenced: bool) -> bool {
+        may_be_fenced && self.has_followers()
     }
 
     /// Returns the committed ISR, or an empty slice if this replica is not the leader.
     pub(crate) fn isr(&self) -> &[NodeId] {
-        self.leadership.as_ref().map_or(&[], Leadership::isr)
-    }
-
-    /// Returns the low watermark: the lowest log start offset among the live replicas.
-    pub(crate) fn lowest_log_start(&self) -> Offset {
-        self.followers_log_start().map_or(self.log_start_offset, |lowest| lowest.min(self.log_start_offset))
-    }
-
-    /// Returns the lowest log start offset among the live followers, if this replica leads any.
-    pub(crate) fn followers_log_start(&self) -> Option<Offset> {
-        self.leadership.as_ref()?.lowest_log_start()
+        self.role.leadership().map_or(&[], Leadership::isr)
     }
 
     /// Selects an in-sync follower that satisfies `is_candidate` to serve a consumer at offset `from` (KIP-392).
     pub(crate) fn preferred_read_replica(&self, is_candidate: impl Fn(NodeId) -> bool, from: Offset) -> Option<NodeId> {
-        self.leadership.as_ref()?.preferred_read_replica(is_candidate, from)
+        self.role.leadership()?.preferred_read_replica(is_candidate, from)
     }
 }

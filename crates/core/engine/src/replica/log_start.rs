@@ -1,60 +1,131 @@
-//! A follower adopts its leader's log start offset, so that deleted records stay deleted if it becomes the leader
-//! (KIP-107).
-//!
-//! In a fetch session the leader omits unchanged partitions, so it may send each new log start offset only once. The
-//! follower cannot always apply the offset immediately, because the offset may lie inside a batch that is not written
-//! or committed yet. The follower therefore stores the offset as a target, and applies it later.
+//! Connects [`LogBounds`](super::state::bounds::LogBounds), which has the rules, to its proposers and to the storage.
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::DiskJob;
+use ottla_protocol::log::{DiskJob, RemovedSegments, RetentionLimits};
 
 use super::Replica;
+use super::state::acks::Completion;
+use super::state::bounds::{BoundsReport, Conditions, Proposer, RetentionBy};
+use super::state::leadership::Followers;
 use crate::interface::effect::{Effect, Effects};
-
-/// The log start offset that a replica has to reach.
-#[derive(Debug, Default)]
-pub(super) struct LogStartTarget {
-    offset: Offset,
-    /// The highest log start offset that was submitted to the storage layer.
-    requested: Offset,
-}
-
-impl LogStartTarget {
-    pub(super) fn raise(&mut self, to: Offset) {
-        self.offset = self.offset.max(to);
-    }
-
-    /// Caps the target at `next_offset` after a truncation or reset. Otherwise the old target would delete the new
-    /// records that are appended from that offset.
-    pub(super) fn truncate(&mut self, next_offset: Offset) {
-        *self = Self { offset: self.offset.min(next_offset), requested: Offset::ZERO };
-    }
-}
+use crate::interface::event::{Cause, EventKind, Events, ExpiryReason};
 
 impl Replica {
-    /// Sets the offset that [`Self::follow_log_start`] advances to: the log start offset of a fetch response, or the
-    /// offset to which the share coordinator prunes its log.
-    pub(crate) fn raise_log_start(&mut self, offset: Offset) {
-        self.log_start_target.raise(offset.min(self.next_offset));
+    pub(crate) const fn log_start_offset(&self) -> Offset {
+        self.bounds.start()
     }
 
-    /// Advances the log start offset towards its target, at most to the high watermark.
-    pub(crate) fn follow_log_start(&mut self, effects: &mut Effects) {
-        if let Some(to) = self.due_log_start() {
-            self.log_start_target.requested = to;
+    /// Returns the first offset on this broker's disk.
+    pub(crate) const fn local_log_start_offset(&self) -> Offset {
+        self.bounds.local_start()
+    }
+
+    /// Returns the offset below which this leader and its followers have deleted all records. A leader confirms a
+    /// deletion, and deletes remote segments, only below this offset (ADR 0031).
+    pub(crate) fn low_watermark(&self, among: Followers, may_be_fenced: bool) -> Offset {
+        let Some(leadership) = self.role.leadership() else { return Offset::ZERO };
+        // Below `min.insync.replicas`, the successor can be an eligible leader replica outside the ISR (KIP-966).
+        if !self.has_min_isr() && self.may_have_successor(may_be_fenced) {
+            return Offset::ZERO;
+        }
+        let own = self.bounds.start();
+        leadership.lowest_log_start(among).map_or(own, |lowest| lowest.min(own))
+    }
+
+    /// Returns the lowest log start offset among the live followers, if this replica leads any.
+    pub(crate) fn followers_log_start(&self) -> Option<Offset> {
+        self.role.leadership()?.lowest_log_start(Followers::Live)
+    }
+
+    /// Proposes to delete the records below `to`.
+    pub(crate) fn propose_log_start(&mut self, by: Proposer, to: Offset, effects: &mut Effects) {
+        self.bounds.propose(by, to, self.conditions());
+        self.save_log_start(effects);
+    }
+
+    /// Has the storage apply the accepted proposals, as far as that is possible now.
+    pub(crate) fn save_log_start(&mut self, effects: &mut Effects) {
+        if let Some(to) = self.bounds.begin_save(self.conditions()) {
             effects.push(Effect::Disk(DiskJob::AdvanceLogStart(self.log, to)));
         }
     }
 
-    /// Returns the offset that [`Self::follow_log_start`] would submit to the storage layer.
-    pub(crate) fn due_log_start(&self) -> Option<Offset> {
-        let to = self.log_start_target.offset.min(self.high_watermark);
-        let is_due = to > self.log_start_offset.max(self.log_start_target.requested);
-        (is_due && self.is_online() && !self.is_reopening()).then_some(to)
+    /// Returns whether [`Self::save_log_start`] would start a job.
+    pub(crate) fn is_log_start_due(&self) -> bool {
+        self.bounds.is_save_due(self.conditions())
     }
 
-    /// Handles a failure to persist the log start offset. The next [`Self::follow_log_start`] retries.
-    pub(crate) fn on_log_start_save_failed(&mut self) {
-        self.log_start_target.requested = Offset::ZERO;
+    /// Handles the completion of that job.
+    pub(crate) fn on_log_start_saved(
+        &mut self,
+        start: Offset,
+        done: &mut impl Extend<Completion>,
+        events: &mut Events<'_>,
+    ) {
+        if !self.expect_log_start(start, done, events) {
+            return;
+        }
+        if start > self.bounds.start() {
+            events.report(Cause::Node, || self.expiry_event(start, ExpiryReason::DeleteRecords, 0));
+        }
+        self.advance_bounds(BoundsReport::Saved { start }, done, events);
+    }
+
+    /// Handles the failure of that job. The next [`Self::save_log_start`] retries.
+    pub(crate) const fn on_log_start_save_failed(&mut self) {
+        self.bounds.on_save_failed();
+    }
+
+    /// Returns what the next retention job may delete.
+    pub(crate) fn retention_limits(&self, by: RetentionBy) -> RetentionLimits {
+        let stored_end = if self.is_tiered() { self.stored_end() } else { Offset::ZERO };
+        self.bounds.retention_limits(by, stored_end, self.conditions())
+    }
+
+    /// Handles one pass of a retention job.
+    pub(crate) fn on_segments_removed(
+        &mut self,
+        pass: RemovedSegments,
+        done: &mut impl Extend<Completion>,
+        events: &mut Events<'_>,
+    ) {
+        let start = pass.log_start_offset;
+        if !self.expect_log_start(start, done, events) {
+            return;
+        }
+        events.report(Cause::Timer, || self.expiry_event(start, pass.reason.into(), pass.segments));
+        self.advance_bounds(BoundsReport::Removed { start, local_start: pass.local_log_start_offset }, done, events);
+    }
+
+    pub(super) fn update_bounds(&mut self, report: BoundsReport) {
+        self.derived.with_epochs(|epochs| self.bounds.apply(report, epochs));
+    }
+
+    fn advance_bounds(&mut self, report: BoundsReport, done: &mut impl Extend<Completion>, events: &mut Events<'_>) {
+        let previous_start = self.bounds.start();
+        self.update_bounds(report);
+        if self.bounds.start() > previous_start {
+            self.watermarks.on_log_start_advanced(self.bounds.start(), &self.derived);
+        }
+        self.check_invariants(done, events);
+    }
+
+    /// Returns whether the report of a new log start offset applies, which it does while the log is open.
+    fn expect_log_start(&mut self, to: Offset, done: &mut impl Extend<Completion>, events: &mut Events<'_>) -> bool {
+        let is_open = self.is_online().then_some(());
+        self.expect_report(is_open, format_args!("the log start offset advanced to {to}"), done, events).is_some()
+    }
+
+    fn expiry_event(&self, new_start: Offset, reason: ExpiryReason, removed: u32) -> EventKind {
+        EventKind::LogExpired { part: self.name.clone(), node: self.role.node(), new_start, reason, removed }
+    }
+
+    fn conditions(&self) -> Conditions {
+        Conditions {
+            is_leader: self.is_leader(),
+            is_stable: self.is_online() && !self.is_truncating(),
+            high_watermark: self.high_watermark(),
+            next_offset: self.next_offset(),
+        }
     }
 }

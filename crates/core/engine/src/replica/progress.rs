@@ -1,21 +1,13 @@
-//! Advances the ackable offset, the high watermark and the last stable offset.
+//! Flushes, commits and acknowledges the written records.
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::DiskJob;
+use ottla_protocol::log::{DiskJob, FlushReport, StorageError};
 
 use super::Replica;
-use super::acks::Completion;
+use super::state::acks::Completion;
 use crate::interface::effect::{Effect, Effects};
-use crate::interface::event::{Cause, EventKind, Events, ExpiryReason, Isolation};
-use crate::primitives::time::Now;
-
-/// A written append that is not committed yet.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct WrittenAppend {
-    pub(super) end: Offset,
-    pub(super) size_bytes: u64,
-    pub(super) needs_flush: bool,
-}
+use crate::interface::event::{Cause, EventKind, Events, Isolation};
+use crate::primitives::time::{Mono, Now};
 
 /// The upper bound for a read, like Kafka's `FetchIsolation`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,34 +49,26 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        while let Some(next) = self.awaiting_flush.front().copied() {
-            if next.needs_flush && next.end > self.flushed_offset {
-                break;
-            }
-            self.awaiting_flush.pop_front();
-            self.ackable_offset = next.end;
-            self.awaiting_commit.push_back(next);
-        }
+        self.watermarks.advance_ackable(self.flusher.flushed_offset());
         let advance = self.advance_high_watermark(cause, now, effects, events);
         self.check_invariants(done, events);
         self.acknowledge(done);
         advance
     }
 
-    /// Returns the candidate high watermark, capped at `ackable_offset`. On a leader, it is the lowest log end offset
-    /// among the ISR members and the followers that are about to join the ISR. On a follower, it is the leader's high
-    /// watermark.
+    /// Returns the limit of the high watermark. On a leader, it is the lowest log end offset among the ISR members and
+    /// the followers that are about to join the ISR. On a follower, it is the leader's high watermark.
     ///
     /// A leader commits nothing while the ISR is below `min.insync.replicas` (KIP-966).
-    fn candidate_high_watermark(&self, now: Now) -> Offset {
-        let end = match &self.leadership {
+    fn replicated_end(&self, now: Now) -> Offset {
+        let end = match self.role.leadership() {
             Some(leadership) if self.has_min_isr() => {
-                leadership.min_replicated_offset(self.log_end_offset, now.mono, self.lag_time_max_ms)
+                leadership.min_replicated_offset(self.log_end_offset(), now.mono, self.role.lag_time_max_ms())
             }
             Some(_) => None,
-            None => Some(self.leader_high_watermark),
+            None => Some(self.role.leader_high_watermark()),
         };
-        end.unwrap_or(Offset::ZERO).min(self.ackable_offset)
+        end.unwrap_or(Offset::ZERO)
     }
 
     fn advance_high_watermark(
@@ -94,31 +78,15 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let from = self.high_watermark;
-        let to = self.candidate_high_watermark(now);
-        if to <= from || self.is_truncating() {
+        let from = self.high_watermark();
+        if self.is_truncating() {
             return Advance::default();
         }
-        self.high_watermark = to;
-        let mut visible_bytes = 0;
-        let mut counted_to = from;
-        // A partly committed append counts in full at every advance, so that the total is never too low.
-        while counted_to < to
-            && let Some(next) = self.awaiting_commit.front()
-        {
-            visible_bytes += next.size_bytes;
-            counted_to = next.end;
-            if next.end <= to {
-                self.awaiting_commit.pop_front();
-            }
-        }
-        // Report at least one byte, so that waiters are notified of every advance. The count is zero if the newly
-        // committed records were written before the log was opened.
-        let visible_bytes = visible_bytes.max(1);
+        let Some(visible_bytes) = self.watermarks.commit(self.replicated_end(now)) else { return Advance::default() };
+        let to = self.high_watermark();
         let part = self.name.clone();
         let seq = events.report(cause, || EventKind::HighWatermarkAdvanced { part, from, to });
         effects.push(Effect::Disk(DiskJob::UpdateHighWatermark(self.log, to)));
-        self.unstable_bytes += visible_bytes;
         Advance {
             written_bytes: 0,
             visible_bytes,
@@ -128,71 +96,111 @@ impl Replica {
 
     /// Advances the last stable offset if the rebuilt producer state has fewer open transactions.
     pub(crate) fn on_producers_rebuilt(&mut self, events: &mut Events<'_>) -> Advance {
-        let before = self.last_stable_offset;
+        let before = self.last_stable_offset();
         let stable_bytes = self.advance_last_stable_offset(Cause::Storage, events);
-        Advance { stable_bytes: stable_bytes.max((self.last_stable_offset > before).into()), ..Advance::default() }
+        Advance { stable_bytes: stable_bytes.max((self.last_stable_offset() > before).into()), ..Advance::default() }
     }
 
-    /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable. The bound is
-    /// the number of bytes committed since `last_stable_offset` was last equal to `high_watermark`.
+    /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable.
     fn advance_last_stable_offset(&mut self, cause: Cause, events: &mut Events<'_>) -> u64 {
-        let from = self.last_stable_offset;
-        let to = self.compute_last_stable_offset();
-        if to <= from {
-            return 0;
-        }
-        self.last_stable_offset = to;
+        let from = self.last_stable_offset();
+        let Some(stable_bytes) = self.watermarks.stabilize(self.bounds.start(), &self.derived) else { return 0 };
+        let to = self.last_stable_offset();
         let part = self.name.clone();
         events.report(cause, || EventKind::LastStableOffsetAdvanced { part, from, to });
-        if to == self.high_watermark { core::mem::take(&mut self.unstable_bytes) } else { self.unstable_bytes }
-    }
-
-    /// Computes the last stable offset (KIP-98). Every transaction below it has ended, and its marker is below the high
-    /// watermark.
-    ///
-    /// Appends that are written but not reported yet cannot affect the result, because they are at or above the high
-    /// watermark.
-    pub(super) fn compute_last_stable_offset(&self) -> Offset {
-        match self.derived.first_unstable_offset(self.high_watermark) {
-            Some(first) => first.max(self.log_start_offset).min(self.high_watermark),
-            None => self.high_watermark,
-        }
+        stable_bytes
     }
 
     /// Completes the waiters whose `acks` condition is satisfied.
     pub(super) fn acknowledge(&mut self, done: &mut impl Extend<Completion>) {
-        self.leader_acks.complete_up_to(self.ackable_offset, done);
-        self.all_acks.complete_up_to(self.high_watermark, done);
+        self.waiters.complete(&self.watermarks, done);
     }
 
-    /// Handles the log start offset advancing to `to`, through DeleteRecords or retention.
-    pub(crate) fn on_log_start_advanced(
+    /// Returns the `flush.ms` deadline, or `None` if everything is flushed, a flush is in flight, or `flush.ms` is not
+    /// set.
+    pub(crate) const fn flush_due(&self) -> Option<Mono> {
+        self.flusher.due()
+    }
+
+    /// Starts a flush if [`Self::flush_due`] has passed.
+    pub(crate) fn on_flush_timer(&mut self, now: Now, effects: &mut Effects) {
+        // Do not flush during a truncation, because the flush would request an offset beyond the end of the truncated
+        // log. The deadline is set again after the truncation.
+        if self.flusher.take_due(self.log_end_offset(), now.mono) && !self.is_truncating() {
+            self.flush(effects);
+        }
+    }
+
+    /// Returns whether a flush has not been reported yet. Its report is not ordered with those of later jobs.
+    pub(crate) const fn is_flushing(&self) -> bool {
+        self.flusher.in_flight().is_some()
+    }
+
+    /// Starts no flush until that of a deleted log with the same id has been reported.
+    pub(crate) const fn block_flush(&mut self) {
+        self.flusher.block();
+    }
+
+    /// Allows flushes, now that the flush of this replica's deleted predecessor has been reported.
+    pub(crate) fn unblock_flush(&mut self, now: Now, effects: &mut Effects) {
+        self.flusher.unblock();
+        if self.is_online() && !self.is_truncating() {
+            self.flush_if_due(now, effects);
+        }
+    }
+
+    /// Takes the replica offline after a flush has failed.
+    pub(crate) fn on_flush_failed(
         &mut self,
-        to: Offset,
-        reason: ExpiryReason,
-        removed: u32,
-        cause: Cause,
+        error: &StorageError,
         done: &mut impl Extend<Completion>,
         events: &mut Events<'_>,
     ) {
-        let is_open = self.is_online().then_some(());
-        if self.expect_report(is_open, format_args!("the log start offset advanced to {to}"), done, events).is_none() {
-            return;
+        self.flusher.end();
+        self.on_storage_error(error, done, events);
+    }
+
+    /// Handles a completed flush.
+    pub(crate) fn on_flushed(
+        &mut self,
+        report: FlushReport,
+        now: Now,
+        done: &mut impl Extend<Completion>,
+        effects: &mut Effects,
+        events: &mut Events<'_>,
+    ) -> Advance {
+        let requested = self.flusher.end();
+        // A flush that covers less than requested would leave producers waiting forever, so it is treated as
+        // unexpected.
+        let requested = requested.filter(|requested| *requested <= report.up_to && self.is_online());
+        if self.expect_report(requested, format_args!("a flush reached {}", report.up_to), done, events).is_none() {
+            return Advance::default();
         }
-        let rose = to > self.log_start_offset;
-        if rose {
-            self.log_start_offset = to;
-            self.last_stable_offset = self.last_stable_offset.max(self.compute_last_stable_offset());
-        }
-        if rose || removed > 0 {
-            events.report(cause, || EventKind::LogExpired {
+        // A flush may cover appends whose completion the storage has not reported yet. Count those appends as flushed
+        // too, so that they need no further flush when their reports arrive.
+        let up_to = report.up_to.min(self.next_offset());
+        if self.flusher.advance(up_to) {
+            events.report(Cause::Event(self.last_append_event), || EventKind::LogFlushed {
                 part: self.name.clone(),
-                node: self.node,
-                new_start: to,
-                reason,
-                removed,
+                node: self.role.node(),
+                up_to,
             });
         }
-        self.check_invariants(done, events);
+        self.flush_if_due(now, effects);
+        self.advance_offsets(Cause::Event(self.last_append_event), now, done, effects, events)
+    }
+
+    /// Starts a flush if an append is waiting for one. Otherwise sets the `flush.ms` deadline for unflushed records.
+    pub(super) fn flush_if_due(&mut self, now: Now, effects: &mut Effects) {
+        if self.flusher.is_ready() && self.watermarks.awaits_flush(self.flusher.flushed_offset()) {
+            self.flush(effects);
+        } else {
+            self.flusher.schedule(self.log_end_offset(), &self.config.log, now.mono);
+        }
+    }
+
+    fn flush(&mut self, effects: &mut Effects) {
+        self.flusher.begin(self.log_end_offset());
+        effects.push(Effect::Disk(DiskJob::Flush(self.log, self.log_end_offset())));
     }
 }

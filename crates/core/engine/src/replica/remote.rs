@@ -19,46 +19,27 @@ impl Replica {
         self.config.log.tiering.is_some()
     }
 
-    /// Returns the first offset on this broker's disk.
-    pub(crate) fn local_log_start_offset(&self) -> Offset {
-        self.local_start.max(self.log_start_offset)
-    }
-
     /// Returns whether the record at `offset` exists only in remote storage.
     pub(crate) fn is_remote(&self, offset: Offset) -> bool {
-        (self.log_start_offset..self.local_start).contains(&offset)
-    }
-
-    pub(crate) fn on_local_log_start_advanced(&mut self, to: Offset) {
-        self.local_start = self.local_start.max(to);
+        (self.bounds.start()..self.bounds.local_start()).contains(&offset)
     }
 
     /// Returns the remote segments, or `None` until the broker has loaded their metadata.
     pub(crate) const fn lineage(&self) -> Option<&Lineage> {
-        self.lineage.as_ref()
+        self.tier.lineage()
     }
 
     pub(crate) fn set_lineage(&mut self, lineage: Option<Lineage>) {
-        self.lineage = lineage;
-        self.found_end = self.stored_end();
+        self.tier.set_lineage(lineage, self.bounds.local_start());
     }
 
     /// Returns the first local offset whose segment this broker has not found in its own store.
     pub(crate) fn stored_end(&self) -> Offset {
-        self.found_end.max(self.local_log_start_offset()).min(self.uploaded_end())
+        self.tier.stored_end(self.bounds.local_start()..self.uploaded_end())
     }
 
     pub(crate) fn on_segments_found(&mut self, segments: &[Arc<RemoteSegment>]) {
-        let Some(lineage) = &self.lineage else { return };
-        for link in lineage.contiguous_from(self.stored_end()) {
-            let is_found = segments.iter().any(|segment| segment.id == link.segment.id);
-            if !is_found {
-                break;
-            }
-            if link.is_whole() {
-                self.found_end = link.offsets.end;
-            }
-        }
+        self.tier.on_segments_found(segments, self.stored_end());
     }
 
     /// Returns the first local offset that is not known to be in remote storage.
@@ -73,7 +54,7 @@ impl Replica {
     /// Returns the last offset that is in remote storage, if any is (KIP-1005).
     pub(crate) fn highest_remote_offset(&self) -> Option<Offset> {
         let last = Offset::from_wire(self.uploaded_end().get() - 1)?;
-        if last < self.log_start_offset {
+        if last < self.log_start_offset() {
             return None;
         }
         let is_uploaded = self.lineage()?.contiguous_from(last).next().is_some();
@@ -82,7 +63,7 @@ impl Replica {
 
     /// Returns the job that reads remote records.
     pub(crate) fn remote_read(&self, read: LogRead) -> RemoteJob {
-        RemoteJob::Read(read, self.lineage.clone().unwrap_or_default())
+        RemoteJob::Read(read, self.lineage().cloned().unwrap_or_default())
     }
 
     /// Replaces the lineage of a job, if segments have been uploaded since it was taken. Returns whether they have.
@@ -111,31 +92,31 @@ impl Replica {
         if !self.is_tiered() {
             return Effect::Disk(DiskJob::FindOffset { ticket, log, query, upper });
         }
-        let lineage = self.lineage.clone().unwrap_or_default();
+        let lineage = self.lineage().cloned().unwrap_or_default();
         Effect::Remote(ticket, Box::new(RemoteJob::FindOffset { log, query, upper, lineage }))
     }
 
     /// Returns whether this replica has been elected with an empty log, for example after its disk was replaced, and
     /// has yet to find out whether it must continue after remote records. It serves no requests meanwhile.
     pub(crate) fn awaits_tier(&self) -> bool {
-        self.next_offset == self.log_start_offset
+        self.next_offset() == self.log_start_offset()
             && self.is_tiered()
             && self.is_leader()
-            && self.tier_checked_epoch < self.leader_epoch
+            && !self.tier.is_checked(self.leader_epoch())
     }
 
     pub(crate) const fn on_tier_checked(&mut self) {
-        self.tier_checked_epoch = self.leader_epoch;
+        self.tier.on_checked(self.leader_epoch());
     }
 
     /// Stops fetching until [`Self::end_restart`] is called, or the leader epoch changes.
     pub(crate) const fn begin_restart(&mut self) {
-        self.restart_epoch = Some(self.leader_epoch);
+        self.tier.begin_restart(self.leader_epoch());
     }
 
     /// Returns whether this replica waits for the state at the end of the remote records.
     pub(crate) fn awaits_restart(&self) -> bool {
-        self.restart_epoch == Some(self.leader_epoch) && self.is_online()
+        self.tier.awaits_restart(self.leader_epoch()) && self.is_online()
     }
 
     /// Empties the log and continues after a prefix with this log start offset, which was chosen in `leader_epoch`
@@ -146,12 +127,12 @@ impl Replica {
         prefix: Option<(Offset, LogPrefix)>,
         effects: &mut Effects,
     ) -> bool {
-        if leader_epoch != self.leader_epoch || !self.awaits_restart() {
+        if leader_epoch != self.leader_epoch() || !self.awaits_restart() {
             return false;
         }
-        self.restart_epoch = None;
+        self.tier.end_restart();
         let Some((log_start_offset, prefix)) = prefix else { return false };
-        if prefix.end_offset <= self.next_offset {
+        if prefix.end_offset <= self.next_offset() {
             return false;
         }
         let restart = LogRestart { log: self.log, log_start_offset, prefix };

@@ -62,7 +62,7 @@ impl Replicas {
     /// Records that a follower kept fetching an idle partition. This updates only timestamps, so the replica is not
     /// marked as changed.
     pub(crate) fn record_idle_fetch(&mut self, fetch: IdleFetch) {
-        if let Some(leadership) = self.map.get_mut(&fetch.log).and_then(|replica| replica.leadership.as_mut()) {
+        if let Some(leadership) = self.map.get_mut(&fetch.log).and_then(|replica| replica.role.leadership_mut()) {
             leadership.on_idle_fetch(fetch);
         }
     }

@@ -22,18 +22,6 @@ pub struct LeaderReport {
     pub caught_up: Vec<(NodeId, Mono)>,
 }
 
-impl Replica {
-    /// Returns `None` if this replica is not the leader.
-    pub(crate) fn leader_report(&self) -> Option<LeaderReport> {
-        let caught_up = self.leadership.as_ref()?.caught_up().collect();
-        Some(LeaderReport {
-            high_watermark: self.high_watermark,
-            last_stable_offset: self.last_stable_offset(),
-            caught_up,
-        })
-    }
-}
-
 /// The status of one replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaReport {
@@ -68,6 +56,16 @@ struct LeaderHealth {
 }
 
 impl Replica {
+    /// Returns `None` if this replica is not the leader.
+    pub(crate) fn leader_report(&self) -> Option<LeaderReport> {
+        let caught_up = self.role.leadership()?.caught_up().collect();
+        Some(LeaderReport {
+            high_watermark: self.high_watermark(),
+            last_stable_offset: self.last_stable_offset(),
+            caught_up,
+        })
+    }
+
     /// Returns the replica's status.
     pub(crate) fn report(&self, image: &Image, is_withdrawn: bool) -> ReplicaReport {
         let is_following = self.is_online() && !self.is_leader();
@@ -75,11 +73,11 @@ impl Replica {
             log: self.log,
             name: self.name.clone(),
             is_online: self.is_online(),
-            log_start_offset: self.log_start_offset,
+            log_start_offset: self.log_start_offset(),
             local_log_start_offset: self.local_log_start_offset(),
-            high_watermark: self.high_watermark,
-            log_end_offset: self.log_end_offset,
-            follower_lag: is_following.then(|| self.leader_high_watermark.distance_from(self.log_end_offset)),
+            high_watermark: self.high_watermark(),
+            log_end_offset: self.log_end_offset(),
+            follower_lag: is_following.then(|| self.role.leader_high_watermark().distance_from(self.log_end_offset())),
             is_offline: self.offline_reason().is_some(),
             is_withdrawn,
             leader: self.is_leader().then(|| self.leader_health(image)),
@@ -88,16 +86,15 @@ impl Replica {
 
     /// Returns why the log cannot be used, or `None` if it is open or is being opened without trouble.
     pub(crate) fn offline_reason(&self) -> Option<&str> {
-        let is_blocked = self.is_opening() && self.is_disk_full;
-        self.failure.as_deref().or_else(|| is_blocked.then_some("the log cannot be opened, because the disk is full"))
+        self.availability.offline_reason()
     }
 
     fn leader_health(&self, image: &Image) -> LeaderHealth {
         let topic = image.topics.by_id(self.log.topic_id);
         let adding = topic.and_then(|topic| topic.partition(self.log.partition)).map_or(0, |it| it.adding.len());
-        let lag = self.is_online().then(|| self.high_watermark.distance_from(self.last_stable_offset()));
+        let lag = self.is_online().then(|| self.high_watermark().distance_from(self.last_stable_offset()));
         let replication =
-            Replication { has_leader: true, replicas: self.replica_count, adding, in_sync: self.isr().len() };
+            Replication { has_leader: true, replicas: self.replica_count(), adding, in_sync: self.isr().len() };
         LeaderHealth {
             is_under_replicated: replication.is_under_replicated(),
             is_under_min_isr: replication.is_under_min_isr(self.config.min_insync_replicas as usize),

@@ -11,8 +11,8 @@ use ottla_protocol::log::{DiskJob, LogWrite, PendingBatch};
 use ottla_protocol::records::batches;
 
 use super::Replica;
-use super::acks::{Acked, Acks, AppendError, Completion, Waiter};
-use super::append::InFlight;
+use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};
+use super::state::tail::InFlight;
 use crate::interface::effect::{Effect, Effects};
 use crate::primitives::time::Now;
 
@@ -38,21 +38,20 @@ impl Replica {
         effects: &mut Effects,
     ) -> Result<(), AppendError> {
         self.check_appendable(Acks::All)?;
-        if previous_end > self.next_offset {
-            let detail = format!("the log ends at offset {}, before offset {previous_end}", self.next_offset);
+        if previous_end > self.next_offset() {
+            let detail = format!("the log ends at offset {}, before offset {previous_end}", self.next_offset());
             return Err(AppendError { code: ErrorCode::OffsetOutOfRange, detail: Some(detail.into()) });
         }
         let (batches, end) = self
             .missing_batches(bytes, previous_end)
             .map_err(|reason| AppendError { code: ErrorCode::InvalidRecord, detail: Some(reason.into()) })?;
         let acked = Acked { base_offset: previous_end, log_append_time: None, is_duplicate: batches.is_empty() };
-        self.all_acks.wait(end, waiter, Ok(acked));
+        self.waiters.wait(end, Acks::All, waiter, Ok(acked));
         let Some(first) = batches.first() else {
             self.acknowledge(done);
             return Ok(());
         };
-        self.next_offset = end;
-        self.in_flight.push_back(InFlight {
+        self.tail.push(InFlight {
             base: first.base_offset,
             end,
             size_bytes: batches.iter().map(|batch| batch.summary.size_bytes).sum(),
@@ -80,10 +79,10 @@ impl Replica {
             if end > MAX_END_OFFSET {
                 return Err(format!("offset {end} is too high"));
             }
-            if base_offset >= self.next_offset {
+            if base_offset >= self.next_offset() {
                 let bytes = bytes.slice_ref(batch.bytes());
-                missing.push(PendingBatch { bytes, summary, base_offset, leader_epoch: self.leader_epoch });
-            } else if end > self.next_offset {
+                missing.push(PendingBatch { bytes, summary, base_offset, leader_epoch: self.leader_epoch() });
+            } else if end > self.next_offset() {
                 return Err(format!("the log ends inside the batch at offset {base_offset}"));
             }
         }

@@ -18,7 +18,7 @@ use ottla_protocol::records::{BatchSummary, CheckedBatch, Compression, ProducerB
 use super::{Acks, Advance, Completion, ProduceSlot, Replica, Waiter};
 use crate::config::TopicConfig;
 use crate::interface::effect::{Effect, Effects};
-use crate::interface::event::{Cause, Event, Events, ExpiryReason};
+use crate::interface::event::{Cause, Event, Events};
 use crate::interface::input::RequestId;
 use crate::metadata::HostedPartition;
 use crate::primitives::time::{Mono, Now};
@@ -269,7 +269,7 @@ fn log_start_offset_is_monotonic_and_bounded_by_high_watermark() {
     let advance = |b: &mut Harness, to: i64| {
         let mut events = Events::new(NOW, &mut b.last_event, &mut b.events);
         let to = Offset::new(to);
-        b.replica.on_log_start_advanced(to, ExpiryReason::Time, 0, Cause::Timer, &mut b.done, &mut events);
+        b.replica.on_log_start_saved(to, &mut b.done, &mut events);
         b.replica.log_start_offset().get()
     };
     assert_eq!(advance(&mut b, 3), 3);

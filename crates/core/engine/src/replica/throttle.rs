@@ -2,8 +2,6 @@
 
 use ottla_access::quota::TokenBucket;
 
-use super::Replica;
-use crate::config::ThrottledReplicas;
 use crate::primitives::time::Mono;
 
 /// The burst size of an idle throttle, as seconds of traffic at the configured rate.
@@ -70,22 +68,6 @@ impl Throttle {
     fn tokens(&self, now: Mono) -> f64 {
         let mut bucket = self.bucket;
         bucket.take(0.0, self.bytes_per_second, BURST_SECONDS, now.as_micros())
-    }
-}
-
-impl Replica {
-    /// Returns whether `leader.replication.throttled.replicas` lists this replica.
-    pub(crate) fn is_leader_throttled(&self) -> bool {
-        self.is_listed(self.config.leader_throttled_replicas.as_deref())
-    }
-
-    /// Returns whether `follower.replication.throttled.replicas` lists this replica.
-    pub(crate) fn is_follower_throttled(&self) -> bool {
-        self.is_listed(self.config.follower_throttled_replicas.as_deref())
-    }
-
-    fn is_listed(&self, replicas: Option<&ThrottledReplicas>) -> bool {
-        replicas.is_some_and(|replicas| replicas.contains(self.log.partition, self.node))
     }
 }
 

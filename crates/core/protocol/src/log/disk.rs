@@ -7,7 +7,8 @@ use bytes::Bytes;
 use super::{
     AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen, LogRead,
     LogRepair, LogRestart, LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport, MoveStep,
-    OffsetQuery, ReadSlice, RemovedSegments, ScrubReport, StorageError, TimestampAndOffset, UploadBacklog, UploadQuery,
+    OffsetQuery, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, TimestampAndOffset,
+    UploadBacklog, UploadQuery,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -88,8 +89,8 @@ pub enum DiskJob {
         now: Timestamp,
         /// `producer.id.expiration.ms`.
         producer_id_expiration_ms: i64,
-        /// The records below this offset are in remote storage, so local retention may delete them.
-        uploaded_end: Offset,
+        /// What the job may delete, if it has expired.
+        limits: RetentionLimits,
     },
     /// Compact a log if it is due. Compaction can be slow, so it runs concurrently with the log's other jobs and is not
     /// ordered with them. Reported by [`DiskReport::Cleaned`].

@@ -181,6 +181,15 @@ pub struct TimestampAndOffset {
     pub leader_epoch: LeaderEpoch,
 }
 
+/// How far one retention job may move the bounds of a log (ADR 0030).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RetentionLimits {
+    /// `retention.ms` and `retention.bytes` apply only to the records below this offset.
+    pub log_start_offset: Offset,
+    /// `local.retention.*` applies only to the records below this offset, which are in remote storage.
+    pub local_log_start_offset: Offset,
+}
+
 /// The reason segments were deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RemovalReason {

@@ -26,7 +26,7 @@ pub use id::LogId;
 pub use job::{
     AbortedTransaction, AppendReport, CleanReport, CleanerStats, FlushReport, LOST_DIRECTORY, LogClean, LogDirUsage,
     LogOpen, LogRead, LogState, LogWrite, OffsetQuery, PendingBatch, ReadSlice, RemovalReason, RemovedSegments,
-    StorageError, StorageErrorKind, TimestampAndOffset,
+    RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{LogConfig, RemovalReason, RemovedSegments, StorageError, StorageErrorKind};
+use ottla_protocol::log::{LogConfig, RemovalReason, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind};
 
 use super::{Log, LogOffsets};
 use crate::segment::Segment;
@@ -40,15 +40,15 @@ impl<'a> Removal<'a> {
 
 impl Log {
     /// Deletes segments in three passes: by log start offset, by `retention.bytes` and by `retention.ms`. The last two
-    /// run only if `cleanup.policy` includes `delete`. In a tiered log, `local.retention.*` then applies to the
-    /// segments below `uploaded_end`.
+    /// run only if `cleanup.policy` includes `delete`. In a tiered log, `local.retention.*` then applies. No pass
+    /// exceeds `limits`.
     pub(crate) fn apply_retention(
         &self,
         now: Timestamp,
-        uploaded_end: Offset,
+        limits: RetentionLimits,
         save_start: SaveStart<'_>,
     ) -> Result<Removed, StorageError> {
-        if uploaded_end > self.checkpoint_offset() {
+        if limits.local_log_start_offset > self.checkpoint_offset() {
             // Only the checkpoint makes the leader epochs of the deleted segments durable.
             self.maybe_advance_checkpoint(now)?;
         }
@@ -61,7 +61,7 @@ impl Log {
         paused_round.abandon();
         let _writer = self.writer.lock();
         let mut removal = Removal::new(save_start);
-        match self.run_retention_passes(&mut removal, now, uploaded_end) {
+        match self.run_retention_passes(&mut removal, now, limits) {
             Ok(()) => Ok(removal.removed),
             // On a full disk, report the passes that succeeded. The next run handles the rest.
             Err(error) if error.kind == StorageErrorKind::Full && !removal.removed.passes.is_empty() => {
@@ -92,22 +92,24 @@ impl Log {
         &self,
         removal: &mut Removal<'_>,
         now: Timestamp,
-        uploaded_end: Offset,
+        limits: RetentionLimits,
     ) -> Result<(), StorageError> {
         let config = self.config();
         self.remove_below_start(removal)?;
         // Older records that are only remote have to expire first, which the leader decides.
         if config.cleanup_policy.delete && (config.tiering.is_none() || self.local_start() == self.offsets().start) {
-            self.remove_by_size(removal, config.retention_bytes, |_| true)?;
+            let end = self.offsets().end;
+            let is_allowed = |next: Option<Offset>| next.unwrap_or(end) <= limits.log_start_offset;
+            self.remove_by_size(removal, config.retention_bytes, is_allowed)?;
             if let Some(ms) = config.retention_ms {
-                self.remove_while(removal, RemovalReason::Time, |segment, _| {
-                    Ok(now.get().saturating_sub(segment.largest_timestamp()?.get()) > ms)
+                self.remove_while(removal, RemovalReason::Time, |segment, next| {
+                    Ok(is_allowed(next) && now.get().saturating_sub(segment.largest_timestamp()?.get()) > ms)
                 })?;
             }
         }
         let Some(tiering) = config.tiering else { return Ok(()) };
         removal.is_local = true;
-        let limit = uploaded_end.min(self.checkpoint_offset());
+        let limit = limits.local_log_start_offset.min(self.checkpoint_offset());
         let is_uploaded = |next: Option<Offset>| next.is_some_and(|next| next <= limit);
         let is_expired = |segment: &Segment| -> Result<bool, StorageError> {
             let Some(retention_ms) = tiering.local_retention_ms else { return Ok(false) };

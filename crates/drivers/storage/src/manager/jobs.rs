@@ -34,9 +34,9 @@ impl LogManager {
                 DiskReport::UploadFound(ticket, self.modify_log(query.log, |_, log| log.find_upload(&query)))
             }
             DiskJob::AdvanceLogStart(log, to) => DiskReport::LogStartAdvanced(log, self.advance_log_start(log, to)),
-            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, uploaded_end } => {
+            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, limits } => {
                 self.expire_producers(log, now, producer_id_expiration_ms);
-                DiskReport::RetentionApplied(log, self.apply_tiered_retention(log, now, uploaded_end))
+                DiskReport::RetentionApplied(log, self.apply_retention_within(log, now, limits))
             }
             DiskJob::Clean(clean) => DiskReport::Cleaned(clean.log, self.clean(&clean)),
             DiskJob::Scrub(scrub) => DiskReport::Scrubbed(self.scrub(&scrub)),

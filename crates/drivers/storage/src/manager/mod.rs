@@ -30,7 +30,7 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
     AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogWrite, OffsetQuery, ReadSlice,
-    RemovedSegments, StorageError, StorageErrorKind, TimestampAndOffset,
+    RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -392,21 +392,22 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn apply_retention(&self, log: LogId, now: Timestamp) -> Result<Vec<RemovedSegments>, StorageError> {
-        self.apply_tiered_retention(log, now, Offset::ZERO)
+        let limits = RetentionLimits { log_start_offset: Offset::new(i64::MAX), local_log_start_offset: Offset::ZERO };
+        self.apply_retention_within(log, now, limits)
     }
 
-    /// Like [`LogManager::apply_retention`]. Also applies `local.retention.*` to the segments below `uploaded_end`.
+    /// Like [`LogManager::apply_retention`], but within `limits`. Also applies `local.retention.*`.
     ///
     /// # Errors
     /// See [`LogManager::apply_retention`].
-    pub fn apply_tiered_retention(
+    pub fn apply_retention_within(
         &self,
         log: LogId,
         now: Timestamp,
-        uploaded_end: Offset,
+        limits: RetentionLimits,
     ) -> Result<Vec<RemovedSegments>, StorageError> {
         self.modify_log(log, |log_dir, log| {
-            let apply = || log.apply_retention(now, uploaded_end, &|| self.checkpoint_log(log_dir, log));
+            let apply = || log.apply_retention(now, limits, &|| self.checkpoint_log(log_dir, log));
             let removed = self.with_reserve(log_dir, Share::All, apply)?;
             if !removed.passes.is_empty() {
                 log_dir.checkpoints.mark_changed(log.id);

@@ -1,6 +1,6 @@
 //! The producer state and leader epoch cache that a log shares with the engine.
 
-use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, ProducerId, Timestamp};
 use ottla_protocol::log::{DerivedState, DiskJob, DiskReport, PendingBatch};
 use ottla_protocol::records::TransactionResult;
 
@@ -60,7 +60,7 @@ fn retention_job_expires_idle_producers() {
             log: LOG,
             now: Timestamp::new(105),
             producer_id_expiration_ms,
-            uploaded_end: Offset::ZERO,
+            limits: Default::default(),
         };
         let report = node.execute(job);
         assert!(matches!(report, Some(DiskReport::RetentionApplied(LOG, Ok(passes))) if passes.is_empty()));

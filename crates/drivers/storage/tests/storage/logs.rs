@@ -2,7 +2,7 @@
 
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
-    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, StorageErrorKind,
+    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, StorageErrorKind,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
@@ -20,6 +20,7 @@ on_both_disks!(
     offsets_are_found_by_time,
     aborted_transactions_are_listed,
     retention_deletes_the_oldest_segments,
+    retention_stays_within_its_limits,
     nothing_above_the_high_watermark_is_removed,
     deleted_log_is_removed_after_the_delete_delay,
     log_with_another_topic_id_becomes_stray,
@@ -253,6 +254,21 @@ fn aborted_transactions_are_listed(harness: &Harness) {
     let node = harness.start();
     open(&node, config());
     check(&node);
+}
+
+fn retention_stays_within_its_limits(harness: &Harness) {
+    let node = harness.start();
+    open(&node, LogConfig { retention_ms: Some(1), retention_bytes: Some(0), ..config() });
+    let end = fill(&node, 0, 50);
+    node.update_high_watermark(LOG, at(end));
+    let start_within = |limit: i64| {
+        let limits = RetentionLimits { log_start_offset: at(limit), ..RetentionLimits::default() };
+        let removed = node.apply_retention_within(LOG, Timestamp::new(1_000_000), limits).unwrap();
+        removed.last().map(|pass| pass.log_start_offset.get())
+    };
+    assert_eq!(start_within(0), None);
+    assert!(start_within(end - 1).is_some_and(|start| start < end));
+    assert_eq!(start_within(end), Some(end));
 }
 
 fn retention_deletes_the_oldest_segments(harness: &Harness) {

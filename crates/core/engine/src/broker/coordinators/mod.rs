@@ -18,7 +18,7 @@ use crate::coordinators::share_state::ShareCoordinator;
 use crate::coordinators::transaction::TransactionCoordinator;
 use crate::interface::input::{Request, RequestId};
 use crate::primitives::time::Mono;
-use crate::replica::{Acked, AppendError, Replicas};
+use crate::replica::{Acked, AppendError, Proposer, Replicas};
 
 pub(super) use producer_ids::request_producer_ids;
 
@@ -89,9 +89,8 @@ impl Coordinators {
         self.transactions.flush(replicas, cx);
         each!(self, |it| it.flush(replicas, cx));
         for (log, to) in self.share_state.take_prunable() {
-            if let Some(replica) = replicas.get_mut(log).filter(|replica| replica.is_leader()) {
-                replica.raise_log_start(to);
-                replica.follow_log_start(cx.effects);
+            if let Some(replica) = replicas.get_mut(log) {
+                replica.propose_log_start(Proposer::Pruning, to, cx.effects);
             }
         }
     }

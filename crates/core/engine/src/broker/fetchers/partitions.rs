@@ -85,8 +85,8 @@ impl Fetcher {
             None => self.stalls.add(log, self.session.sent_position(log).is_some(), now),
         }
         // Retry saving the log start offset if the last attempt failed.
-        if replica.due_log_start().is_some() {
-            replicas.get_mut(log)?.follow_log_start(cx.effects);
+        if replica.is_log_start_due() {
+            replicas.get_mut(log)?.save_log_start(cx.effects);
         }
         position
     }

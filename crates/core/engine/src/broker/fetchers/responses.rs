@@ -12,7 +12,7 @@ use super::{Backoff, BoundQuery, Fetcher, Fetchers, InFlight, LogBound};
 use crate::context::Context;
 use crate::interface::event::{Cause, EventKind};
 use crate::interface::peer::{CallId, FetcherId};
-use crate::replica::{Replica, Replicas};
+use crate::replica::{Proposer, Replica, Replicas};
 
 /// How long a new replica tries to skip the remote records that its leader still has, before it copies them.
 const SKIP_TIMEOUT_MS: i64 = 5000;
@@ -136,7 +136,7 @@ impl Fetchers {
             return None;
         }
         backoff.failures = 0;
-        replica.raise_log_start(log_start_offset);
+        replica.propose_log_start(Proposer::Leader, log_start_offset, cx.effects);
         Some(LeaderProgress { high_watermark: Offset::from_wire(data.high_watermark)?, is_served: true })
     }
 
@@ -178,8 +178,7 @@ impl Fetchers {
             LogBound::Earliest if found > position.from => replica.truncate_fully_and_start_at(found, cx.effects),
             // The fetch offset is within the leader's log. Retry the fetch, if there was one.
             LogBound::Earliest => {
-                replica.raise_log_start(found);
-                replica.follow_log_start(cx.effects);
+                replica.propose_log_start(Proposer::Leader, found, cx.effects);
                 self.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }
         }

@@ -63,7 +63,9 @@ impl Logs {
     pub(super) fn new_replica(&self, hosted: &HostedPartition, config: TopicConfig, cx: &Context<'_>) -> Replica {
         let lag_time_max_ms = cx.config.replication.lag_time_max_ms;
         let mut replica = Replica::new(cx.config.node_id, hosted, config, lag_time_max_ms, cx.now);
-        replica.is_flush_blocked = self.deletions.is_flushing(hosted.log);
+        if self.deletions.is_flushing(hosted.log) {
+            replica.block_flush();
+        }
         replica
     }
 

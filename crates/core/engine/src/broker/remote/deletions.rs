@@ -2,7 +2,7 @@
 //!
 //! Neither the store nor the topic fences a deposed leader. So a broker deletes only what no later leader can need:
 //!
-//! - A segment below its log start offset, unless a later leader has written some of its records.
+//! - A segment below the low watermark (ADR 0031), unless a later leader has written some of its records.
 //! - An unfinished upload whose records a finished one has.
 //! - Its own upload that has failed.
 //! - The segments of a deleted topic.
@@ -13,13 +13,14 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, StorageError, Ticket};
 use ottla_protocol::remote::{Link, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::status::has_store_failed;
 use super::{Remote, start};
 use crate::context::Context;
-use crate::replica::{Replica, Replicas};
+use crate::replica::{Followers, Proposer, Replica, Replicas};
 
 /// The number of jobs that run at a time, and of the segments in one job.
 const MAX_DELETIONS: usize = 4;
@@ -78,14 +79,23 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
     if let Some(end) = expired_end
         && let Some(replica) = replicas.get_mut(log)
     {
-        replica.raise_log_start(end);
-        replica.follow_log_start(cx.effects);
+        replica.propose_log_start(Proposer::RemoteRetention, end, cx.effects);
     }
 }
 
 impl Remote {
+    /// Touches a partition whose segments wait for the low watermark, if that has advanced.
+    pub(in crate::broker) fn check_low_watermark(&mut self, log: LogId, replicas: &Replicas, cx: &Context<'_>) {
+        if let Some(previous) = self.lagging_low_watermarks.get(&log)
+            && replicas.get(log).is_some_and(|it| it.low_watermark(Followers::InSync, cx.may_be_fenced) > *previous)
+        {
+            self.touch(log);
+        }
+    }
+
     /// `leader` is the local replica, if it leads and may modify the store.
     pub(super) fn advance_deletion(&mut self, log: LogId, leader: Option<&Replica>, cx: &Context<'_>) {
+        self.lagging_low_watermarks.remove(&log);
         let segments = if self.topic.is_loaded(log) { self.topic.segments.get(log) } else { None };
         let Some(segments) = segments else {
             if let Some(task) = self.tasks.get_mut(&log) {
@@ -114,13 +124,18 @@ impl Remote {
         if is_deleted && task.deletion.is_none() && segments.iter().next().is_none() {
             return self.topic.segments.remove(log);
         }
+        let low_watermark = leader.map_or(Offset::ZERO, |it| it.low_watermark(Followers::InSync, cx.may_be_fenced));
+        if leader.is_some_and(|leader| low_watermark < leader.log_start_offset()) {
+            self.lagging_low_watermarks.insert(log, low_watermark);
+        }
         let is_due = |(segment, state): &&(Arc<RemoteSegment>, SegmentState)| {
             if is_sweep {
                 return true;
             }
             let Some(leader) = leader else { return false };
             let is_being_uploaded = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
-            *state == SegmentState::DeleteStarted || (!is_being_uploaded && is_obsolete(segment, *state, leader))
+            *state == SegmentState::DeleteStarted
+                || (!is_being_uploaded && is_obsolete(segment, *state, leader, low_watermark))
         };
         let due: Vec<_> = segments.iter().filter(is_due).collect();
         task.expired_segments = due.len();
@@ -177,12 +192,16 @@ impl Remote {
 }
 
 /// Returns whether a leader may delete a segment.
-fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica) -> bool {
+fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica, low_watermark: Offset) -> bool {
     if segment.epochs.latest().is_some_and(|epoch| epoch > leader.leader_epoch()) {
         return false;
     }
-    if segment.offsets.end <= leader.log_start_offset() {
+    if segment.offsets.end <= low_watermark {
         return true;
+    }
+    // A successor may still need the records that only this replica has deleted.
+    if segment.offsets.start.max(low_watermark) < leader.log_start_offset() {
+        return false;
     }
     let offsets = segment.offsets.start.max(leader.log_start_offset())..segment.offsets.end;
     if state != SegmentState::CopyStarted || offsets.is_empty() {
@@ -192,4 +211,37 @@ fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica) -
     let is_covered = leader.lineage().is_some_and(|lineage| lineage.uploaded_end(offsets.start) >= offsets.end);
     is_covered
         && leader.derived().with_epochs(|epochs| epochs.first_difference(&segment.epochs, &offsets)) == offsets.end
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{NodeId, Timestamp, Uuid};
+    use ottla_protocol::log::{EpochCache, LogState};
+
+    use super::*;
+    use crate::replica::tests::{empty_log, open_replica};
+
+    /// A deposed leader may have outdated retention settings, or accept a DeleteRecords request.
+    #[test]
+    fn a_segment_stays_until_the_in_sync_followers_have_deleted_its_records() {
+        let end = Offset::new(10);
+        let state = LogState { log_start_offset: end, high_watermark: end, log_end_offset: end, ..empty_log() };
+        let leader = open_replica(true, 1, state);
+        let segment = RemoteSegment {
+            log: leader.log,
+            topic: leader.name.topic.clone(),
+            id: Uuid::from_u128(1),
+            offsets: Offset::ZERO..end,
+            size_bytes: 100,
+            max_timestamp: Timestamp::new(1),
+            epochs: EpochCache::default(),
+            has_abort_markers: false,
+            broker: NodeId::new(2),
+            created_at: Timestamp::new(1),
+        };
+        for state in [SegmentState::CopyStarted, SegmentState::CopyFinished] {
+            assert!(!is_obsolete(&segment, state, &leader, leader.low_watermark(Followers::InSync, false)));
+            assert!(is_obsolete(&segment, state, &leader, end));
+        }
+    }
 }

@@ -46,7 +46,7 @@ use crate::interface::effect::Effect;
 use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
 use crate::interface::peer::CallId;
 use crate::primitives::time::Mono;
-use crate::replica::{Replica, Replicas, Throttle};
+use crate::replica::{Proposer, Replica, Replicas, Throttle};
 
 /// The number of touched partitions that one step handles.
 const PARTITIONS_PER_STEP: usize = 200;
@@ -74,6 +74,8 @@ pub(super) struct Remote {
     quota_timer: Mono,
     probes: JobQueue,
     deletions: JobQueue,
+    /// The low watermarks that were below their log start offset when the segments to delete were last chosen.
+    lagging_low_watermarks: OrdMap<LogId, Offset>,
     leftovers: Leftovers,
     /// The leader epoch of each follower's download.
     restarts: OrdMap<Ticket, LeaderEpoch>,
@@ -125,6 +127,7 @@ impl Remote {
             quota_timer: Mono::default(),
             probes: JobQueue::default(),
             deletions: JobQueue::default(),
+            lagging_low_watermarks: OrdMap::new(),
             leftovers: Leftovers::default(),
             restarts: OrdMap::new(),
             backups: Backups::default(),
@@ -339,15 +342,14 @@ impl Remote {
         replica.set_lineage(lineage);
         if !replica.is_tiered() {
             // Tiering has been turned off, which deletes the records that are only remote (KIP-950).
-            replica.raise_log_start(remote.end);
+            replica.propose_log_start(Proposer::Tiering, remote.end, cx.effects);
             gap = None;
         } else if let Some(deleted_end) = segments.map(|segments| segments.deleted_end)
             && let Some(deleted) = gap.take_if(|gap| gap.start < deleted_end)
         {
             // An earlier leader has deleted these segments, but this replica has missed its log start offset.
-            replica.raise_log_start(deleted.end.min(deleted_end));
+            replica.propose_log_start(Proposer::Tiering, deleted.end.min(deleted_end), cx.effects);
         }
-        replica.follow_log_start(cx.effects);
         let is_in_sync = cx.image.partition(log).is_some_and(|partition| partition.isr.contains(&cx.config.node_id));
         self.health.on_replica_changed(replica, is_in_sync && !replica.awaits_tier(), cx);
         self.advance_probe(replica);

@@ -22,7 +22,7 @@ use crate::context::Context;
 use crate::interface::effect::Effect;
 use crate::interface::event::DamageChange;
 use crate::interface::peer::{Call, CallId, Link};
-use crate::replica::Replica;
+use crate::replica::{Proposer, Replica};
 
 /// The maximum size of one fetch, in bytes.
 const MAX_FETCH_BYTES: u64 = 4 << 20;
@@ -106,8 +106,8 @@ impl Repairs {
             && let Some(start) = replica.followers_log_start()
             && start > attempt.range.offsets.start.max(replica.log_start_offset())
         {
-            replica.raise_log_start(start);
-            return replica.follow_log_start(cx.effects);
+            replica.propose_log_start(Proposer::Repair, start, cx.effects);
+            return;
         }
         if attempt.is_lacking
             && let Some((source, batch)) = attempt.given_up.take()

@@ -32,7 +32,7 @@ impl Broker {
             Change::PartitionChanged(hosted) => {
                 self.on_partition_changed(&hosted, cx);
                 self.exclude_withdrawn_followers(hosted.log, cx);
-                self.maybe_complete_delete_records(hosted.log, cx);
+                self.check_low_watermark(hosted.log, cx);
                 self.withdrawals().advance(hosted.log, cx);
                 self.reject_if_tiered(hosted.log, cx);
                 // A broker in controlled shutdown cannot rejoin an ISR, so fetching would only add load (KIP-841).
@@ -147,7 +147,7 @@ impl Broker {
                 let is_eligible = |epoch| image.may_join_isr(log, node, epoch);
                 replica.on_broker_changed(node, is_eligible, cx.now, done, cx.effects, &mut cx.events)
             });
-            self.maybe_complete_delete_records(log, cx);
+            self.check_low_watermark(log, cx);
         }
     }
 

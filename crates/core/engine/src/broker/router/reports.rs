@@ -11,9 +11,9 @@ use ottla_protocol::log::{
 use ottla_protocol::records::{CheckedBatch, ValidationError};
 
 use super::Broker;
+use crate::broker::retention;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
-use crate::interface::event::{Cause, ExpiryReason};
 use crate::metadata::{HostedPartition, topic_config};
 use crate::replica::{Advance, Replica};
 
@@ -77,7 +77,8 @@ impl Broker {
                 errors.extend(result.as_ref().err().cloned());
                 self.remote.on_upload_found(ticket, result, &mut self.shared.replicas, cx);
             }
-            DiskReport::LogStartAdvanced(log, result) => self.on_log_start_advanced(log, result, cx),
+            DiskReport::LogStartAdvanced(log, Ok(start)) => self.on_log_start_saved(log, start, cx),
+            DiskReport::LogStartAdvanced(log, Err(error)) => self.on_log_start_save_failed(log, &error, cx),
             DiskReport::RetentionApplied(log, result) => self.on_retention_applied(log, result, cx),
             DiskReport::Cleaned(log, result) => {
                 self.cleaner.on_cleaned(log, &result, &mut self.shared.replicas, cx);
@@ -271,36 +272,27 @@ impl Broker {
         });
     }
 
-    fn on_log_start_advanced(&mut self, log: LogId, result: Result<Offset, StorageError>, cx: &mut Context<'_>) {
-        let outcome = result.as_ref().copied().map_err(|error| match error.kind {
-            StorageErrorKind::Missing => cx.image.deleted_replica_error(log),
-            StorageErrorKind::Full
-            | StorageErrorKind::Io
-            | StorageErrorKind::Corrupt
-            | StorageErrorKind::Offline
-            | StorageErrorKind::Remote
-            | StorageErrorKind::RemoteCorrupt => ErrorCode::KafkaStorageError,
+    fn on_log_start_saved(&mut self, log: LogId, start: Offset, cx: &mut Context<'_>) {
+        self.with_replica(log, cx, |replica, done, cx| {
+            replica.on_log_start_saved(start, done, &mut cx.events);
+            (Advance::default(), None)
         });
-        self.with_replica(log, cx, |replica, done, cx| match result {
-            Ok(to) => {
-                // Attribute the event to the node, because the request that caused it is known only to `Queries`.
-                let reason = ExpiryReason::DeleteRecords;
-                replica.on_log_start_advanced(to, reason, 0, Cause::Node, done, &mut cx.events);
-                (Advance::default(), None)
-            }
-            Err(error) => (Advance::default(), Some(error)),
-        });
-        // Record the failure only after `with_replica`. Otherwise `with_replica` would immediately try to save the log
-        // start offset again, which would cause a busy loop on a full disk.
-        if let Some(replica) = self.shared.replicas.get_mut(log)
-            && outcome.is_err()
-        {
-            replica.on_log_start_save_failed();
-        } else {
-            self.remote.touch(log);
+        self.remote.touch(log);
+        self.check_low_watermark(log, cx);
+        // A follower would otherwise keep expired segments for up to one check interval longer than its leader.
+        if self.shared.replicas.get(log).is_some_and(|replica| !replica.is_leader()) {
+            retention::apply_to(log, &mut self.shared.replicas, cx);
         }
-        let lowest = self.shared.replicas.get(log).map_or(Offset::ZERO, Replica::lowest_log_start);
-        self.queries.on_log_start_advanced(log, outcome, lowest, cx);
+    }
+
+    fn on_log_start_save_failed(&mut self, log: LogId, error: &StorageError, cx: &mut Context<'_>) {
+        // `with_replica` would retry at once, which is a busy loop on a full disk.
+        let Some(replica) = self.shared.replicas.get_mut(log) else { return };
+        replica.on_log_start_save_failed();
+        let is_missing = error.kind == StorageErrorKind::Missing;
+        let code = if is_missing { cx.image.deleted_replica_error(log) } else { ErrorCode::KafkaStorageError };
+        self.queries.fail_unsaved_deletions(log, code, cx);
+        self.on_storage_error(error, cx);
     }
 
     fn on_retention_applied(
@@ -313,15 +305,13 @@ impl Broker {
         self.with_replica(log, cx, |replica, done, cx| match result {
             Ok(passes) => {
                 for pass in passes {
-                    let reason = ExpiryReason::from(pass.reason);
-                    let to = pass.log_start_offset;
-                    replica.on_local_log_start_advanced(pass.local_log_start_offset);
-                    replica.on_log_start_advanced(to, reason, pass.segments, Cause::Timer, done, &mut cx.events);
+                    replica.on_segments_removed(pass, done, &mut cx.events);
                 }
                 (Advance::default(), None)
             }
             Err(error) => (Advance::default(), Some(error)),
         });
+        self.check_low_watermark(log, cx);
     }
 }
 

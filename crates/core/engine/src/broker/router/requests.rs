@@ -20,7 +20,7 @@ use crate::interface::event::Cause;
 use crate::interface::input::{ConnectionId, Request, RequestId};
 use crate::metadata::{Image, OFFSETS_TOPIC};
 use crate::partitions::query::{self, LogDirsRequest};
-use crate::replica::{Acks, Marker, MarkerSlot, Replica, Waiter};
+use crate::replica::{Acks, Marker, MarkerSlot, Waiter};
 
 const SAME_ROUTE: &str = "the API table routes a request only to a handler that accepts it";
 
@@ -88,7 +88,9 @@ impl Broker {
                 self.shares.share_acknowledge(request, &body, &self.shared.replicas, cx)
             }
             ReplicaBody::ListOffsets(body) => self.queries.list_offsets(request, body, &self.shared.replicas, cx),
-            ReplicaBody::DeleteRecords(body) => self.queries.delete_records(request, body, &self.shared.replicas, cx),
+            ReplicaBody::DeleteRecords(body) => {
+                self.queries.delete_records(request, body, &mut self.shared.replicas, cx)
+            }
             ReplicaBody::DescribeLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Describe(body), cx),
             ReplicaBody::AlterReplicaLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Alter(body), cx),
             ReplicaBody::OffsetForLeaderEpoch(body) => {
@@ -158,7 +160,7 @@ impl Broker {
                 let cause = Cause::Follower(position.node);
                 (replica.on_follower_fetch(position, cause, cx.now, done, cx.effects, &mut cx.events), None)
             });
-            self.maybe_complete_delete_records(log, cx);
+            self.check_low_watermark(log, cx);
             if !is_in_sync {
                 self.isr.maybe_propose(log, &mut self.shared, cx);
             }
@@ -166,13 +168,10 @@ impl Broker {
         self.fetches.serve(id, &self.shared.replicas, cx);
     }
 
-    /// Completes each DeleteRecords request once all live followers have advanced their log start offset to the
-    /// requested offset.
-    pub(super) fn maybe_complete_delete_records(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if self.queries.awaits_followers(log) {
-            let lowest = self.shared.replicas.get(log).map(Replica::lowest_log_start).unwrap_or_default();
-            self.queries.on_low_watermark_changed(log, lowest, cx);
-        }
+    /// Continues the deletions that wait for a partition's low watermark. Must be called when that may have advanced.
+    pub(super) fn check_low_watermark(&mut self, log: LogId, cx: &mut Context<'_>) {
+        self.queries.advance_deletions(log, &self.shared.replicas, cx);
+        self.remote.check_low_watermark(log, &self.shared.replicas, cx);
     }
 
     /// Serves a request from the metadata image, after auto-creating the topics that it needs.

@@ -60,6 +60,7 @@ impl Broker {
                     self.with_replica_metadata(log, cx, |replica, done, cx| {
                         replica.on_isr_outcome(based_on, &outcome, cx.now, done, cx.effects, &mut cx.events)
                     });
+                    self.check_low_watermark(log, cx);
                 }
                 self.isr.retry_unresolved(&mut self.shared, cx);
             }

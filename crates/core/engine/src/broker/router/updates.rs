@@ -32,7 +32,7 @@ impl Update {
         let was_online = replica.is_online();
         let mut done = Vec::new();
         let (advance, error) = action(replica, &mut done, cx);
-        replica.follow_log_start(cx.effects);
+        replica.save_log_start(cx.effects);
         if let Some(due) = replica.flush_due() {
             cx.timers.set(due, Timer::Flush(log));
         }

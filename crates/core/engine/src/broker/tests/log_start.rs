@@ -175,3 +175,33 @@ fn follower_that_is_rebuilding_a_corrupt_log_does_not_serve_consumers() {
     assert_eq!(f.cluster.state("orders", 0).1, [2]);
     assert_eq!(consume(&mut f), ErrorCode::NotLeaderOrFollower.code());
 }
+
+#[test]
+fn a_follower_applies_retention_only_up_to_its_leaders_log_start_offset_until_it_is_elected() {
+    let mut f = Fixture::unopened(&[2, 1], &[("log.retention.check.interval.ms", "1000")]);
+    f.opened();
+    let may_expire = |f: &mut Fixture, end: i64| {
+        f.has_job(|job| matches!(job, DiskJob::ApplyRetention { limits, .. } if limits.log_start_offset.get() == end))
+    };
+    let call = f.call();
+    f.respond_to_fetch(&call, partition_data(10, 5));
+    f.report(DiskReport::LogStartAdvanced(f.log, Ok(Offset::new(5))));
+    assert!(may_expire(&mut f, 5), "the follower does not wait for its next check");
+    f.fence(2);
+    f.cluster.node.advance_with_ticks(2000);
+    assert!(may_expire(&mut f, 10));
+}
+
+#[test]
+fn a_failed_save_fails_only_the_deletions_that_wait_for_it() {
+    let mut f = Fixture::new(&[1, 2]);
+    fetch_as(&mut f.cluster, 2, f.log.topic_id, 10);
+    let requests = [3, 5, 7].map(|offset| f.delete_up_to(offset));
+    f.report(DiskReport::LogStartAdvanced(f.log, Ok(Offset::new(3))));
+    assert!(f.has_advanced_start_to(7), "the later requests share a job");
+    let error = StorageError { kind: StorageErrorKind::Full, log_dir: None, detail: "the disk is full".into() };
+    f.report(DiskReport::LogStartAdvanced(f.log, Err(error)));
+    assert!(!f.has_advanced_start_to(7), "the save must not be retried in a busy loop");
+    super::fetch_with_log_start(&mut f.cluster, 2, f.log.topic_id, 3..10);
+    assert_eq!(requests.map(|id| f.low_watermark(id)), [Some(3), Some(-1), Some(-1)]);
+}

@@ -153,7 +153,7 @@ impl FetchRequester {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         // A leader that has lost contact with the controller may have a successor, from which the consumer has read.
-        let may_have_successor = view.may_be_fenced && replica.has_followers();
+        let may_have_successor = replica.may_have_successor(view.may_be_fenced);
         if may_have_successor && self.follower.is_none() && from > replica.log_end_offset() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }

@@ -12,18 +12,17 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, LogId};
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::delete_records_request::DeleteRecordsPartition;
 use ottla_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse, ResponseBody};
 
 use super::{Queries, ResponseIndex};
 use crate::context::Context;
-use crate::interface::effect::Effect;
 use crate::interface::input::{Request, RequestId};
 use crate::metadata::{InternalTopic, TopicRef, Viewer, locate_for};
 use crate::primitives::time::Mono;
-use crate::replica::Replicas;
+use crate::replica::{Followers, Proposer, Replicas};
 
 /// The offset that a client sends to delete all records below the high watermark.
 const HIGH_WATERMARK: i64 = -1;
@@ -32,21 +31,20 @@ const HIGH_WATERMARK: i64 = -1;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Deletion {
     /// The new log start offset.
-    pub(super) to: Offset,
-    pub(super) request: RequestId,
-    pub(super) position: ResponseIndex,
+    to: Offset,
+    request: RequestId,
+    position: ResponseIndex,
     /// When the request stops waiting for followers.
-    pub(super) deadline: Mono,
+    deadline: Mono,
+    /// Whether the leader's own log start offset has reached `to`.
+    is_saved: bool,
 }
 
 /// The action required for one partition.
 enum Action {
     /// The low watermark is already at or above the requested offset.
     Done(Offset),
-    /// The leader's log start offset has already reached the requested offset, but a follower's has not. This happens
-    /// when a client retries after a timeout.
-    AwaitFollowers(LogId, Offset),
-    Advance(LogId, Offset),
+    Propose(LogId, Offset),
 }
 
 impl Queries {
@@ -55,7 +53,7 @@ impl Queries {
         &mut self,
         request: &Request,
         body: DeleteRecordsRequest,
-        replicas: &Replicas,
+        replicas: &mut Replicas,
         cx: &mut Context<'_>,
     ) {
         let id = request.id;
@@ -70,18 +68,16 @@ impl Queries {
                     low_watermark: -1,
                     ..Default::default()
                 };
-                let deletion = |to| Deletion { to, request: id, position: (topic_index, index), deadline };
                 match plan_deletion(Viewer::of(request), &result.name, &partition, replicas, cx) {
                     Err(code) => entry.error_code = code.code(),
                     Ok(Action::Done(start)) => entry.low_watermark = start.get(),
-                    Ok(Action::AwaitFollowers(log, to)) => {
-                        self.awaiting_followers.entry(log).or_default().push(deletion(to));
+                    Ok(Action::Propose(log, to)) => {
+                        let replica = replicas.get_mut(log).expect("the plan has found the replica");
+                        replica.propose_log_start(Proposer::DeleteRecords, to, cx.effects);
+                        let is_saved = to <= replica.log_start_offset();
+                        let deletion = Deletion { to, request: id, position: (topic_index, index), deadline, is_saved };
+                        self.deletions.entry(log).or_default().push(deletion);
                         remaining += 1;
-                    }
-                    Ok(Action::Advance(log, to)) => {
-                        self.pending_log_starts.entry(log).or_default().push_back(deletion(to));
-                        remaining += 1;
-                        cx.effects.push(Effect::Disk(DiskJob::AdvanceLogStart(log, to)));
                     }
                 }
                 result.partitions.push(entry);
@@ -91,34 +87,55 @@ impl Queries {
         self.wait(id, ResponseBody::DeleteRecords(response), remaining, Some(deadline), cx);
     }
 
-    /// Completes the deletions whose requested offset is at or below `lowest`, the partition's current low watermark.
-    pub(crate) fn on_low_watermark_changed(&mut self, log: LogId, lowest: Offset, cx: &mut Context<'_>) {
-        let Some(awaiting_followers) = self.awaiting_followers.get_mut(&log) else { return };
-        let moved: Vec<_> = awaiting_followers.extract_if(.., |deletion| deletion.to <= lowest).collect();
-        if awaiting_followers.is_empty() {
-            self.awaiting_followers.remove(&log);
+    /// Completes the deletions that a partition's low watermark has reached.
+    pub(crate) fn advance_deletions(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        let Some(deletions) = self.deletions.get_mut(&log) else { return };
+        let Some(replica) = replicas.get(log) else { return };
+        for deletion in deletions {
+            deletion.is_saved = deletion.to <= replica.log_start_offset();
         }
-        for deletion in moved {
-            self.complete_deletion(deletion, Ok(deletion.to), cx);
-        }
+        let low_watermark = replica.low_watermark(Followers::Live, cx.may_be_fenced);
+        self.complete_deletions(log, |it| it.to <= low_watermark, Ok(low_watermark), cx);
+        let now = cx.now.mono;
+        self.complete_deletions(log, |it| it.is_saved && it.deadline <= now, Err(ErrorCode::RequestTimedOut), cx);
     }
 
-    /// Returns whether a request is waiting for the followers of a log.
-    pub(crate) fn awaits_followers(&self, log: LogId) -> bool {
-        self.awaiting_followers.contains_key(&log)
+    /// Fails the deletions of a log that was deleted, went offline or lost leadership.
+    pub(crate) fn fail_deletions(&mut self, log: LogId, code: ErrorCode, cx: &mut Context<'_>) {
+        self.complete_deletions(log, |_| true, Err(code), cx);
+    }
+
+    /// Fails the deletions that wait for the leader's disk. As after a timeout, they may still take effect.
+    pub(crate) fn fail_unsaved_deletions(&mut self, log: LogId, code: ErrorCode, cx: &mut Context<'_>) {
+        self.complete_deletions(log, |it| !it.is_saved, Err(code), cx);
     }
 
     /// Times out the partitions that are waiting for followers. If the leader's disk job for a partition is still in
     /// flight, that partition gets its result when the job completes. As in Apache Kafka, the timeout limits only the
     /// wait for followers.
     pub(super) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let mut late = Vec::new();
-        self.awaiting_followers.retain(|_, awaiting_followers| {
-            late.extend(awaiting_followers.extract_if(.., |deletion| deletion.request == id));
-            !awaiting_followers.is_empty()
-        });
-        for deletion in late {
-            self.complete_deletion(deletion, Err(ErrorCode::RequestTimedOut), cx);
+        for log in self.deletions.keys().copied().collect::<Vec<_>>() {
+            self.complete_deletions(log, |it| it.is_saved && it.request == id, Err(ErrorCode::RequestTimedOut), cx);
+        }
+    }
+
+    fn complete_deletions(
+        &mut self,
+        log: LogId,
+        is_complete: impl Fn(&Deletion) -> bool,
+        result: Result<Offset, ErrorCode>,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(deletions) = self.deletions.get_mut(&log) else { return };
+        let completed: Vec<_> = deletions.extract_if(.., |deletion| is_complete(deletion)).collect();
+        if deletions.is_empty() {
+            self.deletions.remove(&log);
+        }
+        for deletion in completed {
+            self.complete_partition(deletion.request, cx, |body| {
+                let ResponseBody::DeleteRecords(response) = body else { unreachable!("only DeleteRecords deletes") };
+                set_result(response, deletion.position, result);
+            });
         }
     }
 }
@@ -143,24 +160,22 @@ fn plan_deletion(
         HIGH_WATERMARK => high_watermark,
         offset => Offset::from_wire(offset).ok_or(ErrorCode::OffsetOutOfRange)?,
     };
+    let low_watermark = replica.low_watermark(Followers::Live, cx.may_be_fenced);
+    // No follower confirms these two results, and a successor may have a higher high watermark.
+    let depends_on_high_watermark = to > high_watermark || (partition.offset == HIGH_WATERMARK && to <= low_watermark);
+    if depends_on_high_watermark && replica.may_have_successor(cx.may_be_fenced) {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    }
     if to > high_watermark {
         return Err(ErrorCode::OffsetOutOfRange);
     }
-    let low_watermark = replica.lowest_log_start();
     if to <= low_watermark {
         return Ok(Action::Done(low_watermark));
     }
-    if to <= replica.log_start_offset() {
-        return Ok(Action::AwaitFollowers(log, to));
-    }
-    Ok(Action::Advance(log, to))
+    Ok(Action::Propose(log, to))
 }
 
-pub(super) fn set_result(
-    response: &mut DeleteRecordsResponse,
-    position: ResponseIndex,
-    result: Result<Offset, ErrorCode>,
-) {
+fn set_result(response: &mut DeleteRecordsResponse, position: ResponseIndex, result: Result<Offset, ErrorCode>) {
     let (topic, partition) = position;
     let entry = &mut response.topics[topic].partitions[partition];
     match result {

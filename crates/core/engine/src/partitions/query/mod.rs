@@ -9,12 +9,10 @@ mod list_offsets;
 mod log_dirs;
 mod producers;
 
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
 
@@ -52,10 +50,8 @@ type ResponseIndex = (usize, usize);
 pub(crate) struct Queries {
     waiting: PartialResponses<RequestId, PendingQuery>,
     searches: OrdMap<Ticket, (RequestId, Search)>,
-    /// For each log, the in-flight jobs that advance its log start offset, oldest first.
-    pending_log_starts: OrdMap<LogId, VecDeque<Deletion>>,
-    /// For each log, the deletions that are complete on the leader and are waiting for followers.
-    awaiting_followers: OrdMap<LogId, Vec<Deletion>>,
+    /// For each log, the deletions that wait for its low watermark.
+    deletions: OrdMap<LogId, Vec<Deletion>>,
     log_dir_requests: OrdMap<Ticket, (RequestId, LogDirsRequest)>,
 }
 
@@ -98,50 +94,6 @@ impl Queries {
         self.complete_partition(id, cx, |body| {
             let ResponseBody::ListOffsets(response) = body else { unreachable!("only ListOffsets searches") };
             search.set_result(result, response);
-        });
-    }
-
-    /// Handles the result of advancing a log start offset. `lowest` is the partition's low watermark.
-    ///
-    /// There may be no DeleteRecords request waiting for the result: this replica may have started the job as a
-    /// follower and become the leader before the job completed.
-    pub(crate) fn on_log_start_advanced(
-        &mut self,
-        log: LogId,
-        result: Result<Offset, ErrorCode>,
-        lowest: Offset,
-        cx: &mut Context<'_>,
-    ) {
-        let Some(advances) = self.pending_log_starts.get_mut(&log) else { return };
-        let is_unrelated = |deletion: &Deletion| result.is_ok_and(|to| to < deletion.to);
-        if advances.front().is_some_and(is_unrelated) {
-            return;
-        }
-        let deletion = advances.pop_front().expect("an empty queue is removed");
-        if advances.is_empty() {
-            self.pending_log_starts.remove(&log);
-        }
-        match result {
-            Ok(to) if to > lowest && cx.now.mono >= deletion.deadline => {
-                self.complete_deletion(deletion, Err(ErrorCode::RequestTimedOut), cx);
-            }
-            Ok(to) if to > lowest => self.awaiting_followers.entry(log).or_default().push(Deletion { to, ..deletion }),
-            result => self.complete_deletion(deletion, result, cx),
-        }
-    }
-
-    /// Fails the pending deletions of a log that was deleted, went offline or lost leadership.
-    pub(crate) fn fail_deletions(&mut self, log: LogId, code: ErrorCode, cx: &mut Context<'_>) {
-        let awaiting_followers = self.awaiting_followers.remove(&log).unwrap_or_default();
-        for deletion in self.pending_log_starts.remove(&log).unwrap_or_default().into_iter().chain(awaiting_followers) {
-            self.complete_deletion(deletion, Err(code), cx);
-        }
-    }
-
-    fn complete_deletion(&mut self, deletion: Deletion, result: Result<Offset, ErrorCode>, cx: &mut Context<'_>) {
-        self.complete_partition(deletion.request, cx, |body| {
-            let ResponseBody::DeleteRecords(response) = body else { unreachable!("only DeleteRecords deletes") };
-            delete_records::set_result(response, deletion.position, result);
         });
     }
 

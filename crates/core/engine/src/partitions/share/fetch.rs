@@ -238,7 +238,7 @@ impl Shares {
             // The state may have been reset while the group was empty, so it is confirmed for each new session. A
             // broker that may have lost the leadership confirms it for each delivery, because its successor may have
             // finished the records.
-            let may_have_successor = cx.may_be_fenced && replica.has_followers() && records > 0;
+            let may_have_successor = replica.may_have_successor(cx.may_be_fenced) && records > 0;
             let since = if may_have_successor { fetch.arrived } else { added_at };
             if !partition.writer.confirm_since(since) {
                 self.changed.insert(key_of(group, log));

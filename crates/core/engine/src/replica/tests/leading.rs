@@ -13,7 +13,7 @@ use super::{Advance, Harness, ME, empty_log, hosted, summary};
 use crate::interface::event::{Cause, Events};
 use crate::metadata::HostedPartition;
 use crate::primitives::time::{Mono, Now};
-use crate::replica::{FollowerPosition, IsrOutcome, ReplicationReport};
+use crate::replica::{FollowerPosition, Followers, IsrOutcome, ReplicationReport};
 
 const LEADER_EPOCH: i32 = 3;
 
@@ -58,6 +58,11 @@ impl Harness {
         };
         let mut events = Events::new(now, &mut self.last_event, &mut self.events);
         self.replica.on_follower_fetch(by, Cause::Node, now, &mut self.done, &mut self.effects, &mut events)
+    }
+
+    fn deleted_up_to(&mut self, start: i64) {
+        let mut events = Events::new(after(0), &mut self.last_event, &mut self.events);
+        self.replica.on_log_start_saved(Offset::new(start), &mut self.done, &mut events);
     }
 
     fn high_watermark(&self) -> i64 {
@@ -351,5 +356,39 @@ fn late_retry_after_leader_change_is_a_duplicate() {
         );
         b.fetched(2, i64::from(later) + 1, after(1));
         assert!(b.acked().contains(&(1000, Err(ErrorCode::DuplicateSequenceNumber))));
+    }
+}
+
+/// The controller may have accepted the proposal, and then elected that follower.
+#[test]
+fn low_watermark_includes_an_ineligible_follower_that_is_proposed_for_the_isr() {
+    let mut h = leader(&[1], 1);
+    h.write_one(1);
+    h.fetched(2, 1, after(0));
+    assert_eq!(h.proposed(after(0)), Some(vec![1, 2]));
+    h.fetched_by(2, 1, false, after(0));
+    h.deleted_up_to(1);
+    for among in [Followers::Live, Followers::InSync] {
+        assert_eq!(h.replica.low_watermark(among, false), Offset::ZERO);
+    }
+}
+
+#[test]
+fn lagging_follower_outside_the_isr_holds_back_only_delete_records() {
+    let mut h = leader(&[1], 1);
+    h.write_one(1);
+    h.fetched(2, 0, after(0));
+    h.deleted_up_to(1);
+    assert_eq!([Followers::Live, Followers::InSync].map(|among| h.replica.low_watermark(among, false).get()), [0, 1]);
+}
+
+#[test]
+fn leader_that_an_eligible_leader_replica_may_have_replaced_confirms_no_deletion() {
+    for (min_insync_replicas, may_be_fenced, expected) in [(2, true, 0), (2, false, 1), (1, true, 1)] {
+        let mut h = leader(&[1], 1);
+        h.write_one(1);
+        h.deleted_up_to(1);
+        h.replica.config.min_insync_replicas = min_insync_replicas;
+        assert_eq!(h.replica.low_watermark(Followers::Live, may_be_fenced).get(), expected);
     }
 }

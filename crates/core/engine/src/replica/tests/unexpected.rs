@@ -6,7 +6,7 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{StorageError, StorageErrorKind};
 
 use super::{Advance, Harness, NOW, empty_log};
-use crate::interface::event::{Cause, EventKind, Events, ExpiryReason};
+use crate::interface::event::{EventKind, Events};
 
 type Report = fn(&mut Harness);
 
@@ -23,7 +23,7 @@ const REPORTS: [(&str, Report); 4] = [
     ("the log start offset advanced to 5", |b| {
         let mut events = Events::new(NOW, &mut b.last_event, &mut b.events);
         let to = Offset::new(5);
-        b.replica.on_log_start_advanced(to, ExpiryReason::Time, 0, Cause::Timer, &mut b.done, &mut events);
+        b.replica.on_log_start_saved(to, &mut b.done, &mut events);
     }),
 ];
 
@@ -41,7 +41,7 @@ fn unexpected_report_takes_the_partition_offline() {
     }
     for (what, report) in REPORTS {
         let mut b = Harness::new(None, empty_log());
-        b.replica.state = super::super::State::Opening;
+        b.replica.availability = Default::default();
         report(&mut b);
         assert!(!b.replica.is_opening() && !b.replica.is_online(), "{what}: no job is issued before the log is open");
     }

@@ -7,6 +7,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 
+use super::watermarks::Watermarks;
 use crate::interface::event::Cause;
 use crate::interface::input::RequestId;
 
@@ -102,14 +103,44 @@ pub(crate) struct Completion {
     pub(crate) outcome: Result<Acked, AppendError>,
 }
 
+/// The waiters of one replica. Each one completes exactly once.
+#[derive(Debug, Default)]
+pub(crate) struct Waiters {
+    leader: AckQueue,
+    all: AckQueue,
+}
+
+impl Waiters {
+    /// Holds `outcome` back until the records below `end` satisfy `acks`.
+    pub(crate) fn wait(&mut self, end: Offset, acks: Acks, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
+        match acks {
+            // Even `acks=0` waits for the write, because the connection must be closed if the write fails.
+            Acks::None | Acks::Leader => self.leader.wait(end, waiter, outcome),
+            Acks::All => self.all.wait(end, waiter, outcome),
+        }
+    }
+
+    /// Completes the waiters whose `acks` condition is satisfied.
+    pub(crate) fn complete(&mut self, watermarks: &Watermarks, done: &mut impl Extend<Completion>) {
+        self.leader.complete_up_to(watermarks.ackable_offset(), done);
+        self.all.complete_up_to(watermarks.high_watermark(), done);
+    }
+
+    /// Fails the waiters whose end offset is above `reached`.
+    pub(crate) fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
+        self.leader.fail_beyond(reached, failure, done);
+        self.all.fail_beyond(reached, failure, done);
+    }
+}
+
 /// Waiters, ordered by the end offset of their batch.
 #[derive(Debug, Default)]
-pub(crate) struct AckQueue {
+struct AckQueue {
     waiting: VecDeque<(Offset, Waiter, Result<Acked, ErrorCode>)>,
 }
 
 impl AckQueue {
-    pub(crate) fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
+    fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
         // A new waiter usually belongs at the back of the queue. Only the waiter for a duplicate batch arrives out of
         // order.
         let is_last = self.waiting.back().is_none_or(|(last, ..)| *last <= end);
@@ -118,7 +149,7 @@ impl AckQueue {
     }
 
     /// Completes all waiters whose end offset is at or below `reached`.
-    pub(crate) fn complete_up_to(&mut self, reached: Offset, done: &mut impl Extend<Completion>) {
+    fn complete_up_to(&mut self, reached: Offset, done: &mut impl Extend<Completion>) {
         if self.waiting.front().is_some_and(|(end, ..)| *end <= reached) {
             let completed = self.waiting.drain(..self.count_up_to(reached));
             done.extend(completed.map(|(_, waiter, it)| Completion { waiter, outcome: it.map_err(AppendError::from) }));
@@ -132,12 +163,8 @@ impl AckQueue {
         self.waiting.partition_point(|(end, ..)| *end <= offset)
     }
 
-    pub(crate) fn fail_all(&mut self, code: ErrorCode, done: &mut impl Extend<Completion>) {
-        self.fail_beyond(Offset::ZERO, &code.into(), done);
-    }
-
     /// Fails all waiters whose end offset is above `reached`.
-    pub(crate) fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
+    fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
         let failed = self.waiting.drain(self.count_up_to(reached)..);
         done.extend(failed.map(|(_, waiter, _)| Completion { waiter, outcome: Err(failure.clone()) }));
     }

@@ -47,13 +47,22 @@ pub(crate) struct IdleFetch {
     pub(crate) at: Mono,
 }
 
+/// The followers that a deletion waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Followers {
+    /// The members of the maximal ISR.
+    InSync,
+    /// Those, and the followers that are eligible for the ISR (KIP-107).
+    Live,
+}
+
 /// What a follower needs to join the ISR.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct JoinCondition {
+pub(crate) struct JoinCondition {
     /// The minimum log end offset of the follower.
-    pub(super) min_end_offset: Offset,
+    pub(crate) min_end_offset: Offset,
     /// Whether the follower must also be caught up, by the same rule that keeps a member in the ISR.
-    pub(super) must_be_caught_up: bool,
+    pub(crate) must_be_caught_up: bool,
 }
 
 /// The leader's state for one follower.
@@ -79,7 +88,7 @@ impl Follower {
 
 /// The leader's replication state, reset at each leader epoch.
 #[derive(Debug, Default)]
-pub(super) struct Leadership {
+pub(crate) struct Leadership {
     followers: OrdMap<NodeId, Follower>,
     /// The committed ISR, which includes the leader.
     isr: Vec<NodeId>,
@@ -117,18 +126,18 @@ impl Leadership {
         self.proposed = None;
     }
 
-    pub(super) fn isr(&self) -> &[NodeId] {
+    pub(crate) fn isr(&self) -> &[NodeId] {
         &self.isr
     }
 
     /// Returns when each follower was last caught up. Followers that have not caught up in this leader epoch are
     /// omitted.
-    pub(super) fn caught_up(&self) -> impl Iterator<Item = (NodeId, Mono)> {
+    pub(crate) fn caught_up(&self) -> impl Iterator<Item = (NodeId, Mono)> {
         self.followers.iter().filter_map(|(node, follower)| Some((*node, follower.caught_up_at?)))
     }
 
     /// Records a follower's fetch. Returns whether its log end offset or its eligibility has changed.
-    pub(super) fn on_fetch(&mut self, position: FollowerPosition, leader_end: Offset, now: Mono) -> bool {
+    pub(crate) fn on_fetch(&mut self, position: FollowerPosition, leader_end: Offset, now: Mono) -> bool {
         let Some(follower) = self.followers.get_mut(&position.node) else { return false };
         if follower.broker_epoch != position.broker_epoch && !self.isr.contains(&position.node) {
             // Forget a restarted follower's progress. It must catch up again, even if it was in sync just before the
@@ -154,7 +163,7 @@ impl Leadership {
 
     /// Updates a follower's timestamps if it has fetched in this leader epoch and its log end offset has not changed
     /// since.
-    pub(super) fn on_idle_fetch(&mut self, fetch: IdleFetch) {
+    pub(crate) fn on_idle_fetch(&mut self, fetch: IdleFetch) {
         let follower = self.followers.get_mut(&fetch.node);
         if let Some(follower) = follower.filter(|it| it.log_end_offset == Some(fetch.log_end_offset)) {
             follower.caught_up_at = follower.caught_up_at.max(Some(fetch.at));
@@ -164,7 +173,7 @@ impl Leadership {
 
     /// Returns whether the leader has already recorded this position. If so, another fetch at the position would only
     /// update the follower's timestamps, and would not cause an ISR expansion.
-    pub(super) fn has_recorded(&self, position: FollowerPosition) -> bool {
+    pub(crate) fn has_recorded(&self, position: FollowerPosition) -> bool {
         let FollowerPosition { node, broker_epoch, log_end_offset, log_start_offset, is_eligible } = position;
         let is_same = self.followers.get(&node).is_some_and(|it| {
             (it.broker_epoch, it.log_end_offset, it.log_start_offset, it.is_eligible)
@@ -174,7 +183,7 @@ impl Leadership {
     }
 
     /// Returns whether the passage of time alone can change the ISR or the high watermark.
-    pub(super) fn depends_on_time(&self, leader: NodeId, leader_end: Offset) -> bool {
+    pub(crate) fn depends_on_time(&self, leader: NodeId, leader_end: Offset) -> bool {
         let is_unsettled = |(node, follower): (&NodeId, &Follower)| {
             let is_behind = follower.log_end_offset.is_none_or(|end| end < leader_end);
             if self.isr.contains(node) { is_behind } else { follower.is_eligible }
@@ -183,12 +192,12 @@ impl Leadership {
         self.followers.iter().any(is_unsettled) || self.isr.iter().any(is_unassigned)
     }
 
-    pub(super) fn has_follower(&self, node: NodeId) -> bool {
+    pub(crate) fn has_follower(&self, node: NodeId) -> bool {
         self.followers.contains_key(&node)
     }
 
     /// Updates a follower's eligibility from the metadata. Returns whether it has changed.
-    pub(super) fn on_broker_changed(
+    pub(crate) fn on_broker_changed(
         &mut self,
         node: NodeId,
         is_eligible: impl FnOnce(Option<BrokerEpoch>) -> bool,
@@ -204,10 +213,10 @@ impl Leadership {
     ///
     /// Eligible followers that are caught up count as well. Otherwise the high watermark could keep outrunning a
     /// follower that is about to rejoin the ISR.
-    pub(super) fn min_replicated_offset(&self, leader_end: Offset, now: Mono, lag_max_ms: i64) -> Option<Offset> {
+    pub(crate) fn min_replicated_offset(&self, leader_end: Offset, now: Mono, lag_max_ms: i64) -> Option<Offset> {
         let mut end = leader_end;
         for (node, follower) in &self.followers {
-            let is_member = self.isr.contains(node) || self.proposed.as_ref().is_some_and(|isr| isr.contains(node));
+            let is_member = self.is_in_maximal_isr(*node);
             match follower.log_end_offset {
                 Some(offset) if is_member => end = end.min(offset),
                 None if is_member => return None,
@@ -225,7 +234,7 @@ impl Leadership {
     ///
     /// To join, a follower must meet `join`, and its log start offset must have reached the leader's. A follower with
     /// a lower log start offset would serve deleted records if it were elected.
-    pub(super) fn propose(
+    pub(crate) fn propose(
         &mut self,
         leader: (NodeId, BrokerEpoch),
         leader_log: Range<Offset>,
@@ -263,16 +272,23 @@ impl Leadership {
         Some(with_epochs)
     }
 
-    /// Returns the lowest log start offset among the live followers, meaning those that are in the ISR or eligible
-    /// for it. A member of the ISR that is not eligible may already have been elected, in metadata that comes next.
-    pub(super) fn lowest_log_start(&self) -> Option<Offset> {
-        let live = self.followers.iter().filter(|(node, follower)| follower.is_eligible || self.isr.contains(node));
-        live.map(|(_, follower)| follower.log_start_offset).min()
+    /// Returns the lowest log start offset among these followers, if there are any.
+    pub(crate) fn lowest_log_start(&self, among: Followers) -> Option<Offset> {
+        let counts = |(node, follower): &(&NodeId, &Follower)| {
+            self.is_in_maximal_isr(**node) || (among == Followers::Live && follower.is_eligible)
+        };
+        self.followers.iter().filter(counts).map(|(_, follower)| follower.log_start_offset).min()
+    }
+
+    /// Returns whether the controller may count `node` as in sync, and may therefore have elected it. Whatever waits
+    /// for all such followers cannot complete on a deposed leader (ADR 0031).
+    fn is_in_maximal_isr(&self, node: NodeId) -> bool {
+        self.isr.contains(&node) || self.proposed.as_ref().is_some_and(|isr| isr.contains(&node))
     }
 
     /// Among the in-sync followers that satisfy `is_candidate` and can serve offset `from`, returns the one with the
     /// highest log end offset.
-    pub(super) fn preferred_read_replica(&self, is_candidate: impl Fn(NodeId) -> bool, from: Offset) -> Option<NodeId> {
+    pub(crate) fn preferred_read_replica(&self, is_candidate: impl Fn(NodeId) -> bool, from: Offset) -> Option<NodeId> {
         let can_serve = |(node, follower): &(&NodeId, &Follower)| {
             let has_it = follower.log_end_offset.is_some_and(|end| end >= from) && follower.log_start_offset <= from;
             has_it && self.isr.contains(node) && is_candidate(**node)

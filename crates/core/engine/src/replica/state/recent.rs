@@ -11,21 +11,21 @@ use crate::primitives::time::Mono;
 /// A record is recent for at most this long, and for at least half as long.
 const RECENT_MS: i64 = 1000;
 
-/// The time and the base offset of two appends, the older one first.
+/// When two appends stop being recent, and their base offsets. The older one is first.
 #[derive(Debug, Default)]
-pub(super) struct RecentAppends([Option<(Mono, Offset)>; 2]);
+pub(super) struct RecentAppends([(Mono, Offset); 2]);
 
 impl RecentAppends {
     pub(super) fn on_append(&mut self, base: Offset, now: Mono) {
         let [older, newer] = &mut self.0;
-        if newer.is_none_or(|(at, _)| at.plus_ms(RECENT_MS / 2) <= now) {
-            *older = newer.replace((now, base));
+        if newer.0 <= now.plus_ms(RECENT_MS / 2) {
+            *older = core::mem::replace(newer, (now.plus_ms(RECENT_MS), base));
         }
     }
 
     /// Returns whether all records from `offset` on are recent.
     pub(super) fn contains(&self, offset: Offset, now: Mono) -> bool {
-        self.0.iter().flatten().any(|(at, base)| *base <= offset && now < at.plus_ms(RECENT_MS))
+        self.0.iter().any(|(until, base)| *base <= offset && now < *until)
     }
 }
 

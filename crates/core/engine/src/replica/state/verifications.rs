@@ -12,7 +12,6 @@ use ottla_protocol::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequenc
 use ottla_protocol::log::{ProducerState, SequenceCheck};
 use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch, TransactionResult};
 
-use super::Replica;
 use super::acks::AppendError;
 use crate::primitives::time::Mono;
 
@@ -48,7 +47,7 @@ pub(crate) enum TransactionCheck {
 
 /// The verifications of the current leader epoch that have not led to an append yet.
 #[derive(Debug, Default)]
-pub(super) struct Verifications {
+pub(crate) struct Verifications {
     /// The key includes the producer epoch, so that a request with a wrong epoch cannot affect the verification for the
     /// current epoch.
     pending: OrdMap<(ProducerId, ProducerEpoch), Verification>,
@@ -66,11 +65,11 @@ struct Verification {
 }
 
 impl Verifications {
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.pending.clear();
     }
 
-    fn begin(&mut self, key: (ProducerId, ProducerEpoch), base_sequence: Option<Sequence>, now: Mono) -> Guard {
+    fn insert(&mut self, key: (ProducerId, ProducerEpoch), base_sequence: Option<Sequence>, now: Mono) -> Guard {
         let verification = self.pending.entry(key).or_insert_with(|| {
             self.last_guard += 1;
             Verification { guard: Guard(self.last_guard), lowest_sequence: base_sequence, since: now }
@@ -85,19 +84,19 @@ impl Verifications {
     /// an earlier one, which could then never be appended (KAFKA-15591). Producers retry their oldest batch first, so
     /// the batch is accepted when it arrives for the second time. The error is NOT_ENOUGH_REPLICAS, because every
     /// client retries it, whereas OUT_OF_ORDER_SEQUENCE_NUMBER is fatal for librdkafka.
-    pub(super) fn check_first_batch(&mut self, batch: &BatchSummary, now: Mono) -> Result<(), AppendError> {
+    pub(crate) fn check_first_batch(&mut self, batch: &BatchSummary, now: Mono) -> Result<(), AppendError> {
         let is_ahead = |it: &ProducerBatch| !batch.is_transactional && it.base_sequence > Some(Sequence::new(0));
         let Some(ProducerBatch { id, epoch, base_sequence }) = batch.producer.filter(is_ahead) else { return Ok(()) };
         if self.pending.get(&(id, epoch)).is_some_and(|it| it.lowest_sequence == base_sequence) {
             return Ok(());
         }
-        self.begin((id, epoch), base_sequence, now);
+        self.insert((id, epoch), base_sequence, now);
         let detail = "The partition has no earlier batch from this producer, and accepts this one on a retry";
         Err(AppendError { code: ErrorCode::NotEnoughReplicas, detail: Some(detail.into()) })
     }
 
     /// Drops the verifications that a newly appended batch uses or invalidates.
-    pub(super) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
+    pub(crate) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
         if self.pending.is_empty() {
             return;
         }
@@ -114,42 +113,40 @@ impl Verifications {
             self.pending.remove(&key);
         }
     }
-}
 
-impl Replica {
     /// Starts the verification of a producer's batch. Returns `None` if no verification is needed: the transaction is
     /// already open on this partition, or the append will fail anyway because the epoch is stale.
-    pub(crate) fn begin_verification(
+    pub(crate) fn begin(
         &mut self,
         producer: ProducerIdAndEpoch,
         base_sequence: Option<Sequence>,
+        state: Option<&ProducerState>,
         now: Mono,
     ) -> Option<Guard> {
-        let state = self.unwritten.producer(producer.id, &self.derived);
-        if state.is_some_and(|state| producer.epoch < state.epoch || is_open(&state, producer.epoch)) {
+        if state.is_some_and(|state| producer.epoch < state.epoch || is_open(state, producer.epoch)) {
             return None;
         }
-        Some(self.verifications.begin((producer.id, producer.epoch), base_sequence, now))
+        Some(self.insert((producer.id, producer.epoch), base_sequence, now))
     }
 
     /// Forgets a verification that the coordinator has rejected.
-    pub(crate) fn cancel_verification(&mut self, producer: ProducerIdAndEpoch, guard: Guard) {
+    pub(crate) fn cancel(&mut self, producer: ProducerIdAndEpoch, guard: Guard) {
         let key = (producer.id, producer.epoch);
-        if self.verifications.pending.get(&key).is_some_and(|it| it.guard == guard) {
-            self.verifications.pending.remove(&key);
+        if self.pending.get(&key).is_some_and(|it| it.guard == guard) {
+            self.pending.remove(&key);
         }
     }
 
-    pub(crate) fn has_verifications(&self) -> bool {
-        !self.verifications.pending.is_empty()
+    pub(crate) fn is_empty(&self) -> bool {
+        self.pending.is_empty()
     }
 
-    pub(crate) fn expire_verifications(&mut self, now: Mono) {
-        self.verifications.pending.retain(|_, it| now < it.since.plus_ms(VERIFICATION_EXPIRY_MS));
+    pub(crate) fn expire(&mut self, now: Mono) {
+        self.pending.retain(|_, it| now < it.since.plus_ms(VERIFICATION_EXPIRY_MS));
     }
 
     /// Fails with CONCURRENT_TRANSACTIONS if a batch's verification is outdated. A retry gets a new verification.
-    pub(super) fn check_transaction(
+    pub(crate) fn check_transaction(
         &self,
         batch: &BatchSummary,
         check: &TransactionCheck,
@@ -177,7 +174,7 @@ impl Replica {
                 if !opens_transaction {
                     return Ok(());
                 }
-                let pending = self.verifications.pending.get(&(producer.id, producer.epoch));
+                let pending = self.pending.get(&(producer.id, producer.epoch));
                 let verification = pending.filter(|it| Some(it.guard) == guard);
                 let lowest = verification.ok_or(ErrorCode::ConcurrentTransactions)?.lowest_sequence;
                 let first = if starts_at_zero { Some(Sequence::new(0)) } else { lowest };
