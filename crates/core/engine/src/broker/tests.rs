@@ -2,6 +2,7 @@
 
 mod coordinator_loading;
 mod damage;
+mod deposed;
 mod early_followers;
 mod full_followers;
 mod health;

@@ -13,6 +13,9 @@
 //! and a completion. The completion usually holds a response. Writes are appended in order and in batches ([`writes`]).
 //! Once a write is below the high watermark, the shard receives its records and then its completion. A response
 //! therefore never precedes the records that it depends on.
+//!
+//! A deposed coordinator cannot commit a write. So while [`Context::may_be_fenced`] is set, an operation that seems to
+//! have taken effect already writes a record that changes nothing, instead of succeeding at once (ADR 0031).
 
 mod append;
 mod loading;

@@ -236,7 +236,8 @@ impl SharePartitions<'_> {
                 state.header.created_at = cx.now.wall;
                 Ok(Some(snapshot(state, cx)))
             }
-            StateOperation::Delete => Ok(latest.map(|_| Change::Tombstone)),
+            // A successor of this coordinator may have a state that this one lacks.
+            StateOperation::Delete => Ok((latest.is_some() || cx.may_be_fenced).then_some(Change::Tombstone)),
             StateOperation::ReadSummary => Ok(None),
         }
     }
@@ -310,7 +311,8 @@ fn initialize(
         // is otherwise accepted, because Apache Kafka 4.4.0 resets offsets without a new epoch (KAFKA-20910).
         let is_same_epoch = state_epoch == latest.state_epoch;
         if is_same_epoch && (start_offset.is_none() || start_offset == latest.start_offset) {
-            return Ok(None);
+            // A successor of this coordinator may have deleted the state.
+            return Ok(cx.may_be_fenced.then(|| Change::Update(State { header: latest, batches: Vec::new() })));
         }
         if !is_same_epoch || latest.has_progress {
             return Err(ErrorCode::FencedStateEpoch);

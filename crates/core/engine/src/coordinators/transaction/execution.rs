@@ -59,7 +59,14 @@ impl Transactions<'_> {
                 }
                 (Ok(Transition::Unchanged), current) => {
                     let current = current.expect("only an existing transactional id can be left unchanged");
-                    self.shared.respond_unchanged(operation.reply, current, cx);
+                    if cx.may_be_fenced {
+                        // A successor may have ended this transaction, or begun the next one in the same epoch.
+                        let unchanged = current.clone();
+                        let completion = Completion::RespondUnchanged(operation.reply, Box::new(unchanged.clone()));
+                        self.write(id, Some(unchanged), Some(completion), operation.cause(), cx);
+                    } else {
+                        self.shared.respond_unchanged(operation.reply, current, cx);
+                    }
                 }
                 (Ok(Transition::Write(next)), _) => {
                     entry.record_owner(&operation);
@@ -87,6 +94,10 @@ impl Transactions<'_> {
     pub(super) fn complete(&mut self, completion: Completion, result: Result<(), ErrorCode>, cx: &mut Context<'_>) {
         match completion {
             Completion::Respond(reply, producer) => self.shared.respond(reply, result.map(|()| producer), cx),
+            Completion::RespondUnchanged(reply, current) => match result {
+                Ok(()) => self.shared.respond_unchanged(reply, &current, cx),
+                Err(code) => self.shared.respond(reply, Err(code), cx),
+            },
             Completion::Repeat(id, operation) => match (result, self.state.entries.get_mut(&id)) {
                 (Ok(()), Some(entry)) => {
                     // Put the InitProducerId at the front of the queue, so that the fenced producer cannot begin

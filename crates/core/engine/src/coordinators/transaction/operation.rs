@@ -89,6 +89,8 @@ impl Action {
 pub(crate) enum Completion {
     /// Send a successful response with this producer id and epoch.
     Respond(Reply, ProducerIdAndEpoch),
+    /// Respond from this state, which was written again to prove that the coordinator has no successor.
+    RespondUnchanged(Reply, Box<Transaction>),
     /// Run this InitProducerId again, now that it has aborted the open transaction.
     Repeat(Arc<str>, Box<Operation>),
 }

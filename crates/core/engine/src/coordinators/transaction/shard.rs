@@ -116,7 +116,9 @@ impl Shard for TransactionShard {
             state: it.state,
             producer: it.producer,
         });
-        cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
+        if entry.committed != transaction {
+            cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
+        }
         entry.committed = transaction;
         entry.is_timeout_reported = false;
         shard.enter_state(&id, cx);

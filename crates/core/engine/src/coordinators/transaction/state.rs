@@ -30,7 +30,7 @@ pub(super) type Partitions = OrdMap<Arc<str>, OrdSet<PartitionId>>;
 
 /// The state of a transactional id.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Transaction {
+pub(crate) struct Transaction {
     pub(super) state: TransactionState,
     pub(super) producer: ProducerIdAndEpoch,
     /// The previous producer id, which was replaced because its epochs were exhausted.

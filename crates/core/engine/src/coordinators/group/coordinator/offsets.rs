@@ -121,7 +121,8 @@ pub(super) fn delete(
             let partition = PartitionId::new(index);
             let is_stored = group.offsets.get(&topic.name, None, partition).is_some()
                 || group.offsets.is_pending(&topic.name, partition);
-            if code == ErrorCode::None && (is_stored || group.pending_commits > 0) {
+            // A successor of this coordinator may have an offset that this one lacks.
+            if code == ErrorCode::None && (is_stored || group.pending_commits > 0 || cx.may_be_fenced) {
                 let key = OffsetCommitKey {
                     group: body.group_id.clone(),
                     topic: topic.name.clone(),
