@@ -220,7 +220,7 @@ const fn key(
         validator,
         update: UpdateMode::ClusterWide,
         status: Status::Supported,
-        doc,
+        doc: ConfigKey::doc(doc),
         synonyms,
     }
 }

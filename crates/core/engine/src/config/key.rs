@@ -139,6 +139,11 @@ pub struct ConfigKey {
 }
 
 impl ConfigKey {
+    /// Returns the value for [`ConfigKey::doc`]. The explorer never shows it, so its WebAssembly build has none.
+    pub(super) const fn doc(text: &'static str) -> &'static str {
+        if cfg!(target_family = "wasm") { "" } else { text }
+    }
+
     /// Returns whether the value must never be displayed.
     #[must_use]
     pub const fn is_sensitive(&self) -> bool {

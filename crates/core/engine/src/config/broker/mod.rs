@@ -29,7 +29,7 @@ const fn key(
     status: Status,
     doc: &'static str,
 ) -> Row {
-    ConfigKey { name, kind, default, validator, update, status, doc, synonyms: &[] }
+    ConfigKey { name, kind, default, validator, update, status, doc: ConfigKey::doc(doc), synonyms: &[] }
 }
 
 const TABLES: &[&[ConfigKey]] = &[

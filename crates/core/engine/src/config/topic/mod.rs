@@ -416,6 +416,7 @@ pub(super) const fn key(
     synonyms: &'static [Synonym],
     doc: &'static str,
 ) -> ConfigKey {
+    let doc = ConfigKey::doc(doc);
     ConfigKey { name, kind, default: Some(default), validator, update: UpdateMode::ClusterWide, status, doc, synonyms }
 }
 

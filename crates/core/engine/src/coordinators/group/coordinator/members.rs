@@ -20,7 +20,7 @@ use crate::coordinators::group::history::Owners;
 use crate::coordinators::group::modern::{self, AnyGroup, Environment, ModernGroup, Protocol};
 use crate::coordinators::group::offsets::Retention;
 use crate::coordinators::group::share::ShareGroup;
-use crate::coordinators::group::streams::StreamsGroup;
+use crate::coordinators::group::streams::{self, StreamsGroup};
 use crate::interface::input::Request;
 use crate::primitives::time::{Mono, Now};
 
@@ -265,7 +265,8 @@ impl ReplayedMembers {
             (Some(index), _) => self.modern.remove(index),
             (None, GroupType::Consumer) => Box::new(ConsumerGroup::new(id())),
             (None, GroupType::Share) => Box::new(ShareGroup::new(id())),
-            (None, GroupType::Streams) => Box::new(StreamsGroup::new(id())),
+            (None, GroupType::Streams) if streams::IS_INCLUDED => Box::new(StreamsGroup::new(id())),
+            (None, GroupType::Streams) => unreachable!("only a build with streams groups writes their records"),
             (None, GroupType::Classic) => unreachable!("a classic group is not a modern group"),
         };
         group.load(record);

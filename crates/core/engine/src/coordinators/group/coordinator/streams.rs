@@ -8,25 +8,28 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::streams_group_describe_response::DescribedGroup;
 use ottla_protocol::messages::{
-    CreateTopicsResponse, ResponseBody, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
-    StreamsGroupHeartbeatRequest, StreamsGroupTopologyDescriptionUpdateRequest,
+    CreateTopicsResponse, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
+    StreamsGroupTopologyDescriptionUpdateRequest,
 };
 
 use super::GroupCoordinator;
 use super::admin::authorized_operations;
 use crate::api::{Api, ApiError};
 use crate::context::Context;
-use crate::coordinators::group::streams::{Streams, StreamsGroup};
+use crate::coordinators::group::streams::{self, Streams, StreamsGroup};
 use crate::interface::input::Request;
 use crate::metadata::STREAMS_VERSION;
 
 /// The `topology_description_status` of a group for which no description is stored (KIP-1331).
 const NOT_STORED: i8 = 1;
 
-/// Returns the response to a request if a property or the feature level turns the streams protocol off.
-fn if_disabled(request: &Request, body: &impl Api, cx: &Context<'_>) -> Option<ResponseBody> {
-    let is_enabled = cx.config.groups.is_streams_protocol_enabled && cx.image.feature_level(STREAMS_VERSION) > 0;
-    (!is_enabled).then(|| body.error_response(request.version, &ErrorCode::UnsupportedVersion.into()).into())
+/// Returns whether the properties and the feature level allow the streams protocol.
+fn is_enabled(cx: &Context<'_>) -> bool {
+    streams::IS_INCLUDED && cx.config.groups.is_streams_protocol_enabled && cx.image.feature_level(STREAMS_VERSION) > 0
+}
+
+fn reject_as_disabled(request: &Request, body: &impl Api, cx: &mut Context<'_>) {
+    cx.respond(request.id, body.error_response(request.version, &ErrorCode::UnsupportedVersion.into()).into());
 }
 
 /// Rejects a topology description (KIP-1331), as Apache Kafka does unless a plugin stores the descriptions. Clients
@@ -47,10 +50,10 @@ impl GroupCoordinator {
         body: &StreamsGroupHeartbeatRequest,
         cx: &mut Context<'_>,
     ) {
-        match if_disabled(request, body, cx) {
-            Some(response) => cx.respond(request.id, response),
-            None => self.modern_heartbeat::<Streams>(request, body, StreamsGroup::convert, cx),
+        if !is_enabled(cx) {
+            return reject_as_disabled(request, body, cx);
         }
+        self.modern_heartbeat::<Streams>(request, body, StreamsGroup::convert, cx);
     }
 
     pub(super) fn describe_streams_groups(
@@ -59,8 +62,8 @@ impl GroupCoordinator {
         body: &StreamsGroupDescribeRequest,
         cx: &mut Context<'_>,
     ) {
-        if let Some(response) = if_disabled(request, body, cx) {
-            return cx.respond(request.id, response);
+        if !is_enabled(cx) {
+            return reject_as_disabled(request, body, cx);
         }
         self.describe_modern_groups::<Streams, _>(
             request,

@@ -47,6 +47,9 @@ pub(super) type StreamsGroup = ModernGroup<Streams>;
 type Context<'a> = modern::Context<'a, Streams>;
 type Member = modern::Member<Streams>;
 
+/// The explorer has no streams groups, so its WebAssembly build leaves out their code.
+pub(super) const IS_INCLUDED: bool = !cfg!(target_family = "wasm");
+
 /// The approximate memory that the target assignment, the current assignment and the index use for one task, in bytes.
 const TASK_BYTES: usize = 128;
 
