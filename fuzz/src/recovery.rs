@@ -56,7 +56,7 @@ pub fn run(input: &[u8]) {
     let (node, first) = recover_and_read(&disk, gaps);
     drop(node);
     let (node, second) = recover_and_read(&disk, gaps);
-    second.assert_same_state(&first, is_intact);
+    second.assert_same_state(&first, is_intact && first.state.derived.damage().ranges.is_empty());
     // The log must accept appends, and a clean shutdown must not change it.
     let epoch = second.state.derived.epochs().latest().unwrap_or(LeaderEpoch::new(0));
     let base_offset = second.state.log_end_offset;
@@ -96,14 +96,15 @@ impl Observed {
         self.assert_same_reads(other);
     }
 
-    /// Asserts that each offset returns the same result as in an earlier startup. Below the recovery point, a read may
-    /// fail instead.
+    /// Asserts that each offset returns the same result as in an earlier startup. Below the recovery point, either read
+    /// may fail instead, because damage that is not located yet also hides the intact batches after it.
     fn assert_same_reads(&self, other: &Self) {
         for (offset, then) in &other.served {
             // Skip offsets that this startup did not read. Reads advance one batch at a time, except after an error,
             // when they advance by one offset.
             let Some(now) = self.served.get(offset).copied() else { continue };
-            assert!(now.is_none() || now == *then, "{offset} was {then:?} and is {now:?} in {:?}", self.state);
+            let was_hidden = then.is_none() && *offset < other.state.recovery_point;
+            assert!(now.is_none() || was_hidden || now == *then, "{offset} was {then:?} and is {now:?} in {:?}", self.state);
             assert!(now == *then || *offset < self.state.recovery_point, "{offset} is lost in {:?}", self.state);
         }
     }

@@ -13,6 +13,7 @@ use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, parse_head
 
 use crate::disk::SECTOR_BYTES;
 use crate::error::{IoResultExt, into_fatal};
+use crate::files::bounds;
 use crate::files::names::{CLEANED, CUT, FileKind, REBUILD_MARKER, append_suffix};
 pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier};
 use crate::segment::{BatchScanner, Step, remove_if_exists};
@@ -46,6 +47,13 @@ pub fn give_up(
     let len = file.len().context("stat", &path)?;
     let copy = write_copy(disk, &path, &*file, len, &damage.bytes, &filler)?;
     disk.open(&dir.join(REBUILD_MARKER), FileMode::Create).context("create a file in", dir)?;
+    if let Some(mut recorded) = bounds::read(disk, dir)
+        && let Some(extent) = recorded.sealed.iter_mut().find(|extent| extent.base == base)
+    {
+        let removed_bytes = (damage.bytes.end - damage.bytes.start).saturating_sub(filler.len() as u64);
+        extent.size_bytes = extent.size_bytes.saturating_sub(removed_bytes);
+        bounds::write(disk, dir, &recorded).context("write", &dir.join(bounds::NAME))?;
+    }
     remove_indexes(disk, dir, base)?;
     install_copy(disk, dir, &copy, &path).map(|()| kept)
 }

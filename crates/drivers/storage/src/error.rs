@@ -63,6 +63,11 @@ pub(crate) fn failed_midway(error: StorageError) -> StorageError {
     StorageError { kind: StorageErrorKind::Io, detail: format!("{} {reason}", error.detail), ..error }
 }
 
+/// Ignores a full disk, for a file whose content is also in memory and that is written again later.
+pub(crate) fn ignore_full_disk(result: Result<(), StorageError>) -> Result<(), StorageError> {
+    result.or_else(|error| if error.kind == StorageErrorKind::Full { Ok(()) } else { Err(error) })
+}
+
 /// Returns the error for corrupt data on disk.
 pub(crate) fn corrupt(action: &str, path: impl std::fmt::Display, message: &str) -> StorageError {
     StorageError {

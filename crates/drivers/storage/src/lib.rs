@@ -11,6 +11,7 @@
 //! in as an argument. All methods take `&self`. The caller serializes the appends to each log, while reads and flushes
 //! may run concurrently.
 
+pub mod coverage;
 pub mod damage;
 mod dirty;
 mod disk;

@@ -10,6 +10,7 @@ use ottla_protocol::log::{EpochCache, StorageError};
 
 use crate::damage::{self, BatchInfo, Boundary, Damage, Expected, Found, Verifier};
 use crate::error::IoResultExt;
+use crate::files::bounds::{self, Bounds};
 use crate::files::checkpoint::{self, CLEANER_OFFSETS, LEADER_EPOCHS, LOG_STARTS, Offsets, RECOVERY_POINTS};
 use crate::files::clean_shutdown;
 use crate::files::names::{self, DirName, FileKind, METADATA_TOPIC};
@@ -40,7 +41,7 @@ pub struct StoppedLogs {
 /// A segment or a metadata snapshot.
 #[derive(Debug, Clone)]
 pub struct StoredSegment {
-    /// The file. It does not exist if only its indexes are left.
+    /// The file. It does not exist if the segment is missing.
     pub path: PathBuf,
     /// The name of the partition directory, such as `orders-0`.
     pub partition: String,
@@ -124,17 +125,21 @@ impl StoppedLogs {
         let lookup = |offsets: &Offsets| offsets.get(key.as_ref()?).copied();
         let is_metadata = key.as_ref().is_some_and(|(topic, _)| &**topic == METADATA_TOPIC);
         let has_gaps = !is_metadata && (is_compacted || key.is_none() || lookup(&known.compacted).is_some());
-        let [start, recovery_point] = [&known.starts, &known.recovery_points].map(|it| lookup(it).unwrap_or_default());
+        let by_checkpoint = Bounds { start: lookup(&known.starts).unwrap_or_default(), ..Bounds::default() };
+        let bounds = bounds::read(disk, dir).unwrap_or(by_checkpoint);
+        let start = bounds.start.max(bounds.first_base.unwrap_or_default());
+        let recovery_point = lookup(&known.recovery_points).max(bounds.sealed_end()).unwrap_or_default();
         let epochs_path = dir.join(LEADER_EPOCHS);
         let epochs = EpochCache::from_entries(self.or_warn(checkpoint::read_epochs(disk, &epochs_path), &epochs_path));
         let files = OrdSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));
         let segment = |path: PathBuf, base: Offset, end: Option<Offset>, tail| {
             let size_bytes = disk.file_len(&path);
             let is_marked = disk.file_len(&FileKind::DamageMarker.path(dir, base)).is_ok();
+            let is_complete = size_bytes.as_ref().is_ok_and(|size| *size >= bounds.size_bytes(base));
             let expected = Expected {
                 end_offset: end.unwrap_or(Offset::new(base.get().saturating_add(MAX_RELATIVE_OFFSET + 1))),
                 // Apache Kafka's compaction can remove the last batches of a segment.
-                is_end_exact: end.is_some() && (!has_gaps || is_marked || size_bytes.is_err()),
+                is_end_exact: end.is_some() && (!has_gaps || is_marked || !is_complete),
                 size_bytes: size_bytes.unwrap_or(0),
                 allows_gaps: has_gaps,
                 epochs: epochs.clone(),
@@ -143,7 +148,7 @@ impl StoppedLogs {
             let tail = end.is_none().then_some(tail);
             StoredSegment { path, partition: partition.clone(), is_metadata, base, expected, tail }
         };
-        let bases = segment_bases(&files);
+        let bases = segment_bases(&files, &bounds);
         for (index, base) in bases.iter().enumerate() {
             let end = bases.get(index + 1).copied();
             if end.is_none_or(|end| end > start) {
@@ -161,8 +166,8 @@ impl StoppedLogs {
     }
 }
 
-/// Returns the base offsets of a log's segments, including those whose file has disappeared and left its indexes.
-fn segment_bases(files: &OrdSet<String>) -> Vec<Offset> {
+/// Returns the base offsets of a log's segments, including missing ones that the bounds or their indexes reveal.
+fn segment_bases(files: &OrdSet<String>, bounds: &Bounds) -> Vec<Offset> {
     let parsed = || files.iter().filter_map(|name| names::parse_segment_file(name));
     // A suffix shows that retention or compaction was removing or replacing the segment.
     let in_transition = OrdSet::from_iter(parsed().filter(|(_, _, suffix)| !suffix.is_empty()).map(|it| it.0));
@@ -170,7 +175,7 @@ fn segment_bases(files: &OrdSet<String>) -> Vec<Offset> {
         let is_index = FileKind::OF_SEGMENT.contains(kind) && !in_transition.contains(base);
         is_index || (*kind == FileKind::Log && suffix.is_empty())
     });
-    OrdSet::from_iter(bases.map(|(base, ..)| base)).into_iter().collect()
+    OrdSet::from_iter(bases.map(|(base, ..)| base).chain(bounds.bases())).into_iter().collect()
 }
 
 impl StoredSegment {

@@ -1,6 +1,7 @@
-//! File names, and the formats of all files other than segments, indexes and the journal. All of them match Apache
-//! Kafka's.
+//! File names, and the formats of all files other than segments, indexes and the journal. Except for [`bounds`],
+//! they match Apache Kafka's.
 
+pub(crate) mod bounds;
 pub(crate) mod checkpoint;
 pub(crate) mod clean_shutdown;
 pub(crate) mod names;

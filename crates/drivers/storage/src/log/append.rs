@@ -181,6 +181,10 @@ impl Log {
         })?);
         self.segments.write().push(Arc::clone(&segment));
         self.dir_entries.mark_dirty();
+        // Otherwise the next checkpoint records the segment. A log that had only one may have no bounds yet.
+        if is_checkpointed || self.segments.read().len() == 2 {
+            self.record_sealed(self.checkpoint_offset())?;
+        }
         Ok(segment)
     }
 }

@@ -89,11 +89,14 @@ impl Log {
         if self.recovery_checkpoint.lock().offset < active.base {
             self.save_epochs()?;
             self.flush_to(self.checkpoint_offset(), active.base)?;
+            self.record_checkpoint(active.base)?;
             let mut checkpoint = self.recovery_checkpoint.lock();
             *checkpoint =
                 RecoveryCheckpoint { offset: active.base, advanced_at: Some(now), active_bytes: 0, ..*checkpoint };
             drop(checkpoint);
             moved = true;
+        } else if self.bounds_file.is_behind() {
+            self.record_sealed(active.base)?;
         }
         let checkpoint = *self.recovery_checkpoint.lock();
         // Also treat the checkpoint as due if the clock has moved backwards, so that the jump does not delay it.
@@ -121,10 +124,11 @@ impl Log {
         Ok(is_exposed)
     }
 
-    /// Returns whether the checkpoint is below the recovery point or the active segment's base offset.
+    /// Returns whether the checkpoint is below the recovery point or the active segment's base offset, or the bounds
+    /// have yet to be written.
     pub(crate) fn is_checkpoint_behind(&self) -> bool {
         let checkpoint = self.recovery_checkpoint.lock().offset;
-        checkpoint < self.active().base || checkpoint < self.offsets().recovery_point
+        checkpoint < self.active().base || checkpoint < self.offsets().recovery_point || self.bounds_file.is_behind()
     }
 
     /// Returns the offset to write to `recovery-point-offset-checkpoint`.
@@ -164,6 +168,8 @@ impl Log {
             };
             last
         };
+        // An append may have sealed the segment at `end` in the meantime.
+        self.record_sealed(end)?;
         self.drop_snapshot(last, end)
     }
 
@@ -173,7 +179,8 @@ impl Log {
         active.sync_indexes()?;
         self.dir_entries.mark_dirty();
         self.save_epochs()?;
-        self.flush_to(self.checkpoint_offset(), end).map(drop)
+        self.flush_to(self.checkpoint_offset(), end)?;
+        self.record_checkpoint(active.base)
     }
 
     /// Removes a superseded snapshot, unless it is at a segment's base offset.
@@ -233,6 +240,7 @@ impl Log {
         if !is_corrected && saved.is_ok_and(is_intact) {
             return Ok(());
         }
+        self.grow_bounds(&|bounds| bounds.epochs = self.derived().epochs())?;
         self.epochs_file.mark_dirty();
         self.save_epochs()
     }

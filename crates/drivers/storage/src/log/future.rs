@@ -239,8 +239,10 @@ impl Log {
         let derived = Arc::clone(&self.derived);
         let offsets = LogOffsets { recovery_point, ..self.offsets() };
         let was_compacted = self.was_compacted.load(Ordering::Acquire);
-        let log =
-            Self::assemble(shared, self.id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted);
+        let log = Self {
+            bounds_file: self.bounds_file.for_copy(),
+            ..Self::assemble(shared, self.id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted)
+        };
         log.writer.lock().rejects_appends = self.rejects_appends();
         log.mark_modified();
         Ok(log)

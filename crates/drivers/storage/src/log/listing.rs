@@ -1,4 +1,4 @@
-//! Lists the segments of a partition directory, and recognizes those whose file has disappeared.
+//! Lists the segments of a partition directory, and compares them with the log's bounds.
 
 use std::path::Path;
 
@@ -7,9 +7,10 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::StorageError;
 
 use crate::error::{IoResultExt, into_fatal};
+use crate::files::bounds::{self, Bounds};
 use crate::files::names::{DELETED, FileKind, REBUILD_MARKER, parse_segment_file};
 use crate::segment::remove_if_exists;
-use crate::{Disk, FileMode};
+use crate::{Disk, FileMode, coverage};
 
 /// The files of a partition directory.
 #[derive(Debug, Default)]
@@ -21,12 +22,14 @@ pub(super) struct Listing {
     pub(super) has_rebuild_marker: bool,
     /// The base offsets that have an index or a damage marker.
     indexed: OrdSet<Offset>,
-    /// The base offsets that had a `.deleted` file.
-    deleted: OrdSet<Offset>,
+    /// The highest base offset that had a `.deleted` file.
+    last_deleted: Option<Offset>,
+    /// The content of `ottla.bounds`, if it is valid.
+    pub(super) bounds: Option<Bounds>,
 }
 
 impl Listing {
-    /// Lists the directory, and removes its `.deleted` files.
+    /// Lists the directory, and removes its `.deleted` files and any invalid bounds.
     pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, StorageError> {
         let mut listing = Self::default();
         for entry in disk.list(dir).context("list", dir)?.iter().filter(|entry| !entry.is_dir) {
@@ -38,53 +41,65 @@ impl Listing {
                     listing.indexed.insert(base);
                     listing.marked.extend((kind == FileKind::DamageMarker).then_some(base));
                 }
-                Some((base, _, DELETED)) => {
-                    listing.deleted.insert(base);
+                Some((base, _, DELETED)) if entry.name != bounds::SENTINEL => {
+                    listing.last_deleted = Some(base);
                     remove_if_exists(disk, &dir.join(&entry.name))?;
                 }
+                None if entry.name == bounds::NAME => listing.bounds = read_bounds(disk, dir)?,
                 _ => {}
             }
         }
         Ok(listing)
     }
 
-    /// Creates an empty file with a damage marker for each segment that has disappeared, although the log is known to
-    /// be durable from `start` to `recovery_point`. Otherwise its records would pass for deleted or compacted.
+    /// Gives a damage marker to each sealed segment that is shorter than the bounds say, and also an empty file to each
+    /// one that is missing. Otherwise their records would pass for deleted or compacted.
     ///
-    /// Such a segment has left its indexes behind. If `is_start_exact`, the log must also begin at `start`.
-    ///
-    /// The first segment is restored even if it was not durable, and `recovery_point` is raised to its end. Otherwise
-    /// the log start offset would rise, and a leader would have its followers delete their intact copies.
-    pub(super) fn restore_missing(
+    /// Returns the end offset of the last missing segment. Recovery must not take that segment for a torn write. A loss
+    /// at the end of the log is left to recovery.
+    pub(super) fn mark_losses(
         &mut self,
         disk: &dyn Disk,
         dir: &Path,
-        (start, recovery_point): (Offset, &mut Option<Offset>),
-        is_start_exact: bool,
-    ) -> Result<(), StorageError> {
-        let is_lost = |base: &Offset| self.indexed.contains(base) && !self.deleted.contains(base);
-        if self.bases.first().is_some_and(|first| start < *first) && is_lost(&start) {
-            *recovery_point = self.bases.first().copied().max(*recovery_point);
-        }
-        let recovery_point = recovery_point.unwrap_or(Offset::ZERO);
-        let is_missing = |base: &Offset| {
-            let next = self.bases.range(base..).next();
-            !self.deleted.contains(base) && next.is_some_and(|next| start < *next && *next <= recovery_point)
+        start: Offset,
+    ) -> Result<Option<Offset>, StorageError> {
+        let by_indexes = Bounds { first_base: self.first_indexed(), ..Bounds::default() };
+        let bounds = self.bounds.as_ref().filter(|bounds| bounds.first_base.is_some()).unwrap_or(&by_indexes);
+        let create = |kind: FileKind, base| {
+            let path = kind.path(dir, base);
+            disk.open(&path, FileMode::Create).context("create", &path)?;
+            disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)
         };
-        let mut missing: OrdSet<Offset> = self.indexed.difference(&self.bases).copied().filter(is_missing).collect();
-        let first = self.bases.first().into_iter().chain(missing.first()).min();
-        if is_start_exact && first.is_some_and(|first| start < *first) && is_missing(&start) {
-            missing.insert(start);
-        }
-        for base in missing {
-            for path in [FileKind::DamageMarker, FileKind::Log].map(|kind| kind.path(dir, base)) {
-                disk.open(&path, FileMode::Create).context("create", &path)?;
-                disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)?;
+        let mut restored_end = None;
+        for base in bounds.bases() {
+            let Some(&next_base) = self.bases.range(base.next()..).next() else { break };
+            if next_base <= start {
+                continue;
             }
-            self.bases.insert(base);
-            self.marked.insert(base);
+            let path = FileKind::Log.path(dir, base);
+            if self.bases.insert(base) {
+                coverage::BOUNDS_SHOW_MISSING_SEGMENT.hit();
+                create(FileKind::DamageMarker, base)?;
+                create(FileKind::Log, base)?;
+                self.marked.insert(base);
+                restored_end = Some(next_base);
+            } else if disk.file_len(&path).context("stat", &path)? < bounds.size_bytes(base) && self.marked.insert(base)
+            {
+                coverage::BOUNDS_SHOW_TRUNCATED_SEGMENT.hit();
+                create(FileKind::DamageMarker, base)?;
+            }
         }
-        Ok(())
+        Ok(restored_end)
+    }
+
+    /// Returns the first segment if only its indexes are left. If that went unnoticed, the log start offset would rise,
+    /// and a leader would have its followers delete their intact copies.
+    fn first_indexed(&self) -> Option<Offset> {
+        self.indexed
+            .iter()
+            .copied()
+            .find(|base| Some(*base) > self.last_deleted)
+            .filter(|base| self.bases.first() > Some(base))
     }
 
     /// Removes the indexes and damage markers that have no segment.
@@ -94,4 +109,16 @@ impl Listing {
         }
         Ok(())
     }
+}
+
+/// Reads an existing `ottla.bounds`, and removes it if it is invalid.
+fn read_bounds(disk: &dyn Disk, dir: &Path) -> Result<Option<Bounds>, StorageError> {
+    let found = bounds::read(disk, dir);
+    if found.is_none() {
+        coverage::BOUNDS_UNUSABLE.hit();
+        // A failed read is damage only if the device still works.
+        disk.list(dir).context("list", dir)?;
+        bounds::remove(disk, dir).context("remove", &dir.join(bounds::NAME))?;
+    }
+    Ok(found)
 }

@@ -8,9 +8,10 @@
 //! - `derived` has its own short-lived locks, because the engine reads it. Its producer and epoch state changes only
 //!   under `writer`.
 //!
-//! Lock order: `cleaning`, `flushing`, `writer`, `segments`, `offsets`.
+//! Lock order: `cleaning`, `flushing`, `writer`, `bounds_file`, `segments`, `offsets`.
 
 mod append;
+mod bounds;
 mod clean;
 mod control;
 mod damage;
@@ -48,7 +49,6 @@ pub(crate) use future::FutureLog;
 pub(crate) use open::OpenedLog;
 pub(crate) use read::Destination;
 pub(crate) use recover::Checkpointed;
-use retention::SaveStart;
 pub(crate) use truncate::SaveEnd;
 
 /// A partition's log.
@@ -65,7 +65,8 @@ pub(crate) struct Log {
     /// Sorted by base offset and never empty. The last segment is the active one.
     segments: RwLock<Vec<Arc<Segment>>>,
     offsets: Mutex<LogOffsets>,
-    /// A new log start offset that is currently being checkpointed.
+    bounds_file: bounds::BoundsFile,
+    /// The log start offset of a full truncation, while it is being checkpointed.
     pending_start: Mutex<Option<Offset>>,
     recovery_checkpoint: Mutex<flush::RecoveryCheckpoint>,
     /// Tracks unsynced directory entries and `partition.metadata`.
@@ -202,28 +203,17 @@ impl Log {
         changed
     }
 
-    /// Persists a new log start offset with `save_start` and then applies it. The offset is capped at the log end
-    /// offset. Returns the resulting log start offset.
-    pub(crate) fn advance_start_durably(&self, to: Offset, save_start: SaveStart<'_>) -> Result<Offset, StorageError> {
-        self.persist_start(to, save_start)?;
-        let start = self.advance_start(to);
-        *self.pending_start.lock() = None;
-        Ok(start)
-    }
-
-    /// Checkpoints a new log start offset without applying it in memory. On success, the caller must apply it and then
-    /// clear `pending_start`. In the meantime, `pending_start` keeps a concurrent checkpoint write from restoring the
-    /// old offset.
-    fn persist_start(&self, to: Offset, save_start: SaveStart<'_>) -> Result<(), StorageError> {
+    /// Persists a new log start offset and then applies it. The offset is capped at the log end offset. Returns the
+    /// resulting log start offset.
+    pub(crate) fn advance_start_durably(&self, to: Offset) -> Result<Offset, StorageError> {
         let LogOffsets { start, end, .. } = self.offsets();
         let start = start.max(to.min(end));
         if let Some(first) = self.segments_from(start).first() {
-            // Make the producer snapshot durable first. Once the new log start offset is checkpointed, crash recovery
-            // deletes the segments before `first`.
+            // Once the new log start offset is durable, crash recovery deletes the segments before `first`.
             self.sync_producer_snapshot(first.base)?;
         }
-        *self.pending_start.lock() = Some(start);
-        save_start().inspect_err(|_| *self.pending_start.lock() = None)
+        self.shrink_bounds(&|bounds| self.raise_start_in(bounds, start))?;
+        Ok(self.advance_start(start))
     }
 
     /// Syncs the producer snapshot at `first_base` and the directory. Once the earlier segments are deleted, this
@@ -255,11 +245,8 @@ impl Log {
 
     /// Removes the leader epochs below a new log start offset.
     fn truncate_epochs_from_start(&self, start: Offset) {
-        let segments = self.segments.read();
-        let first_base = segments.first().map(|first| first.base);
         let end = self.offsets().end;
-        drop(segments);
-        if self.derived.update_epochs(|epochs| recover::truncate_epochs(epochs, first_base, start..end)) {
+        if self.derived.update_epochs(|epochs| epochs.truncate_to_log(start..end)) {
             self.epochs_file.mark_dirty();
         }
     }
@@ -285,6 +272,7 @@ impl Log {
     /// Marks the log as deleted, before the partition directory is renamed.
     pub(crate) fn mark_deleted(&self) {
         self.is_deleted.store(true, Ordering::Release);
+        self.bounds_file.wait_for_write();
     }
 
     pub(crate) fn is_deleted(&self) -> bool {

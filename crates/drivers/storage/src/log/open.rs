@@ -9,10 +9,12 @@ use ottla_protocol::log::{DerivedStateWriter, LogConfig, LogId, StorageError};
 use parking_lot::{Mutex, RwLock};
 
 use super::append::create_segment;
+use super::bounds::BoundsFile;
 use super::flush::RecoveryCheckpoint;
 use super::listing::Listing;
 use super::recover::{Checkpointed, Recovery};
 use super::{Log, LogOffsets, Shared, Writer, clean};
+use crate::Disk;
 use crate::dirty::DirtyTracker;
 use crate::error::IoResultExt;
 use crate::files::{checkpoint, partition_metadata};
@@ -64,9 +66,9 @@ impl Log {
         config: Arc<LogConfig>,
         mut checkpointed: Checkpointed,
     ) -> Result<OpenedLog, StorageError> {
-        let listing = prepare_dir(shared, id, &dir, config.tiering.is_some(), &mut checkpointed)?;
+        let mut listing = prepare_dir(shared, id, &dir, config.tiering.is_some(), &mut checkpointed)?;
         let bases = Vec::from_iter(listing.bases.iter().copied());
-        let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run()?;
+        let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run(&listing)?;
         let offsets = recovered.offsets;
         let derived = Arc::new(recovered.derived);
         let segments = recovered.segments;
@@ -82,6 +84,8 @@ impl Log {
             log.epochs_file.mark_dirty();
         }
         if id != LogId::METADATA {
+            log.init_bounds(listing.bounds.take(), recovered.all_epochs)?;
+            log.restore_epoch_before_start();
             log.restore_damage(&listing)?;
         }
         Ok(OpenedLog {
@@ -100,10 +104,7 @@ impl Log {
             self.request_rebuild(Offset::ZERO)?;
         }
         for segment in self.segments.read().iter().filter(|segment| listing.marked.contains(&segment.base)) {
-            segment.update_health(|health| {
-                health.is_marked = true;
-                health.is_suspect = true;
-            });
+            segment.suspect_anywhere();
         }
         self.scan_suspects()
     }
@@ -132,6 +133,7 @@ impl Log {
             segments: RwLock::new(segments.into_iter().map(Arc::new).collect()),
             recovery_checkpoint: Mutex::new(RecoveryCheckpoint::new(offsets.recovery_point, snapshot)),
             offsets: Mutex::new(offsets),
+            bounds_file: BoundsFile::default(),
             pending_start: Mutex::new(None),
             dir_entries: DirtyTracker::default(),
             epochs_file: DirtyTracker::default(),
@@ -150,7 +152,7 @@ impl Log {
     }
 }
 
-/// Cleans up a partition directory and lists its segments. Corrects a damaged log start offset in `checkpointed`.
+/// Cleans up a partition directory and lists its segments. Corrects `checkpointed` with the log's bounds.
 fn prepare_dir(
     shared: &Shared,
     id: LogId,
@@ -161,39 +163,32 @@ fn prepare_dir(
     let disk = shared.disk.as_ref();
     clean::recover_swap_files(disk, dir)?;
     let mut listing = Listing::read(disk, dir)?;
-    // Snapshots, not the checkpoints, determine where the metadata log starts.
+    if let Some(bounds) = &listing.bounds {
+        checkpointed.start = Some(bounds.start);
+        checkpointed.first_base = bounds.first_base;
+        checkpointed.recovery_point = checkpointed.recovery_point.max(bounds.sealed_end());
+    }
+    // The quorum verifies the segments of the metadata log.
     if id != LogId::METADATA {
-        // After a clean shutdown, the first leader epoch starts at the log start offset. Neither file has a checksum.
-        // If they differ, the lower offset cannot delete records by mistake.
-        let first_base = listing.bases.first().copied().unwrap_or(Offset::ZERO);
-        let is_unknown = is_tiered && checkpointed.start.is_none();
-        let is_in_doubt =
-            (checkpointed.is_clean || is_unknown) && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
-        let mut by_epochs = None;
-        if is_in_doubt
-            && let Ok(epochs) = checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS))
-            && let Some(&(_, epoch_start)) = epochs.first()
-        {
-            // A log that was emptied also keeps the epoch of the record before its first segment.
-            let is_deleted = epoch_start.next() == first_base && checkpointed.start != Some(epoch_start);
-            let start = if is_deleted { first_base } else { epoch_start };
-            by_epochs = Some(start);
-            if is_unknown {
-                checkpointed.start = Some(start.min(first_base));
-            } else if let Some(saved) = checkpointed.start
-                && (start >= first_base || is_tiered)
-            {
-                checkpointed.start = Some(saved.min(start));
-            }
-        }
-        let start = checkpointed.start.max(by_epochs).unwrap_or(Offset::ZERO);
-        let is_start_exact = by_epochs.is_some() && !is_tiered;
-        listing.restore_missing(disk, dir, (start, &mut checkpointed.recovery_point), is_start_exact)?;
-        if is_tiered {
-            // Recovery keeps only the leader epochs below the recovery point, and cannot rebuild the remote ones.
-            checkpointed.recovery_point = checkpointed.recovery_point.max(listing.bases.first().copied());
+        let restored_end = listing.mark_losses(disk, dir, checkpointed.start.unwrap_or(Offset::ZERO))?;
+        checkpointed.recovery_point = checkpointed.recovery_point.max(restored_end);
+    }
+    if is_tiered {
+        let first_base = listing.bases.first().copied().max(checkpointed.first_base);
+        // Recovery keeps only the leader epochs below the recovery point, and cannot rebuild the remote ones.
+        checkpointed.recovery_point = checkpointed.recovery_point.max(first_base);
+        if checkpointed.start.is_none() {
+            checkpointed.start = start_by_epochs(disk, dir, first_base.unwrap_or(Offset::ZERO));
         }
     }
     listing.remove_orphans(disk, dir)?;
     Ok(listing)
+}
+
+/// Returns the log start offset of a tiered log that has neither bounds nor a checkpoint entry.
+fn start_by_epochs(disk: &dyn Disk, dir: &Path, first_base: Offset) -> Option<Offset> {
+    let epochs = checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)).ok()?;
+    let &(_, start) = epochs.first()?;
+    // A log that was emptied also keeps the epoch of the record before its first segment.
+    Some(if start.next() >= first_base { first_base } else { start })
 }

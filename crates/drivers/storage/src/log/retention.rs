@@ -8,6 +8,7 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{LogConfig, RemovalReason, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind};
 
 use super::{Log, LogOffsets};
+use crate::files::bounds::Bounds;
 use crate::segment::Segment;
 
 /// The removed segments, and the files to delete after `file.delete.delay.ms`.
@@ -17,37 +18,19 @@ pub(crate) struct Removed {
     pub(crate) files: Vec<PathBuf>,
 }
 
-/// A callback that persists the new log start offset.
-///
-/// It runs before any file is deleted. If a power loss then undoes a deletion, the restored segment is below the log
-/// start offset and is not served. See [`Log::remove_front`] for the case where the disk is too full to write the
-/// checkpoint.
-pub(crate) type SaveStart<'a> = &'a dyn Fn() -> Result<(), StorageError>;
-
 /// The state of a retention run. The caller holds `writer` throughout.
-struct Removal<'a> {
-    save_start: SaveStart<'a>,
+#[derive(Default)]
+struct Removal {
     removed: Removed,
     /// Set while only the local copies of remote records are deleted, which leaves the log start offset unchanged.
     is_local: bool,
-}
-
-impl<'a> Removal<'a> {
-    fn new(save_start: SaveStart<'a>) -> Self {
-        Self { save_start, removed: Removed::default(), is_local: false }
-    }
 }
 
 impl Log {
     /// Deletes segments in three passes: by log start offset, by `retention.bytes` and by `retention.ms`. The last two
     /// run only if `cleanup.policy` includes `delete`. In a tiered log, `local.retention.*` then applies. No pass
     /// exceeds `limits`.
-    pub(crate) fn apply_retention(
-        &self,
-        now: Timestamp,
-        limits: RetentionLimits,
-        save_start: SaveStart<'_>,
-    ) -> Result<Removed, StorageError> {
+    pub(crate) fn apply_retention(&self, now: Timestamp, limits: RetentionLimits) -> Result<Removed, StorageError> {
         if limits.local_log_start_offset > self.checkpoint_offset() {
             // Only the checkpoint makes the leader epochs of the deleted segments durable.
             self.maybe_advance_checkpoint(now)?;
@@ -60,7 +43,7 @@ impl Log {
         // If a round is paused here, `cleanup.policy` no longer includes `compact`, so the engine will not resume it.
         paused_round.abandon();
         let _writer = self.writer.lock();
-        let mut removal = Removal::new(save_start);
+        let mut removal = Removal::default();
         match self.run_retention_passes(&mut removal, now, limits) {
             Ok(()) => Ok(removal.removed),
             // On a full disk, report the passes that succeeded. The next run handles the rest.
@@ -90,7 +73,7 @@ impl Log {
 
     fn run_retention_passes(
         &self,
-        removal: &mut Removal<'_>,
+        removal: &mut Removal,
         now: Timestamp,
         limits: RetentionLimits,
     ) -> Result<(), StorageError> {
@@ -134,7 +117,7 @@ impl Log {
     /// Deletes segments as long as `retained_bytes` remain. `may_remove` receives the base offset of the next segment.
     fn remove_by_size(
         &self,
-        removal: &mut Removal<'_>,
+        removal: &mut Removal,
         retained_bytes: Option<u64>,
         may_remove: impl Fn(Option<Offset>) -> bool,
     ) -> Result<(), StorageError> {
@@ -151,27 +134,27 @@ impl Log {
     }
 
     /// Deletes the segments that are entirely below the log start offset.
-    pub(crate) fn trim(&self, save_start: SaveStart<'_>) -> Result<Removed, StorageError> {
+    pub(crate) fn trim(&self) -> Result<Removed, StorageError> {
         let mut paused_round = self.cleaning.lock();
         paused_round.abandon();
         let _writer = self.writer.lock();
-        let mut removal = Removal::new(save_start);
+        let mut removal = Removal::default();
         self.remove_below_start(&mut removal)?;
         Ok(removal.removed)
     }
 
     /// Like [`Log::trim`], but also replaces the active segment if all its records are below the log start offset.
-    pub(crate) fn trim_including_active(&self, save_start: SaveStart<'_>) -> Result<Removed, StorageError> {
+    pub(crate) fn trim_including_active(&self) -> Result<Removed, StorageError> {
         let mut paused_round = self.cleaning.lock();
         paused_round.abandon();
         let _writer = self.writer.lock();
-        let mut removal = Removal::new(save_start);
+        let mut removal = Removal::default();
         let LogOffsets { start, end, .. } = self.offsets();
         self.remove_while(&mut removal, RemovalReason::LogStart, |_, next| Ok(next.unwrap_or(end) <= start))?;
         Ok(removal.removed)
     }
 
-    fn remove_below_start(&self, removal: &mut Removal<'_>) -> Result<(), StorageError> {
+    fn remove_below_start(&self, removal: &mut Removal) -> Result<(), StorageError> {
         let start = self.offsets().start;
         self.remove_while(removal, RemovalReason::LogStart, |_, next| Ok(next.is_some_and(|base| base <= start)))
     }
@@ -180,7 +163,7 @@ impl Log {
     /// eligible, and an empty active segment is never deleted.
     fn remove_while(
         &self,
-        removal: &mut Removal<'_>,
+        removal: &mut Removal,
         reason: RemovalReason,
         mut should_remove: impl FnMut(&Segment, Option<Offset>) -> Result<bool, StorageError>,
     ) -> Result<(), StorageError> {
@@ -211,17 +194,20 @@ impl Log {
         self.remove_front(removal, reason, count)
     }
 
-    fn remove_front(&self, removal: &mut Removal<'_>, reason: RemovalReason, count: usize) -> Result<(), StorageError> {
+    fn remove_front(&self, removal: &mut Removal, reason: RemovalReason, count: usize) -> Result<(), StorageError> {
         let first_base = self.segments.read().get(count).map_or(self.offsets().end, |first| first.base);
         self.sync_producer_snapshot(first_base)?;
         let new_start = if removal.is_local { Offset::ZERO } else { first_base };
-        // Recovery takes the missing segments of a tiered log for remote ones, so its new start has to be saved. The
-        // error makes the caller retry with the reserve.
-        let must_save = self.config().tiering.is_some() && new_start > self.offsets().start;
-        let is_saved = match self.persist_start(new_start, removal.save_start) {
-            Ok(()) => !removal.is_local,
-            Err(error) if error.kind == StorageErrorKind::Full && !must_save => false,
-            Err(error) => return Err(error),
+        let change = |bounds: &mut Bounds| {
+            self.raise_start_in(bounds, new_start);
+            bounds.remove_front(first_base);
+        };
+        let is_saved = if self.config().tiering.is_some() && new_start > self.offsets().start {
+            // Recovery would take the missing segments for remote ones. The caller retries with the reserve.
+            self.shrink_bounds(&change)?;
+            true
+        } else {
+            self.shrink_bounds_without_space(&change)?
         };
         // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file
         // missing will retry.
@@ -233,7 +219,6 @@ impl Log {
             offsets.recovery_point = offsets.recovery_point.max(offsets.start).max(first_base);
             removed
         };
-        *self.pending_start.lock() = None;
         self.removals.fetch_add(1, Ordering::AcqRel);
         if self.derived().has_damage() {
             self.publish_damage();
@@ -246,12 +231,15 @@ impl Log {
             segment.close_indexes();
             removal.removed.files.extend(segment.mark_deleted()?);
             if !is_saved {
-                // No checkpoint says that these segments are gone. Sync after each one, so that if a power loss undoes
+                // Nothing records that these segments are gone. Sync after each one, so that if a power loss undoes
                 // some of the deletions, the log has no hole.
                 self.sync_dir(&self.dir)?;
             }
         }
-        self.dir_entries.mark_dirty();
+        if is_saved {
+            // Even if the bounds are damaged later, the segments must not reappear.
+            self.sync_dir(&self.dir)?;
+        }
         let segments = u32::try_from(count).unwrap_or(u32::MAX);
         removal.removed.passes.push(RemovedSegments {
             reason,

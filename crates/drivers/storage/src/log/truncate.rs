@@ -1,8 +1,8 @@
 //! Log truncation, either to an offset or in full.
 //!
 //! After a crash, flushed batches that were truncated must neither reappear nor be reported as lost. Truncation
-//! therefore lowers the checkpoints first, then durably deletes whole segments newest first, and finally truncates the
-//! last remaining segment. A crash at any step leaves a prefix of the log.
+//! therefore lowers the checkpoints and the bounds first, then durably deletes whole segments newest first, and finally
+//! truncates the last remaining segment. A crash at any step leaves a prefix of the log.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,8 +15,10 @@ use super::append::create_segment;
 use super::flush::RecoveryCheckpoint;
 use super::recover::{Recovery, remove_derived_state_files};
 use super::{Checkpointed, Log, LogOffsets};
+use crate::coverage;
 use crate::disk::replace_file;
 use crate::error::{IoResultExt, corrupt, failed_midway};
+use crate::files::bounds::Bounds;
 use crate::files::names::FileKind;
 use crate::files::{checkpoint, producer_snapshot};
 use crate::segment::{Segment, SegmentState, Step};
@@ -46,6 +48,7 @@ impl Log {
         };
         self.exclusively(|| {
             self.empty_at(*start, save_end)?;
+            self.shrink_bounds_without_space(&|bounds| bounds.first_base = None)?;
             // Without a segment, recovery discards the files that are written next.
             self.remove_last(&[self.active()]).map_err(failed_midway)?;
             let files = [
@@ -63,7 +66,11 @@ impl Log {
             *segments = vec![created];
             *self.offsets.lock() = LogOffsets { start: *start, high_watermark: at, recovery_point: at, end: at };
             *self.recovery_checkpoint.lock() = RecoveryCheckpoint::new(at, Some(at));
-            Ok(())
+            drop(segments);
+            self.grow_bounds(&|bounds| {
+                bounds.first_base = Some(at);
+                bounds.epochs = self.derived().epochs();
+            })
         })
     }
 
@@ -110,6 +117,7 @@ impl Log {
         // The producer state is unknown between the log start offset and the local one. Restarting there would also
         // raise the log start offset.
         if to < self.local_start() {
+            coverage::TRUNCATION_BELOW_LOG_START.hit();
             return self.reset_to(to.min(start), save_end);
         }
         let segments = self.segments_from(to);
@@ -121,11 +129,12 @@ impl Log {
             return self.reset_to(start, save_end);
         }
         let producers = self.producers_from(last, before.size_bytes, removed)?;
-        self.lower_checkpoints(end, save_end)?;
+        self.lower_checkpoints(end, save_end, &|bounds| bounds.sealed.retain(|extent| extent.end <= last.base))?;
         self.truncate_in_memory(last, before, LogOffsets { end, ..self.offsets() });
         if self.derived.update_epochs(|epochs| epochs.truncate_end(end)) {
             self.epochs_file.mark_dirty();
         }
+        self.restore_epoch_before_start();
         self.remove_last(removed).map_err(failed_midway)?;
         last.truncate_to(before).map_err(failed_midway)?;
         self.restore_producers(producers, end).map_err(failed_midway)
@@ -139,7 +148,7 @@ impl Log {
         // `partition.metadata` must be durable before the checkpoints refer to this log.
         self.sync_dir_entries()?;
         *self.pending_start.lock() = Some(at);
-        let saved = self.lower_checkpoints(at, save_end);
+        let saved = self.lower_checkpoints(at, save_end, &|bounds| *bounds = Bounds { start: at, ..Bounds::default() });
         if saved.is_ok() {
             let offsets = LogOffsets { start: at, high_watermark: at, recovery_point: at, end: at };
             self.truncate_in_memory(first, SegmentState::empty(first.base), offsets);
@@ -154,18 +163,25 @@ impl Log {
         remove_derived_state_files(self.disk(), &self.dir).map_err(failed_midway)?;
         let created = create_segment(&self.shared, &self.dir, at, &self.config()).map_err(failed_midway)?;
         *self.segments.write() = vec![Arc::new(created)];
-        self.sync_dir(&self.dir)
+        self.sync_dir(&self.dir)?;
+        self.grow_bounds(&|bounds| bounds.first_base = Some(at))
     }
 
-    /// Lowers the high watermark and the recovery point to `end` and persists them. Restores the old values on error.
-    fn lower_checkpoints(&self, end: Offset, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
+    /// Lowers the high watermark and the recovery point to `end` and persists them, and then a `change` of the bounds.
+    /// Restores the old values on error.
+    fn lower_checkpoints(
+        &self,
+        end: Offset,
+        save_end: SaveEnd<'_>,
+        change: &dyn Fn(&mut Bounds),
+    ) -> Result<(), StorageError> {
         let offsets = self.offsets();
         let checkpoint = *self.recovery_checkpoint.lock();
         let high_watermark = offsets.high_watermark.min(end);
         let recovery_point = offsets.recovery_point.min(end);
         *self.offsets.lock() = LogOffsets { high_watermark, recovery_point, ..offsets };
         self.recovery_checkpoint.lock().lower(end);
-        let saved = save_end(end);
+        let saved = save_end(end).and_then(|()| self.shrink_bounds(change));
         if saved.is_err() {
             *self.offsets.lock() = offsets;
             *self.recovery_checkpoint.lock() = checkpoint;

@@ -10,7 +10,7 @@ use ottla_protocol::log::{LogId, SnapshotBytes, StorageError, StorageErrorKind};
 use super::LogManager;
 use super::reserve::Share;
 use crate::disk::replace_file;
-use crate::error::{IoResultExt, corrupt, into_fatal};
+use crate::error::{IoResultExt, corrupt, ignore_full_disk, into_fatal};
 use crate::files::names::{self, METADATA_TOPIC, QUORUM_STATE};
 use crate::{DiskFile, FileMode};
 
@@ -139,8 +139,8 @@ impl LogManager {
         }
         let (log_dir, log) = self.find(LogId::METADATA)?;
         log.advance_start(below);
-        log_dir.checkpoints.mark_changed(log.id);
-        let removed = log.trim(&|| self.checkpoint_log(&log_dir, &log))?;
+        ignore_full_disk(self.checkpoint_log(&log_dir, &log))?;
+        let removed = log.trim()?;
         self.track_recovery_checkpoint(&log);
         self.schedule_file_deletion(removed.files, log.delete_delay_ms());
         Ok(())

@@ -353,11 +353,10 @@ impl LogManager {
         self.modify_log(log, |log_dir, log| {
             // Flush first: a durable log start offset must not be beyond the durable end of the log.
             log.flush(to.min(log.offsets().end))?;
-            let save_start = || self.checkpoint_log(log_dir, log);
-            let advanced = self.with_reserve(log_dir, Share::All, || log.advance_start_durably(to, &save_start));
+            let advanced = self.with_reserve(log_dir, Share::All, || log.advance_start_durably(to));
             log_dir.checkpoints.mark_changed(log.id);
             if advanced.is_ok() && log_dir.reserve.is_short() {
-                match self.with_reserve(log_dir, Share::All, || log.trim_including_active(&save_start)) {
+                match self.with_reserve(log_dir, Share::All, || log.trim_including_active()) {
                     Ok(removed) => self.schedule_file_deletion(removed.files, log.delete_delay_ms()),
                     Err(error) if error.kind == StorageErrorKind::Full => {}
                     Err(error) => return Err(error),
@@ -407,8 +406,7 @@ impl LogManager {
         limits: RetentionLimits,
     ) -> Result<Vec<RemovedSegments>, StorageError> {
         self.modify_log(log, |log_dir, log| {
-            let apply = || log.apply_retention(now, limits, &|| self.checkpoint_log(log_dir, log));
-            let removed = self.with_reserve(log_dir, Share::All, apply)?;
+            let removed = self.with_reserve(log_dir, Share::All, || log.apply_retention(now, limits))?;
             if !removed.passes.is_empty() {
                 log_dir.checkpoints.mark_changed(log.id);
             }

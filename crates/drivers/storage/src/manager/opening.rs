@@ -161,6 +161,7 @@ impl LogManager {
         self.track_suspicion(&log);
         let checkpointed = log_dir.checkpointed(&(Arc::clone(&open.topic), open.log.partition));
         let is_stale = state.lost_below.is_some()
+            || checkpointed.recovery_point < log.recovery_point_beyond_bounds()
             || checkpointed.start > Some(state.log_start_offset)
             || log_dir.checkpoints.has_stale_entry(&name);
         if is_stale && let Err(error) = self.write_checkpoints(&log_dir) {

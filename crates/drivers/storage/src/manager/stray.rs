@@ -14,7 +14,7 @@ use super::reserve::Share;
 use crate::error::{IoResultExt, is_disk_full, missing};
 use crate::files::checkpoint::LEADER_EPOCHS;
 use crate::files::names::{self, FileKind};
-use crate::files::partition_metadata;
+use crate::files::{bounds, partition_metadata};
 
 /// Builds the name of a deleted or stray directory from the partition directory's name and an id.
 pub(super) type NewName = fn(&str, Uuid) -> String;
@@ -141,7 +141,7 @@ impl LogManager {
             let is_data = match names::parse_segment_file(&entry.name) {
                 Some((_, FileKind::Log, _)) => self.disk.file_len(&path.join(&entry.name))? > 0,
                 Some(_) => false,
-                None => ![partition_metadata::NAME, LEADER_EPOCHS].contains(&entry.name.as_str()),
+                None => ![partition_metadata::NAME, LEADER_EPOCHS, bounds::NAME].contains(&entry.name.as_str()),
             };
             if entry.is_dir || is_data {
                 return Ok(true);

@@ -148,8 +148,8 @@ impl BatchCursor<'_> {
             None if self.next_offset >= self.end_offset => return Ok(None),
             None => match self.segment.check_read(self.scanner.next_header(), self.segment.path())? {
                 Step::Batch { position, header } => BatchInfo { position, header },
-                Step::End if self.segment.is_indexed_from(self.next_offset) => {
-                    return Err(self.segment.damaged(self.position(), "the file ends before its indexes"));
+                Step::End if self.next_offset < self.state.next_offset && self.segment.health().is_marked => {
+                    return Err(self.segment.damaged(self.position(), "the file ends before the segment"));
                 }
                 Step::End => return Ok(None),
                 Step::Corrupt { position, reason } => return Err(self.segment.damaged(position, &reason.to_string())),

@@ -19,7 +19,8 @@ pub(crate) struct Health {
     pub(crate) damage: Vec<Damage>,
     /// Whether an operation has met damage that a scan of the whole segment has yet to locate.
     pub(crate) is_suspect: bool,
-    /// Whether the segment has a damage marker file, which makes the next start verify it again.
+    /// Whether the segment has a damage marker file, which makes the next start verify it again. The batches of
+    /// such a segment must reach its end offset, even in a compacted log.
     pub(crate) is_marked: bool,
 }
 
@@ -106,16 +107,6 @@ impl Segment {
         disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)?;
         self.update_health(|health| health.is_marked = is_marked);
         Ok(())
-    }
-
-    /// Returns whether an index refers to `next_offset` or a later offset, which shows that the file was longer.
-    pub(crate) fn is_indexed_from(&self, next_offset: Offset) -> bool {
-        let by_offset = self.offset_index.last_offset().ok().flatten();
-        let by_time = self.time_index.last().ok().flatten().map(|entry| entry.offset);
-        let end = self.state().next_offset;
-        // An offset index entry of zero is unused space that Apache Kafka has preallocated.
-        let by_offset = by_offset.filter(|offset| *offset > self.base);
-        by_offset.into_iter().chain(by_time).any(|offset| (next_offset..end).contains(&offset))
     }
 
     /// Returns whether the segment's file has been removed from its directory.

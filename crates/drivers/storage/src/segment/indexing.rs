@@ -55,7 +55,7 @@ impl Segment {
             }
             self.complete_indexes()?;
             self.sync_indexes()?;
-            // The files may be new. In a compacted log, only they show that the segment has been truncated.
+            // The files may be new.
             self.shared.disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)
         };
         let indexed = index_all();

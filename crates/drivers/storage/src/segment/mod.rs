@@ -25,6 +25,7 @@ pub use self::scan::BatchInfo;
 pub(crate) use self::scan::{BatchScanner, Step};
 pub use self::verify::{Boundary, Damage, Expected, Found, Verifier};
 use crate::error::{IoResultExt, into_fatal, is_disk_full};
+use crate::files::bounds::Extent;
 use crate::files::names::{DELETED, FileKind};
 use crate::index::{OffsetIndex, TimeEntry, TimeIndex, TransactionIndex};
 pub(crate) use crate::lazy_file::{LazyFile, Shared};
@@ -186,6 +187,11 @@ impl Segment {
 
     pub(crate) fn size_bytes(&self) -> u64 {
         self.state.lock().size_bytes
+    }
+
+    /// Describes a sealed segment, given the base offset of the next one.
+    pub(crate) fn extent(&self, next_base: Offset) -> Extent {
+        Extent { base: self.base, end: next_base, size_bytes: self.size_bytes() }
     }
 
     /// Records the end offset and removes the index entries beyond it. The caller must have verified that the last

@@ -177,15 +177,18 @@ impl Verifier {
             {
                 return previous.leader_epoch < epoch && epoch < next.leader_epoch;
             }
-            if previous.is_none()
-                && let Some(epoch) = epoch
-                && let Some(next_epoch) = next.leader_epoch
-                && epoch > next_epoch
-            {
-                // During recovery, the cache ends with the preceding batch, so it stands in for that neighbour.
-                let is_uncached = own.base_offset >= self.expected.epochs_end;
-                let next_fits = self.expected.epochs.latest().is_some_and(|latest| latest <= next_epoch);
-                if (is_uncached && next_fits) || epoch.get() - next_epoch.get() >= MAX_EPOCH_STEP {
+            if previous.is_none() {
+                let epoch = epoch.unwrap_or(LeaderEpoch::new(0));
+                let next_epoch = next.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+                // During recovery, the cache covers the preceding batch, so it stands in for that neighbour.
+                if own.base_offset >= self.expected.epochs_end
+                    && let Some(before) = self.expected.epochs.epoch_at(Offset::new(own.base_offset.get() - 1))
+                    && before <= next_epoch
+                {
+                    return (before..=next_epoch).contains(&epoch);
+                }
+                let is_next_confirmed = self.expected.epochs.epoch_at(next.base_offset) == Some(next_epoch);
+                if (epoch > next_epoch && is_next_confirmed) || epoch.get() - next_epoch.get() >= MAX_EPOCH_STEP {
                     return false;
                 }
             }
@@ -195,6 +198,9 @@ impl Verifier {
             return self.expected.epochs.epoch_at(own.base_offset).is_none_or(|cached| cached == epoch);
         }
         let Some(previous_epoch) = previous.and_then(|previous| previous.leader_epoch) else { return true };
+        if next.is_none() && epoch < previous_epoch {
+            return false;
+        }
         (epoch.get() - previous_epoch.get()).abs() < MAX_EPOCH_STEP
     }
 
@@ -250,8 +256,8 @@ impl Verifier {
             }
             // A gap without damaged bytes needs a second batch to confirm it, because the base offset may be what is
             // damaged.
-            let is_confirmed = candidate.end() < self.expected.size_bytes
-                || candidate.header.next_offset() == self.expected.end_offset;
+            let is_confirmed =
+                self.header_at(candidate.end()).is_ok() || candidate.header.next_offset() == self.expected.end_offset;
             if start.position > position || (start.next_offset > next_offset && is_confirmed) {
                 return Some(start);
             }

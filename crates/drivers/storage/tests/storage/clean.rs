@@ -557,7 +557,6 @@ fn crash_during_compaction_loses_no_latest_value() {
     crash_at_every_mutation(false);
 }
 
-/// Nothing else would show that a compacted segment was truncated before the power loss.
 #[test]
 fn the_indexes_of_compacted_segments_survive_a_power_loss() {
     for seed in 0..8 {

@@ -337,9 +337,9 @@ fn recovery_is_idempotent_with_missing_segments() {
                             batch[byte] = value;
                             batch[70] ^= value;
                         });
-                        let starts = harness.root.join("d0/log-start-offset-checkpoint");
-                        let starts = harness.disk.open(&starts, FileMode::CreateEmpty).unwrap();
-                        starts.write_at(0, &[IoSlice::new(format!("0\n1\nt 0 {start}\n").as_bytes())]).unwrap();
+                        if start > 0 {
+                            set_start(&harness, start);
+                        }
                         let epochs = loses_epochs.then(|| "leader-epoch-checkpoint".to_owned());
                         let removed = names.iter().skip(1).enumerate().filter(|(at, _)| lost >> at & 1 == 1);
                         for name in removed.map(|(_, name)| name.clone()).chain(epochs) {
@@ -420,10 +420,16 @@ fn producer_state_is_stable_across_restarts_after_corruption() {
 fn log_ending_below_its_start_offset_after_a_crash_keeps_no_epochs() {
     let [_, crashed] = crashed_and_stopped_disks();
     let harness = Harness::on(&crashed);
-    let starts =
-        harness.disk.open(&harness.root.join("d0/log-start-offset-checkpoint"), FileMode::CreateEmpty).unwrap();
-    starts.write_at(0, &[IoSlice::new(b"0\n1\nt 0 40\n")]).unwrap();
+    set_start(&harness, 40);
     let state = open_twice(&harness, "reset log");
     assert_eq!((state.log_start_offset, state.log_end_offset), (at(40), at(40)));
     assert!(state.derived.epochs().entries().is_empty() && state.derived.producers().is_empty(), "{state:?}");
+}
+
+/// Changes the log start offset as Apache Kafka would, without bounds.
+fn set_start(harness: &Harness, start: i64) {
+    harness.disk.remove_file(&harness.root.join(PARTITION).join("ottla.bounds")).unwrap();
+    let starts =
+        harness.disk.open(&harness.root.join("d0/log-start-offset-checkpoint"), FileMode::CreateEmpty).unwrap();
+    starts.write_at(0, &[IoSlice::new(format!("0\n1\nt 0 {start}\n").as_bytes())]).unwrap();
 }

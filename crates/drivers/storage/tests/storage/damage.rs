@@ -1,12 +1,15 @@
 //! A damaged log never returns wrong records, and becomes identical to an intact replica again.
 
+mod bounds;
 mod fixture;
 
 use std::io::IoSlice;
 use std::path::Path;
 
 use ottla_protocol::ids::{LeaderEpoch, Timestamp};
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, StorageErrorKind};
+use ottla_protocol::log::{
+    CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, PendingBatch, StorageErrorKind,
+};
 use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
@@ -68,22 +71,28 @@ fn recovery_does_not_accept_a_wrong_leader_epoch_that_no_checkpoint_covers() {
 }
 
 #[test]
-fn raised_leader_epoch_at_the_start_of_a_segment_does_not_change_the_epochs_of_other_batches() {
-    let batch_bytes = batch(0, &[1]).bytes.len();
+fn wrong_leader_epoch_at_either_end_of_a_segment_does_not_change_the_epochs_of_other_batches() {
+    let batch_bytes = batch(0, &[1]).bytes.len() as u64;
     let config = LogConfig { segment_bytes: (2 * batch_bytes).try_into().unwrap(), ..config() };
-    for epoch_byte in 12..16 {
-        let disk = MemDisk::new(1);
-        let node = Harness::on(&disk).start();
-        open(&node, config.clone());
-        for offset in 0..4 {
-            append(&node, vec![batch(offset, &[1])]).unwrap();
+    let leader_epoch = LeaderEpoch::new(2);
+    for (damaged, position) in [(2, 0), (3, batch_bytes)] {
+        // The last flip lowers the epoch, and the others raise it.
+        for (byte, bit) in [(12, 0), (13, 0), (14, 0), (15, 0), (15, 1)] {
+            let context = format!("bit {bit} of byte {byte} at offset {damaged}");
+            let disk = MemDisk::new(1);
+            let node = Harness::on(&disk).start();
+            open(&node, config.clone());
+            for offset in 0..6 {
+                append(&node, vec![PendingBatch { leader_epoch, ..batch(offset, &[1]) }]).unwrap();
+            }
+            disk.flip_bit(Path::new("/data/d0/t-0/00000000000000000002.log"), position + byte, bit).unwrap();
+            let node = Harness::on(&disk.crash(CrashKind::Process)).start();
+            let state = open(&node, config.clone());
+            assert_eq!(state.derived.epochs().entries(), [(leader_epoch, at(0))], "{context}");
+            assert_eq!(state.derived.damage().ranges[0].offsets, at(damaged)..at(damaged + 1), "{context}");
+            let read = node.load_records(LOG, at(damaged), 1);
+            assert_eq!(read.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "{context}");
         }
-        disk.flip_bit(Path::new("/data/d0/t-0/00000000000000000002.log"), epoch_byte, 0).unwrap();
-        let node = Harness::on(&disk.crash(CrashKind::Process)).start();
-        let state = open(&node, config.clone());
-        assert_eq!(state.derived.epochs().entries(), [(LeaderEpoch::new(0), at(0))], "byte {epoch_byte}");
-        let read = node.load_records(LOG, at(2), 1);
-        assert_eq!(read.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "byte {epoch_byte}");
     }
 }
 
@@ -179,24 +188,6 @@ fn a_copy_that_is_damaged_too_is_not_written() {
 }
 
 #[test]
-fn segments_that_are_missing_with_all_their_files_are_fetched_again() {
-    let source = Replica::new(Topic::Plain);
-    let segments = source.files(".log");
-    for missing in [0..1, 0..3, 1..2, 1..4] {
-        let mut replica = source.damaged(Moment::Stopped, |it| {
-            for segment in &segments[missing.clone()] {
-                let names = it.files("").into_iter().filter(|name| name.starts_with(&segment[..20]));
-                names.for_each(|name| it.harm(&name, Harm::Delete));
-            }
-        });
-        replica.assert_reads_are_right(&source, &format!("{missing:?}"));
-        replica.heal(&[&source]);
-        replica.assert_matches(&source, &format!("{missing:?}"));
-        assert!(replica.files(".log").starts_with(&segments));
-    }
-}
-
-#[test]
 fn a_replica_that_has_compacted_more_or_less_can_be_the_source() {
     let compacted = Replica::new(Topic::Compacted);
     let mut dirty = Replica::new(Topic::NotYetCompacted);
@@ -212,26 +203,6 @@ fn a_replica_that_has_compacted_more_or_less_can_be_the_source() {
     }
     dirty.heal(&[]);
     assert_eq!(dirty.damage(), []);
-}
-
-#[test]
-fn one_index_is_enough_to_show_that_a_compacted_segment_was_truncated() {
-    let source = Replica::new(Topic::Compacted);
-    for moment in [Moment::Stopped, Moment::Crashed] {
-        for file in &source.files(".log")[..3] {
-            // The last batch may be a marker, whose timestamp is too low for the time index.
-            for len in source.boundaries(file).into_iter().rev().skip(1) {
-                let replica = source.damaged(moment, |it| {
-                    it.harm(file, Harm::Truncate(len));
-                    it.harm(&file.replace(".log", ".index"), Harm::Delete);
-                });
-                // The first start has replaced the indexes.
-                let mut replica = replica.restart(CrashKind::Power { reorders_dir_entries: true });
-                replica.heal(&[&source]);
-                replica.assert_matches(&source, &format!("{moment:?}, {len} bytes of {file}"));
-            }
-        }
-    }
 }
 
 /// Where offset gaps are normal, nothing else shows that the second batch has lost its base offset.
@@ -372,18 +343,6 @@ fn derived_state_is_rebuilt_once_retention_has_deleted_the_damage() {
 }
 
 #[test]
-fn missing_first_segment_is_damage_even_if_it_was_not_flushed() {
-    let source = Replica::new(Topic::Plain);
-    let mut replica = source.damaged(Moment::Crashed, |it| {
-        it.harm(&it.files(".log")[0], Harm::Delete);
-        it.overwrite("../recovery-point-offset-checkpoint", b"0\n1\nt 0 0\n");
-    });
-    assert_eq!(replica.state.log_start_offset, at(0));
-    replica.heal(&[&source]);
-    replica.assert_matches(&source, "after the repair");
-}
-
-#[test]
 fn records_that_were_given_up_leave_a_readable_log_and_a_copy_of_their_bytes() {
     let intact = Replica::new(Topic::Plain);
     let files = intact.files(".log");
@@ -473,17 +432,6 @@ fn a_device_that_fails_every_read_takes_the_log_directory_offline() {
     let replica = Replica::new(Topic::Plain);
     replica.disk.set_faults(FaultPlan { failing: vec![(Operation::Read, "t-0".to_owned())], ..FaultPlan::default() });
     assert_eq!(replica.read(0, false).unwrap_err().kind, StorageErrorKind::Io);
-}
-
-#[test]
-fn a_damaged_log_start_offset_checkpoint_deletes_nothing() {
-    let source = Replica::new(Topic::Plain);
-    for start in [5, END - 1, END + 100] {
-        let replica = source.damaged(Moment::Stopped, |it| {
-            it.overwrite("../log-start-offset-checkpoint", format!("0\n1\nt 0 {start}\n").as_bytes());
-        });
-        replica.assert_matches(&source, &format!("start {start}"));
-    }
 }
 
 /// Apache Kafka starts a follower's segment at its first batch, which may follow a gap that the leader's compaction has

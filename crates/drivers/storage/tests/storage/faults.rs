@@ -217,7 +217,9 @@ fn data_lost_by_lying_syncs_is_reported() {
             Ok(state) => {
                 assert!(state.log_end_offset <= at(50) && state.recovery_point <= state.log_end_offset);
                 let lost = reached.map(at).filter(|reached| *reached > state.log_end_offset && existed);
-                assert_eq!(state.lost_below, lost, "seed {seed}");
+                // The bounds may show a loss that the checkpoint does not.
+                assert!(state.lost_below >= lost, "seed {seed}");
+                assert!(state.lost_below.is_none_or(|it| state.log_end_offset < it && it <= at(50)), "seed {seed}");
                 reported += u32::from(lost.is_some());
                 let read = LogRead {
                     log: LOG,

@@ -81,7 +81,10 @@ fn append_across_segments_is_atomic() {
             }
         };
         disk.set_faults(FaultPlan::default());
-        let end = fill(&node, end, 3);
+        for base in [end, end + 2, end + 4] {
+            append(&node, vec![PendingBatch { leader_epoch: LeaderEpoch::new(1), ..batch(base, &[1, 2]) }]).unwrap();
+        }
+        let end = end + 6;
         let after_crash = disk.crash(if spare % 2 == 0 {
             CrashKind::Process
         } else {
@@ -296,11 +299,11 @@ fn short_write_is_rolled_back() {
     assert_eq!(disk.file_len(path).unwrap(), before);
 }
 
-/// Truncation first rewrites the checkpoints, which needs free space.
+/// Truncation first rewrites the checkpoints and the bounds, which needs free space.
 #[test]
 fn truncation_on_a_full_disk_fails_atomically_and_succeeds_on_retry() {
     let mut rejected = 0;
-    for spare in 0..30 {
+    for spare in 0..80 {
         let disk = MemDisk::new(spare);
         let harness = Harness::on(&disk).journaled_if(spare % 2 == 1);
         let node = harness.start();
@@ -337,5 +340,5 @@ fn truncation_on_a_full_disk_fails_atomically_and_succeeds_on_retry() {
         assert_eq!(found, (at(start), at(end + 4), None), "{context}");
         assert_eq!(all(&after_crash, start), (start..end + 4).step_by(2).collect::<Vec<_>>(), "{context}");
     }
-    assert!((5..25).contains(&rejected), "{rejected} truncations failed for lack of space");
+    assert!((5..75).contains(&rejected), "{rejected} truncations failed for lack of space");
 }

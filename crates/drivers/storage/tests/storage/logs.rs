@@ -301,7 +301,9 @@ fn retention_deletes_the_oldest_segments(harness: &Harness) {
     assert_eq!(removed.last().unwrap().log_start_offset, at(end));
     assert!(all(&node, end).is_empty());
     // The files are deleted after `file.delete.delay.ms`.
-    let deleted = |harness: &Harness| harness.names("d0/t-0").iter().any(|name| name.ends_with(".deleted"));
+    let deleted = |harness: &Harness| {
+        harness.names("d0/t-0").iter().any(|name| name.starts_with("00") && name.ends_with(".deleted"))
+    };
     assert!(deleted(harness) && node.needs_housekeeping());
     assert_eq!(node.run_housekeeping(Timestamp::new(0)), []);
     assert_eq!(node.run_housekeeping(Timestamp::new(59_999)), []);

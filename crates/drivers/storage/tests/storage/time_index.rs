@@ -129,7 +129,7 @@ fn restarts_do_not_make_the_indexes_sparser() {
 #[test]
 fn indexes_below_a_recovery_point_that_only_follows_the_log_start_are_rebuilt() {
     let disk = MemDisk::new(1);
-    let config = LogConfig { index_interval_bytes: 0, ..config() };
+    let config = LogConfig { index_interval_bytes: 0, segment_bytes: 1 << 20, ..config() };
     let time_index = Path::new("/data/d0/t-0/00000000000000000000.timeindex");
     let node = Harness::on(&disk).start();
     open(&node, config.clone());

@@ -59,10 +59,14 @@ impl Output {
         self.txn_index.is_some()
     }
 
-    /// Writes the buffers and syncs the files. Returns the size of the `.log.cleaned` file in bytes.
-    pub(super) fn finish(&mut self) -> Result<u64, StorageError> {
-        self.txn_index.iter_mut().chain([&mut self.log]).try_for_each(CleanedFile::finish)?;
-        Ok(self.log.written)
+    /// Writes the buffers and syncs the files.
+    pub(super) fn finish(&mut self) -> Result<(), StorageError> {
+        self.txn_index.iter_mut().chain([&mut self.log]).try_for_each(CleanedFile::finish)
+    }
+
+    /// Returns the size of the finished `.log.cleaned` file.
+    pub(super) const fn size_bytes(&self) -> u64 {
+        self.log.written
     }
 
     /// Removes the files.

@@ -54,7 +54,8 @@ impl Rewriting {
             self.stats.segments_after += 1;
             self.stats.size_bytes_before += group.iter().map(|sealed| sealed.segment.size_bytes()).sum::<u64>();
             if output.is_changed {
-                self.stats.size_bytes_after += output.finish().inspect_err(|_| output.abandon())?;
+                output.finish().inspect_err(|_| output.abandon())?;
+                self.stats.size_bytes_after += output.size_bytes();
                 log.swap(&group, &output, last.next_base)?;
             } else {
                 self.stats.size_bytes_after += first.segment.size_bytes();

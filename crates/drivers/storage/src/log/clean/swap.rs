@@ -19,7 +19,9 @@ use ottla_protocol::log::StorageError;
 use super::Log;
 use super::output::Output;
 use super::range::SealedSegment;
+use crate::coverage;
 use crate::error::{IoResultExt, corrupt, into_fatal};
+use crate::files::bounds::Extent;
 use crate::files::names::{CLEANED, FileKind, SWAP, append_suffix, parse_segment_file};
 use crate::files::producer_snapshot;
 use crate::segment::{BatchScanner, Segment, Step, remove_if_exists};
@@ -28,7 +30,11 @@ use crate::{Disk, FileMode};
 impl Log {
     /// Replaces the group with its finished output.
     pub(super) fn swap(&self, group: &[SealedSegment], output: &Output, next_base: Offset) -> Result<(), StorageError> {
-        let Some(base) = group.first().map(|first| first.segment.base) else { return Ok(()) };
+        let Some(SealedSegment { segment: first, .. }) = group.first() else { return Ok(()) };
+        let base = first.base;
+        // This extent holds whether or not a crash rolls the swap back.
+        let either = Extent { base, end: next_base, size_bytes: first.size_bytes().min(output.size_bytes()) };
+        self.shrink_bounds(&|bounds| bounds.replace(either)).inspect_err(|_| output.abandon())?;
         self.mark_modified();
         for SealedSegment { segment, .. } in group {
             // Keep the old files open for current readers. This also invalidates the segment's journal entries, so that
@@ -52,6 +58,7 @@ impl Log {
             install(self.disk(), &self.dir, FileKind::TransactionIndex, base)?;
         }
         let (segment, _) = Segment::load(&self.shared, &self.dir, base, next_base)?;
+        self.grow_bounds(&|bounds| bounds.replace(segment.extent(next_base)))?;
         let indexed = segment.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
         segment.close_indexes();
         let mut segments = self.segments.write();
@@ -127,6 +134,7 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), CLEANED))?;
     }
     for (base, _) in swaps.iter().filter(|(_, kind)| *kind == FileKind::Log) {
+        coverage::RECOVERY_FINISHES_SWAP.hit();
         let end = end_offset_of(disk, &append_suffix(&FileKind::Log.path(dir, *base), SWAP), *base)?;
         // Even an empty output replaces the segment at its base offset.
         let replaced = *base..end.max(base.next());

@@ -22,14 +22,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{DamagedRange, StorageError, StorageErrorKind};
+use ottla_protocol::log::{DamagedRange, StorageError};
 use ottla_protocol::records::BatchHeader;
 
 pub(crate) use self::scrub::LogScrubber;
 use super::Log;
 use crate::FileMode;
 use crate::damage::remove_indexes;
-use crate::error::{IoResultExt, failed_midway};
+use crate::error::{IoResultExt, failed_midway, ignore_full_disk};
 use crate::files::names::REBUILD_MARKER;
 use crate::segment::{Damage, Expected, MAX_RELATIVE_OFFSET, Segment};
 
@@ -159,6 +159,9 @@ impl Log {
             health.damage = damage;
             health.is_marked = old.health().is_marked;
         });
+        if !is_damaged && next_base <= self.checkpoint_offset() {
+            self.grow_bounds(&|bounds| bounds.replace(new.extent(next_base)))?;
+        }
         let indexed = new.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
         let indexed = indexed.and_then(|()| new.set_marked(is_damaged));
         new.close_indexes();
@@ -182,10 +185,4 @@ fn describe(segment: &Segment, damage: &Damage) -> DamagedRange {
         size_bytes: (!bytes.is_empty()).then_some(bytes.end - bytes.start),
         detail: format!("{} at byte {}: {reason}", segment.path().display(), bytes.start),
     }
-}
-
-/// Ignores the failure to create a marker file on a full disk. The state in memory is enough until the node restarts,
-/// and the scrubber finds the damage again afterwards.
-fn ignore_full_disk(result: Result<(), StorageError>) -> Result<(), StorageError> {
-    result.or_else(|error| if error.kind == StorageErrorKind::Full { Ok(()) } else { Err(error) })
 }

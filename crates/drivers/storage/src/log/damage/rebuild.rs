@@ -6,6 +6,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{ProducerTable, StorageError, StorageErrorKind};
 
+use crate::coverage;
 use crate::disk::replace_file;
 use crate::error::{IoResultExt, corrupt};
 use crate::files::names::{FileKind, REBUILD_MARKER};
@@ -79,6 +80,7 @@ impl Log {
             });
             return Ok(None);
         }
+        coverage::REPAIR_REBUILDS_PRODUCER_STATE.hit();
         let high_watermark = self.offsets().high_watermark;
         self.derived.update_producers(|current| {
             producers.add_unreplicated_from(current);

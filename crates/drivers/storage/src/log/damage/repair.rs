@@ -14,6 +14,7 @@ use ottla_protocol::records::{BatchHeader, BatchView, HEADER_BYTES, batches, par
 
 use super::SaveCheckpoint;
 use crate::FileMode;
+use crate::coverage;
 use crate::damage::{gap_batch, install_copy, write_copy};
 use crate::error::{IoResultExt, into_fatal};
 use crate::log::Log;
@@ -169,6 +170,7 @@ impl Log {
 
     /// Adds a batch without records for `offsets`.
     fn fill(&self, replacement: &mut Replacement, offsets: &Range<Offset>) {
+        coverage::REPAIR_FILLS_GAP.hit();
         let epoch = self.derived().with_epochs(|epochs| {
             epochs.epoch_at(offsets.start).or_else(|| epochs.entries().first().map(|(epoch, _)| *epoch))
         });
@@ -224,6 +226,7 @@ impl Log {
         let after = after.into_iter().map(|it| Damage { bytes: moved(it.bytes.start)..moved(it.bytes.end), ..it });
         let remaining: Vec<Damage> = before.into_iter().chain((!is_complete).then_some(rest)).chain(after).collect();
         if !fits || damage.is_unreadable {
+            coverage::REPAIR_COPIES_SEGMENT.hit();
             let (replaced, padding) =
                 if fits && !is_last { (written_end, 0) } else { (damage.bytes.end, rest_end - written_end) };
             let mut bytes = replacement.bytes.clone();
@@ -232,6 +235,7 @@ impl Log {
             let copy = write_copy(self.disk(), path, &*segment.file()?, size_bytes, &range, &bytes)?;
             return self.reload(segment, next_base, remaining, || install_copy(self.disk(), &self.dir, &copy, path));
         }
+        coverage::REPAIR_WRITES_IN_PLACE.hit();
         segment.detach_from_journal()?;
         let file = self.disk().open(path, FileMode::Write).context("open", path)?;
         let written = file.write_at(damage.bytes.start, &[IoSlice::new(&replacement.bytes)]);

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{StorageError, StorageErrorKind};
 
+use super::SaveCheckpoint;
 use super::indexes::IndexCheck;
-use super::{SaveCheckpoint, ignore_full_disk};
 use crate::FileMode;
+use crate::coverage;
 use crate::damage::{install_copy, write_copy};
-use crate::error::{IoResultExt, into_fatal};
+use crate::error::{IoResultExt, ignore_full_disk, into_fatal};
 use crate::log::Log;
 use crate::log::read::aborted_in;
 use crate::log::transaction_check::TransactionCheck;
@@ -97,6 +98,9 @@ impl LogScrubber {
         if self.is_done() || scan.has_corrected_epochs {
             ignore_full_disk(log.repair_epochs_file(scan.has_corrected_epochs))?;
         }
+        if self.is_done() {
+            log.repair_bounds_file()?;
+        }
         Ok(read_bytes)
     }
 }
@@ -141,26 +145,14 @@ impl SegmentScan {
             }
         }
         self.at = verifier.boundary();
-        if self.is_done {
-            self.finish(log);
+        if self.is_done && self.damage.is_empty() {
+            self.indexes.finish(!self.is_active, log.config().index_interval_bytes);
         }
         if let Some(first) = transactions.first_ended() {
             let entries = aborted_in(&log.segments_from(first), first, self.at.next_offset);
             log.check_aborted(transactions, first, entries).map(drop).or_else(ignore_corruption)?;
         }
         Ok(self.at.position - start)
-    }
-
-    fn finish(&mut self, log: &Log) {
-        let Boundary { position, next_offset, .. } = self.at;
-        if next_offset < self.expected.end_offset && self.segment.is_indexed_from(next_offset) {
-            let reason = format!("the file ends at offset {next_offset}, but its indexes continue");
-            let offsets = next_offset..self.expected.end_offset;
-            self.damage.push(Damage { bytes: position..position, offsets, reason, is_unreadable: false });
-        }
-        if self.damage.is_empty() {
-            self.indexes.finish(!self.is_active, log.config().index_interval_bytes);
-        }
     }
 }
 
@@ -170,8 +162,12 @@ impl Log {
     pub(in crate::log) fn scan_suspects(&self) -> Result<(), StorageError> {
         let segments = self.segments.read().clone();
         for segment in segments.iter().filter(|segment| segment.is_suspect()) {
-            let is_damaged = !self.scan_segment(segment)?.damage.is_empty();
-            segment.update_health(|health| health.is_suspect = !is_damaged);
+            let scan = self.scan_segment(segment)?;
+            segment.update_health(|health| health.is_suspect = scan.damage.is_empty());
+            if scan.damage.is_empty() {
+                // The leader epochs may have been corrected. Without a damage marker, the next start would not do so.
+                ignore_full_disk(self.repair_epochs_file(true))?;
+            }
         }
         Ok(())
     }
@@ -236,6 +232,7 @@ impl Log {
             && segment.pin_files().is_ok()
             && let Some(next_base) = self.seal(segment, save)?
         {
+            coverage::REPAIR_SAVES_DELETED_FILE.hit();
             let copy = write_copy(self.disk(), path, &*file, segment.size_bytes(), &(0..0), &[])?;
             let install = || install_copy(self.disk(), &self.dir, &copy, path);
             return self.reload(segment, next_base, segment.health().damage, install).map(|()| true);

@@ -12,6 +12,7 @@ use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;
 use super::producers::{apply, replay};
+use crate::coverage;
 use crate::damage::{is_torn_write, keep_bytes, unused_cut_path};
 use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::names::FileKind;
@@ -40,10 +41,6 @@ impl Recovery<'_> {
             replay(&mut self.producers, segments, snapshot_at..first.base, drop)?;
             self.producers_at = first.base;
         }
-        // Below the recovery point, keep the epochs from the leader epoch checkpoint. That file was written before the
-        // recovery point advanced. The file is more reliable than the batches, because the CRC does not cover a batch's
-        // leader epoch.
-        self.epochs.truncate_end(recovery_point);
         let is_from_kafka = self.was_kafka_killed(segments)?;
         let mut end = self.check_recovery_point_segment(first)?;
         let mut at = first_index + 1;
@@ -61,7 +58,14 @@ impl Recovery<'_> {
                 snapshot.write(self.shared.disk.as_ref(), &path, false).context("write", &path)?;
             }
             let bounds = IndexBounds { indexed_below: segment.base, aborted_below: segment.base };
+            let previous_epoch = self.epochs.latest();
             end = self.check_segment(segment, 0, segment.base, &bounds)?;
+            if self.epochs.epoch_at(segment.base) < previous_epoch
+                && let Some(previous) = segments.get(at - 1)
+            {
+                // Only this segment shows that the last batch of the previous one has too high an epoch.
+                previous.suspect_anywhere();
+            }
             at += 1;
         }
         let removed: Vec<Segment> = segments.drain(at..).collect();
@@ -72,6 +76,7 @@ impl Recovery<'_> {
         }
         if end < self.producers_at {
             // Flushed data was lost, so the snapshot includes records that are no longer in the log.
+            coverage::RECOVERY_LOSES_FLUSHED_RECORDS.hit();
             self.rebuild_producers(segments, end)?;
         }
         Ok(end)
@@ -88,6 +93,7 @@ impl Recovery<'_> {
         let disk = self.shared.disk.as_ref();
         for segment in removed.iter().rev() {
             if segment.size_bytes() > 0 {
+                coverage::RECOVERY_CUTS_SEGMENT.hit();
                 let kept = unused_cut_path(disk, self.dir, segment.base)?;
                 disk.rename(segment.path(), &kept).map_err(into_fatal).context("rename", segment.path())?;
                 self.kept_files.push(kept);
@@ -116,16 +122,20 @@ impl Recovery<'_> {
     }
 
     /// Returns whether compaction may have left offset gaps between batches.
-    pub(super) fn allows_gaps(&self) -> bool {
+    fn allows_gaps(&self) -> bool {
         self.config.cleanup_policy.compact || self.checkpointed.cleaned_to.is_some()
     }
 
-    /// Deletes the segments entirely below the log start offset. Their deletion was interrupted, so some of their files
-    /// may be missing.
+    /// Deletes the segments entirely below the local log start offset. Their deletion was interrupted, so some of their
+    /// files may be missing.
     fn finish_removal(&self, segments: &mut Vec<Segment>) -> Result<(), StorageError> {
-        let start = self.checkpointed.start.unwrap_or(Offset::ZERO);
+        let start = self.checkpointed.start.max(self.checkpointed.first_base).unwrap_or(Offset::ZERO);
         let below = segments.partition_point(|segment| segment.base <= start).saturating_sub(1);
-        segments.drain(..below).try_for_each(|removed| removed.remove())
+        for removed in segments.drain(..below) {
+            coverage::RECOVERY_FINISHES_DELETION.hit();
+            removed.remove()?;
+        }
+        Ok(())
     }
 
     /// Validates the segment that contains the recovery point. Returns its end offset.
@@ -178,13 +188,20 @@ impl Recovery<'_> {
         bounds: &IndexBounds,
     ) -> Result<Offset, StorageError> {
         let file = segment.file()?;
+        let mut epochs = self.epochs.clone();
+        let mut epochs_end = self.recovery_point();
+        if self.has_rebuilt_epochs && from < epochs_end {
+            // These epochs come from the unverified headers of the same batches, so they are no evidence.
+            epochs_end = from;
+            epochs.truncate_end(from);
+        }
         let expected = Expected {
             size_bytes: file.len().context("stat", segment.path())?,
             end_offset: Offset::new(segment.base.get().saturating_add(MAX_RELATIVE_OFFSET + 1)),
             is_end_exact: false,
             allows_gaps: self.allows_gaps(),
-            epochs: self.epochs.clone(),
-            epochs_end: self.recovery_point(),
+            epochs,
+            epochs_end,
         };
         segment.rewind(position, from, bounds)?;
         for found in Verifier::new(file, expected, Boundary::new(position, from)) {
@@ -207,8 +224,11 @@ impl Recovery<'_> {
         let epoch = leader_epoch.unwrap_or(LeaderEpoch::new(0));
         let offsets = base_offset..batch.header.next_offset();
         segment.recover_batch(batch, self.config.index_interval_bytes)?;
-        if offsets.end > self.recovery_point() {
-            self.epochs.assign(epoch, base_offset);
+        if offsets.end > self.recovery_point() || self.epochs.entries().is_empty() {
+            if self.epochs.latest() > Some(epoch) {
+                segment.suspect_anywhere();
+            }
+            self.observe_epoch(&batch.header);
         } else if base_offset >= self.checkpointed.start.unwrap_or(Offset::ZERO) && !self.epochs.covers(epoch, &offsets)
         {
             // The leader epoch checkpoint is damaged. A scan of the segment corrects its earlier entries.
@@ -259,6 +279,7 @@ impl Recovery<'_> {
         let is_torn = is_torn_write(&file, len, damage);
         let is_flushed = damage.offsets.start < self.recovery_point();
         if !is_last && (is_flushed || !is_torn) {
+            coverage::RECOVERY_KEEPS_DAMAGE.hit();
             return Ok(true);
         }
         // Damage at the end of a file can stay only if it is known where its offsets end.
@@ -278,12 +299,14 @@ impl Recovery<'_> {
         let is_known = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
         let may_stay = !is_torn || (is_flushed && is_known);
         if is_last && may_stay && end > damage.offsets.start {
+            coverage::RECOVERY_KEEPS_DAMAGED_END.hit();
             segment.extend_over_damage(len, end);
             return Ok(true);
         }
         if damage.is_unreadable {
             return Err(corrupt("recover", path.display(), &damage.reason));
         }
+        coverage::RECOVERY_TRUNCATES_SEGMENT.hit();
         if !is_torn {
             self.lost_below = Some(damage.offsets.start.next());
         }

@@ -2,12 +2,23 @@
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
+use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;
 use super::producers::for_each_batch;
 use crate::segment::{BatchInfo, Segment};
 
 impl Recovery<'_> {
+    /// Adds the leader epoch of the next batch to the cache.
+    pub(super) fn observe_epoch(&mut self, header: &BatchHeader) {
+        let epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+        if self.epochs.latest() > Some(epoch) {
+            // A batch has a damaged epoch. Unlike `assign`, this keeps the offset at which `epoch` began.
+            self.epochs.correct(epoch, &(header.base_offset..header.next_offset()));
+        }
+        self.epochs.assign(epoch, header.base_offset);
+    }
+
     /// Rebuilds the leader epochs from the headers of the batches that precede offset `below`.
     ///
     /// Segments entirely below the log start offset are skipped, so that the result does not depend on whether they
@@ -20,8 +31,7 @@ impl Recovery<'_> {
                 continue;
             }
             for_each_batch(segments, segment.base..next, |_, BatchInfo { header, .. }| {
-                self.epochs.assign(header.leader_epoch.unwrap_or(LeaderEpoch::new(0)), header.base_offset);
-                self.epochs_changed = true;
+                self.observe_epoch(header);
                 Ok(())
             })?;
         }

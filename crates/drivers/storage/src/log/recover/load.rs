@@ -1,21 +1,26 @@
 //! Loads the segments and their indexes, and finds the end of the last segment.
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;
 use super::transactions::Replayed;
+use crate::coverage;
 use crate::error::IoResultExt;
 use crate::segment::{Segment, Step};
 
 impl Recovery<'_> {
-    pub(super) fn load(&self) -> Result<Vec<Segment>, StorageError> {
+    pub(super) fn load(&self, marked: &OrdSet<Offset>) -> Result<Vec<Segment>, StorageError> {
         let mut segments = Vec::with_capacity(self.bases.len());
         let mut replayed = Replayed::default();
         for (at, base) in self.bases.iter().enumerate() {
             let next = self.bases.get(at + 1).copied();
             let (segment, is_indexed) = Segment::load(self.shared, self.dir, *base, next.unwrap_or(*base))?;
+            if marked.contains(base) {
+                segment.update_health(|health| health.is_marked = true);
+            }
             // A log that was never written has no index files, and needs none.
             let is_unwritten = self.bases == [Offset::ZERO] && segment.size_bytes() == 0;
             let is_indexed = is_indexed || (is_unwritten && self.recovery_point() == Offset::ZERO);
@@ -29,11 +34,9 @@ impl Recovery<'_> {
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }
             let segment = segments.last().expect("the segment was just added");
-            let is_trusted = self.checkpointed.is_clean || next.is_some_and(|next| next <= self.recovery_point());
+            let is_trusted = next.is_some_and(|next| self.checkpointed.is_clean || next <= self.recovery_point());
             if !is_indexed && is_trusted {
-                if next.is_some() && self.allows_gaps() {
-                    mark_if_damaged(segment)?;
-                }
+                coverage::RECOVERY_REBUILDS_INDEXES.hit();
                 segment.rebuild_indexes(next, self.config.index_interval_bytes)?;
             } else if !is_indexed && self.recovery_point() > *base {
                 // The offset index and the time index are only valid together, and one is missing. Clear the offset
@@ -103,12 +106,4 @@ impl Recovery<'_> {
             Ok(Step::Batch { .. } | Step::End | Step::Corrupt { .. }) | Err(_) => None,
         })
     }
-}
-
-/// Creates the damage marker of a sealed segment if its headers show damage. In a compacted log, the index that is
-/// about to be replaced may be the only evidence that the file was longer.
-fn mark_if_damaged(segment: &Segment) -> Result<(), StorageError> {
-    let mut cursor = segment.cursor()?;
-    while cursor.next_valid()?.is_some() {}
-    if segment.is_suspect() { segment.set_marked(true) } else { Ok(()) }
 }

@@ -19,24 +19,27 @@ mod load;
 mod producers;
 mod transactions;
 
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DerivedStateWriter, EpochCache, LogConfig, ProducerTable, StorageError};
 
 pub(super) use self::producers::{latest_snapshot, replay};
+use super::listing::Listing;
 use super::{LogOffsets, Shared};
 use crate::Disk;
+use crate::coverage;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::checkpoint;
 use crate::files::names::{FileKind, parse_segment_file};
 use crate::segment::{Segment, remove_if_exists};
 
-/// A log's entries in the checkpoint files of its log directory.
+/// A log's entries in the checkpoint files of its log directory. Its bounds, if it has any, override them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Checkpointed {
     pub(crate) start: Option<Offset>,
+    /// The segments below this base offset were being deleted. Only the bounds have this value.
+    pub(crate) first_base: Option<Offset>,
     pub(crate) high_watermark: Option<Offset>,
     pub(crate) recovery_point: Option<Offset>,
     /// Whether the log directory was shut down cleanly, so that no recovery is needed.
@@ -54,8 +57,10 @@ pub(super) struct Recovery<'a> {
     /// The base offsets of the segments, sorted.
     bases: &'a [Offset],
     epochs: EpochCache,
-    /// Whether `epochs` differs from the leader epoch checkpoint.
-    epochs_changed: bool,
+    /// The content of the leader epoch checkpoint.
+    checkpointed_epochs: EpochCache,
+    /// Whether no file had any leader epochs, so that `epochs` comes from the batch headers.
+    has_rebuilt_epochs: bool,
     producers: ProducerTable,
     /// Batches below this offset have been applied to `producers`.
     producers_at: Offset,
@@ -71,6 +76,8 @@ pub(super) struct Recovery<'a> {
 pub(super) struct Recovered {
     pub(super) segments: Vec<Segment>,
     pub(super) derived: DerivedStateWriter,
+    /// The leader epochs, including the known ones below the log start offset.
+    pub(super) all_epochs: EpochCache,
     pub(super) offsets: LogOffsets,
     pub(super) truncated_bytes: u64,
     /// The files that keep truncated bytes.
@@ -101,8 +108,9 @@ impl<'a> Recovery<'a> {
             config,
             checkpointed,
             bases,
-            epochs: EpochCache::from_entries(epochs.unwrap_or_default()),
-            epochs_changed: false,
+            epochs: EpochCache::default(),
+            checkpointed_epochs: EpochCache::from_entries(epochs.unwrap_or_default()),
+            has_rebuilt_epochs: false,
             producers: ProducerTable::default(),
             producers_at: Offset::ZERO,
             snapshot: None,
@@ -114,16 +122,24 @@ impl<'a> Recovery<'a> {
 }
 
 impl Recovery<'_> {
-    pub(super) fn run(mut self) -> Result<Recovered, StorageError> {
-        let mut segments = self.load()?;
+    pub(super) fn run(mut self, listing: &Listing) -> Result<Recovered, StorageError> {
+        // Unlike the leader epoch checkpoint, the bounds have a checksum.
+        self.epochs = match &listing.bounds {
+            Some(bounds) if bounds.first_base.is_some() => bounds.epochs.clone(),
+            Some(_) | None => self.checkpointed_epochs.clone(),
+        };
+        let mut segments = self.load(&listing.marked)?;
         // If the log changed after the shutdown, the clean shutdown marker cannot be trusted.
         self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(&segments)?;
-        let has_no_epochs = self.epochs.entries().is_empty();
-        if has_no_epochs {
+        // Below the recovery point, keep the stored epochs, which were written before the recovery point advanced. They
+        // are more reliable than the batches, because the CRC does not cover a batch's leader epoch.
+        self.epochs.truncate_end(self.recovery_point());
+        self.has_rebuilt_epochs = self.epochs.entries().is_empty();
+        if self.has_rebuilt_epochs {
             self.rebuild_epochs(&segments, self.recovery_point())?;
         }
         let end = if self.checkpointed.is_clean { self.recovery_point() } else { self.check(&mut segments)? };
-        if has_no_epochs && end < self.recovery_point() {
+        if self.has_rebuilt_epochs && end < self.recovery_point() {
             // Rebuild again, to exclude the epochs of truncated batches.
             self.epochs.clear();
             self.rebuild_epochs(&segments, end)?;
@@ -162,12 +178,13 @@ impl Recovery<'_> {
     /// Resets the log to be empty at `start`, and removes its producer and epoch history. Used when the log has no
     /// segment or ends below its log start offset.
     fn reset(&mut self, removed: &[Segment], start: Offset) -> Result<Segment, StorageError> {
+        coverage::RECOVERY_RESETS_LOG.hit();
         self.remove_last(removed)?;
         remove_derived_state_files(self.shared.disk.as_ref(), self.dir)?;
         self.producers = ProducerTable::default();
         self.snapshot = None;
         self.epochs.clear();
-        self.epochs_changed = true;
+        self.checkpointed_epochs.clear();
         Segment::create(self.shared, self.dir, start)
     }
 
@@ -179,36 +196,28 @@ impl Recovery<'_> {
         let end = end.max(start);
         let local_start = start.max(segments.first().map_or(start, |first| first.base));
         let start = if self.config.tiering.is_some() { start } else { local_start };
-        self.epochs_changed |= self.epochs.truncate_end(end);
-        self.epochs_changed |= truncate_epochs(&mut self.epochs, segments.first().map(|first| first.base), start..end);
+        self.epochs.truncate_end(end);
+        let all_epochs = self.epochs.clone();
+        self.epochs.truncate_to_log(start..end);
         let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(local_start);
         self.restore_unreplicated(&segments, high_watermark)?;
         self.producers.prune_completed_transactions(high_watermark);
         let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };
         let reached = self.checkpointed.recovery_point.max(self.lost_below);
+        // After an unclean shutdown, the leader epoch checkpoint may not be durable.
+        let epochs_changed = self.epochs != self.checkpointed_epochs || !self.checkpointed.is_clean;
         Ok(Recovered {
             lost_below: reached.filter(|reached| *reached > end),
             offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
             derived: DerivedStateWriter::new(self.producers, self.epochs),
             is_clean: self.checkpointed.is_clean,
-            // After an unclean shutdown, the leader epoch checkpoint may lack epochs that recovery found.
-            epochs_changed: self.epochs_changed || !self.checkpointed.is_clean,
+            epochs_changed,
+            all_epochs,
             segments,
             snapshot: self.snapshot,
             truncated_bytes: self.truncated_bytes,
             kept_files: self.kept_files,
         })
-    }
-}
-
-/// Removes the leader epochs below a log's offsets, and returns whether any changed. If the log starts inside a
-/// segment, the first epoch must start exactly there, because it is used to check the log start offset after a clean
-/// shutdown.
-pub(super) fn truncate_epochs(epochs: &mut EpochCache, first_base: Option<Offset>, offsets: Range<Offset>) -> bool {
-    if first_base == Some(offsets.start) {
-        epochs.truncate_to_log(offsets)
-    } else {
-        epochs.truncate_start(offsets.start)
     }
 }
 

@@ -89,7 +89,7 @@ impl Replica {
         replica.damaged(Moment::Stopped, |_| {})
     }
 
-    fn start(disk: MemDisk, topic: Topic) -> Self {
+    pub(super) fn start(disk: MemDisk, topic: Topic) -> Self {
         let node = Harness::on(&disk).start();
         let is_plain = topic == Topic::Plain;
         let cleanup_policy = CleanupPolicy { delete: is_plain, compact: !is_plain };
@@ -258,7 +258,7 @@ impl Replica {
         let restarted = Self::start(self.disk.copy(), self.topic);
         for replica in [self, &restarted] {
             assert_eq!(replica.state.derived.damage(), Default::default(), "{context}");
-            for offset in 0..END {
+            for offset in open(source.node(), config()).log_start_offset.get()..END {
                 let read = |it: &Self| it.read(offset, true).map(|read| visible(&read));
                 assert_eq!(read(replica), read(source), "{context} at {offset}");
                 let search =

@@ -1,0 +1,216 @@
+//! `ottla.bounds`: where a log starts, and which sealed segments and leader epochs it has (ADR 0030).
+//!
+//! The file has a header with the log start, and optionally a body with the rest. Each part has its own checksum, so
+//! the body can be cut off, which needs no free space.
+
+use std::io;
+use std::path::Path;
+
+use bytes::{Buf as _, BufMut as _};
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::EpochCache;
+
+use crate::disk::{read_file, replace_file};
+use crate::error::into_fatal;
+use crate::{Disk, FileMode};
+
+/// The file name.
+pub(crate) const NAME: &str = "ottla.bounds";
+/// An empty file without which the bounds are ignored. Its name is that of a deleted segment, so a broker that does not
+/// maintain the bounds, such as Apache Kafka, removes it before it changes the log.
+pub(crate) const SENTINEL: &str = "09223372036854775807.log.deleted";
+
+const VERSION: i16 = 0;
+const HEADER_BYTES: usize = 18;
+/// Enough for ten million segments.
+const MAX_BYTES: u64 = 256 << 20;
+
+/// What a log is known to contain. The log may have more: further segments, or longer ones.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Bounds {
+    /// The log start offset.
+    pub(crate) start: Offset,
+    /// The leader epoch of the last deleted record, if it is known.
+    pub(crate) epoch_before_start: Option<LeaderEpoch>,
+    /// The base offset of the first segment. Any earlier ones are being deleted. `None` if the segments are unknown.
+    pub(crate) first_base: Option<Offset>,
+    /// Sealed segments that are durable together with their indexes, sorted by base offset.
+    pub(crate) sealed: Vec<Extent>,
+    /// The leader epochs, of which only those below the recovery point count.
+    pub(crate) epochs: EpochCache,
+}
+
+/// The offsets and the size of a sealed segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Extent {
+    pub(crate) base: Offset,
+    /// The base offset of the next segment.
+    pub(crate) end: Offset,
+    /// The file has at least this size.
+    pub(crate) size_bytes: u64,
+}
+
+impl Bounds {
+    /// Returns the offset below which the log is durable, if a sealed segment shows that.
+    pub(crate) fn sealed_end(&self) -> Option<Offset> {
+        self.sealed.last().map(|last| last.end)
+    }
+
+    /// Returns the base offsets of the segments that are known to have been created. The first may be repeated.
+    pub(crate) fn bases(&self) -> impl Iterator<Item = Offset> {
+        self.first_base.into_iter().chain(self.sealed.iter().map(|extent| extent.base)).chain(self.sealed_end())
+    }
+
+    /// Returns the minimum size of the segment file at `base`.
+    pub(crate) fn size_bytes(&self, base: Offset) -> u64 {
+        let found = self.sealed.binary_search_by_key(&base, |extent| extent.base);
+        found.ok().and_then(|at| self.sealed.get(at)).map_or(0, |extent| extent.size_bytes)
+    }
+
+    /// Raises the log start offset to `start`, unless it is already that high.
+    pub(crate) fn raise_start(&mut self, start: Offset, epoch_before_start: Option<LeaderEpoch>) {
+        if start > self.start {
+            self.start = start;
+            self.epoch_before_start = epoch_before_start;
+            self.remove_below_start();
+        }
+    }
+
+    /// Removes the segments before the one at `first_base`.
+    pub(crate) fn remove_front(&mut self, first_base: Offset) {
+        self.first_base = self.first_base.max(Some(first_base));
+        self.sealed.retain(|extent| extent.base >= first_base);
+    }
+
+    /// Adds those of a log's sealed segments that follow the known ones.
+    pub(crate) fn extend(&mut self, sealed: impl Iterator<Item = Extent>) {
+        let Some(known_end) = self.sealed_end().or(self.first_base) else { return };
+        self.sealed.extend(sealed.filter(|extent| extent.base >= known_end));
+        self.remove_below_start();
+    }
+
+    /// Replaces the segments that start within `new` with that one.
+    pub(crate) fn replace(&mut self, new: Extent) {
+        let Some(first_base) = self.first_base else { return };
+        if new.end <= first_base {
+            return;
+        }
+        let from = self.sealed.partition_point(|extent| extent.base < new.base);
+        let to = self.sealed.partition_point(|extent| extent.base < new.end);
+        self.sealed.drain(from..to);
+        // After a failed compaction, the previous extent may still cover several segments.
+        if let Some(previous) = self.sealed.get_mut(..from).and_then(<[_]>::last_mut) {
+            previous.end = previous.end.min(new.base);
+        }
+        self.sealed.insert(from, new);
+        self.first_base = Some(first_base.min(new.base));
+        self.remove_below_start();
+    }
+
+    fn remove_below_start(&mut self) {
+        if let Some(last) = self.sealed.iter().rfind(|extent| extent.end <= self.start) {
+            self.remove_front(last.end);
+        }
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let mut content = Vec::new();
+        content.put_i16(VERSION);
+        content.put_i64(self.start.get());
+        content.put_i32(self.epoch_before_start.map_or(-1, LeaderEpoch::get));
+        content.put_u32(crc32c::crc32c(&content));
+        if let Some(first_base) = self.first_base {
+            content.put_i64(first_base.get());
+            content.put_u64(self.epochs.entries().len() as u64);
+            for (epoch, start) in self.epochs.entries() {
+                content.put_i32(epoch.get());
+                content.put_i64(start.get());
+            }
+            for extent in &self.sealed {
+                content.put_i64(extent.base.get());
+                content.put_i64(extent.end.get());
+                content.put_u64(extent.size_bytes);
+            }
+            content.put_u32(crc32c::crc32c(&content));
+        }
+        content
+    }
+
+    fn decode(content: &[u8]) -> Option<Self> {
+        let mut header = without_checksum(content.get(..HEADER_BYTES)?)?;
+        if header.try_get_i16().ok()? != VERSION {
+            return None;
+        }
+        let start = Offset::new(header.try_get_i64().ok()?);
+        let epoch = header.try_get_i32().ok()?;
+        let epoch_before_start = (epoch >= 0).then(|| LeaderEpoch::new(epoch));
+        let mut bounds = Self { start, epoch_before_start, ..Self::default() };
+        if let Some(mut body) = without_checksum(content).and_then(|checked| checked.get(HEADER_BYTES..)) {
+            bounds.first_base = Some(Offset::new(body.try_get_i64().ok()?));
+            for _ in 0..body.try_get_u64().ok()? {
+                let epoch = LeaderEpoch::new(body.try_get_i32().ok()?);
+                bounds.epochs.assign(epoch, Offset::new(body.try_get_i64().ok()?));
+            }
+            while !body.is_empty() {
+                let base = Offset::new(body.try_get_i64().ok()?);
+                let end = Offset::new(body.try_get_i64().ok()?);
+                bounds.sealed.push(Extent { base, end, size_bytes: body.try_get_u64().ok()? });
+            }
+        }
+        Some(bounds)
+    }
+}
+
+/// Returns the bytes before a trailing CRC-32C, if it matches them.
+fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
+    let (checked, crc) = bytes.split_last_chunk()?;
+    (crc32c::crc32c(checked) == u32::from_be_bytes(*crc)).then_some(checked)
+}
+
+/// Reads the bounds in a partition directory. Returns `None` if they are missing, damaged or outdated.
+pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Option<Bounds> {
+    disk.file_len(&dir.join(SENTINEL)).ok()?;
+    Bounds::decode(&read_file(disk, &dir.join(NAME), MAX_BYTES).ok()??)
+}
+
+/// Replaces the bounds, durably. Outdated ones must have been [removed](remove), or a crash could make them valid.
+pub(crate) fn write(disk: &dyn Disk, dir: &Path, bounds: &Bounds) -> io::Result<()> {
+    let sentinel = dir.join(SENTINEL);
+    if disk.file_len(&sentinel).is_err() {
+        disk.open(&sentinel, FileMode::Create)?;
+    }
+    replace_file(disk, &dir.join(NAME), &bounds.encode())
+}
+
+/// Durably cuts off the body, if the file exists.
+pub(crate) fn remove_body(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+    let file = match disk.open(&dir.join(NAME), FileMode::Write) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        other => other?,
+    };
+    file.set_len(HEADER_BYTES as u64)?;
+    file.sync_data()
+}
+
+/// Removes the bounds, durably.
+pub(crate) fn remove(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+    disk.remove_file(&dir.join(NAME))?;
+    disk.sync_dir(dir).map_err(into_fatal)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_compaction_does_not_make_a_merged_segment_the_first_one() {
+        let extent = |base, end| Extent { base: Offset::new(base), end: Offset::new(end), size_bytes: 1 };
+        let mut bounds = Bounds { first_base: Some(Offset::ZERO), ..Bounds::default() };
+        bounds.extend((0..4).map(|n| extent(10 * n, 10 * n + 10)));
+        // The first swap fails, so the segment at offset 10 remains for the second.
+        bounds.replace(extent(0, 30));
+        bounds.replace(extent(10, 40));
+        bounds.raise_start(Offset::new(35), None);
+        assert_eq!((bounds.first_base, bounds.sealed), (Some(Offset::new(10)), vec![extent(10, 40)]));
+    }
+}
