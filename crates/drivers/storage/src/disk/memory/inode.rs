@@ -73,7 +73,7 @@ impl Inode {
         let start = usize::try_from(position).expect("positions on an in-memory disk fit in usize");
         let end = start + bytes.len();
         if self.written.len() < end {
-            self.written.resize(end, 0);
+            resize(&mut self.written, end);
         }
         if let Some(dest) = self.written.get_mut(start..end) {
             dest.copy_from_slice(bytes);
@@ -86,7 +86,7 @@ impl Inode {
         let len = usize::try_from(len).expect("positions on an in-memory disk fit in usize");
         let old = self.written.len();
         self.reserved = 0;
-        self.written.resize(len, 0);
+        resize(&mut self.written, len);
         if len > old {
             self.mark_unflushed(old..len);
         }
@@ -94,7 +94,7 @@ impl Inode {
     }
 
     pub(super) fn sync(&mut self) {
-        self.durable.resize(self.written.len(), 0);
+        resize(&mut self.durable, self.written.len());
         for range in self.unflushed.drain(..) {
             copy(&self.written, &mut self.durable, range);
         }
@@ -223,6 +223,12 @@ fn copy(from: &[u8], to: &mut [u8], range: Range<usize>) {
     if let (Some(from), Some(to)) = (from.get(range.start..end), to.get_mut(range.start..end)) {
         to.copy_from_slice(from);
     }
+}
+
+/// Truncates `bytes`, or pads it with zeros. `Vec::resize` writes one byte at a time in the `dev` profile.
+fn resize(bytes: &mut Vec<u8>, len: usize) {
+    bytes.truncate(len);
+    bytes.extend_from_slice(&vec![0; len - bytes.len()]);
 }
 
 #[cfg(test)]
