@@ -27,13 +27,13 @@ impl Ballot {
 }
 
 impl Raft {
-    /// Creates a ballot with this member's own vote granted and a request due for every other voter.
+    /// Creates a ballot with a request due for every other voter. This member's own vote counts if it is a voter.
     pub(super) fn new_ballot(&mut self, now: Now) -> Ballot {
         let me = self.me();
         let others = self.voters.current().iter().filter(|voter| !voter.key.matches(me));
         Ballot {
             requests: others.map(|voter| (voter.key, RequestState::Due(now.mono))).collect(),
-            granted: OrdSet::from([me]),
+            granted: if self.is_in_voter_set() { OrdSet::from([me]) } else { OrdSet::new() },
             rejected: OrdSet::new(),
             deadline: self.random_election_deadline(now),
         }
@@ -93,6 +93,7 @@ impl Raft {
         effects: &mut Effects,
     ) {
         let needed = self.votes_needed();
+        let voters = self.voters.current().len();
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else { return };
         let Some((voter, request)) =
@@ -111,7 +112,7 @@ impl Raft {
             ballot.rejected.insert(*voter);
         }
         let is_won = ballot.granted.len() >= needed;
-        let is_lost = ballot.rejected.len() > ballot.requests.len() + 1 - needed;
+        let is_lost = ballot.rejected.len() + needed > voters;
         // A candidate that has lost waits for the election timeout or for the winner's BeginQuorumEpoch.
         match matches!(self.role, Role::Prospective(_)) {
             true if is_won => self.become_candidate(now, effects),

@@ -16,7 +16,7 @@ impl Raft {
         self.voted = Some(self.me());
         let ballot = self.new_ballot(now);
         self.transition_to(Role::Candidate(ballot), effects);
-        if self.majority() == 1 {
+        if self.is_own_majority() {
             self.on_election_won(now, effects);
         } else {
             self.send_vote_requests(now);

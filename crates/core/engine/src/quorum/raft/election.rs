@@ -143,12 +143,29 @@ impl Raft {
 
     /// Returns whether this member may start a pre-vote.
     pub(super) fn can_be_candidate(&self) -> bool {
-        self.is_in_voter_set() && !self.is_shutting_down
+        (self.is_in_voter_set() || self.has_uncommitted_removal()) && !self.is_shutting_down
+    }
+
+    /// Returns whether the latest voter change removes this controller, and is not known to be committed.
+    ///
+    /// The other voters may lack that record. They may then need this member's vote, and not get it because their logs
+    /// are shorter. So this member must remain a candidate, although its own vote does not count (section 4.2.2 of
+    /// Ongaro's dissertation).
+    fn has_uncommitted_removal(&self) -> bool {
+        let changed_at = self.voters.changed_at();
+        self.setup.is_controller
+            && self.high_watermark <= changed_at
+            && self.voters.before(changed_at).contains(self.me())
     }
 
     /// Returns whether this member is the only voter.
     pub(super) fn is_only_voter(&self) -> bool {
         self.voters.current().len() == 1 && self.is_voter()
+    }
+
+    /// Returns whether this member is a majority by itself.
+    pub(super) fn is_own_majority(&self) -> bool {
+        self.majority() == 1 && self.is_in_voter_set()
     }
 
     /// Returns the size of a majority of the voter set.

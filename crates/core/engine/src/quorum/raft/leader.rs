@@ -338,7 +338,7 @@ impl Raft {
         let mut ends: Vec<Offset> = self.voters.current().iter().map(end_of).collect();
         ends.sort_unstable_by(|a, b| b.cmp(a));
         let reached = ends.get(majority - 1).copied().unwrap_or(Offset::ZERO);
-        if reached > self.high_watermark && (reached > leader.epoch_start || majority == 1) {
+        if reached > self.high_watermark && (reached > leader.epoch_start || self.is_own_majority()) {
             self.high_watermark = reached;
         }
         self.complete_fetches(effects);

@@ -10,7 +10,7 @@ impl Raft {
     pub(super) fn become_prospective(&mut self, now: Now, effects: &mut Effects) {
         let ballot = self.new_ballot(now);
         self.transition_to(Role::Prospective(ballot), effects);
-        if self.majority() == 1 {
+        if self.is_own_majority() {
             self.become_candidate(now, effects);
         } else {
             self.send_vote_requests(now);

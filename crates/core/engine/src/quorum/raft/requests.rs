@@ -164,6 +164,8 @@ impl Raft {
         let is_up_to_date = it.log_end >= self.required_log_end();
         match &self.role {
             _ if !self.is_trusted_in(it.epoch.saturating_add(it.is_pre_vote.into())) => false,
+            // A sole voter has ignored the candidate's epoch, and could still elect itself in it.
+            _ if self.is_only_voter() => false,
             Role::Starting | Role::Leader(_) => false,
             Role::Candidate(_) | Role::Resigned(_) if it.is_pre_vote => is_up_to_date,
             Role::Follower(follower) if it.is_pre_vote => is_up_to_date && !follower.has_fetched,

@@ -82,8 +82,9 @@ impl Raft {
         let Role::Resigned(it) = &self.role else { unreachable!("`tick` has matched the role") };
         if it.deadline <= now.mono {
             let election_at = self.random_election_deadline(now);
-            // A member that cannot be a candidate must not bump the epoch.
-            let epoch = self.leader_and_epoch.epoch.saturating_add(i32::from(self.can_be_candidate()));
+            // Only a voter that can be a candidate may bump the epoch.
+            let bumps_epoch = self.is_in_voter_set() && self.can_be_candidate();
+            let epoch = self.leader_and_epoch.epoch.saturating_add(i32::from(bumps_epoch));
             return self.become_unattached(now, epoch, election_at, effects);
         }
         self.send_end_quorum_epoch(now);

@@ -40,6 +40,11 @@ impl Voters {
         self.record.as_ref()
     }
 
+    /// Returns whether the voters record lists this replica.
+    pub(super) fn contains(&self, replica: ReplicaKey) -> bool {
+        self.members.iter().any(|voter| voter.key.matches(replica))
+    }
+
     /// Returns the voter set of a new cluster with a single voter.
     #[must_use]
     pub fn standalone(voter: ReplicaKey, endpoints: Vec<voters_record::Endpoint>) -> Self {

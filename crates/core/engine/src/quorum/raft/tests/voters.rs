@@ -71,6 +71,21 @@ fn removed_leader_commits_its_removal_and_resigns() {
 }
 
 #[test]
+fn leader_that_resigns_before_its_removal_is_replicated_is_elected_to_commit_it() {
+    for seed in 0..20 {
+        let mut cluster = dynamic_quorum(seed, 2);
+        cluster.blocked_links.extend([(1, 2), (2, 1)]);
+        cluster.change_voters(1, VoterChange::Remove(replica(1)));
+        cluster.advance(10_000);
+        assert_eq!(cluster.leader(), None, "the removed voter's own vote does not count");
+        assert_eq!((cluster.voters(1), cluster.voters(2)), ([2].into(), [1, 2].into()));
+        cluster.blocked_links.clear();
+        cluster.run_until(20_000, |cluster| cluster.leader() == Some(2));
+        assert_eq!(cluster.voters(2), [2]);
+    }
+}
+
+#[test]
 fn check_quorum_counts_a_voter_whose_removal_was_rolled_back() {
     let (mut leader, now) = dynamic_quorum(1, 2).fail_voter_change(1, VoterChange::Remove(replica(2)));
     assert!(leader.is_leader());
