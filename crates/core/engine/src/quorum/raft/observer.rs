@@ -13,9 +13,9 @@ impl Raft {
     }
 
     /// Returns whether appended records must be flushed before the next fetch. A voter must flush, because the leader
-    /// counts its fetch offset toward the high watermark. A recovering member must also flush, because its fetch offset
-    /// counts as soon as the recovery ends.
+    /// counts its fetch offset toward the high watermark. Any other controller may become a voter before it learns of
+    /// that, and must not have lost its log by then. As in Apache Kafka, only brokers skip the flush.
     pub(super) fn must_flush(&self) -> bool {
-        self.is_voter() || self.is_recovering()
+        self.setup.is_controller || self.is_voter()
     }
 }

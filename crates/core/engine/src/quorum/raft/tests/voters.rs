@@ -86,6 +86,18 @@ fn leader_that_resigns_before_its_removal_is_replicated_is_elected_to_commit_it(
 }
 
 #[test]
+fn controller_that_is_not_a_voter_yet_keeps_its_log_in_a_power_loss() {
+    let mut cluster = Cluster::bootstrapped(1, 1);
+    cluster.rejects_voter_changes = true;
+    cluster.run_until(5000, |cluster| cluster.leader().is_some());
+    let offset = cluster.append(1);
+    cluster.advance(2000);
+    assert_eq!(cluster.voters(2), [1]);
+    cluster.kill(2, true);
+    assert!(cluster.members[&2].disk.end() > offset);
+}
+
+#[test]
 fn check_quorum_counts_a_voter_whose_removal_was_rolled_back() {
     let (mut leader, now) = dynamic_quorum(1, 2).fail_voter_change(1, VoterChange::Remove(replica(2)));
     assert!(leader.is_leader());
