@@ -23,12 +23,13 @@ pub(super) struct Log {
     pub(super) end: u8,
 }
 
-/// What deletes a record.
+/// How a record is deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deletion {
     /// A log that becomes empty keeps the epoch of its last record.
-    Retention,
-    DeleteRecords,
+    KeepsEpoch,
+    /// That epoch is lost, as when Apache Kafka empties the log.
+    LosesEpoch,
 }
 
 impl Log {
@@ -71,7 +72,7 @@ impl Log {
     pub(super) fn delete_first(&mut self, deletion: Deletion) {
         self.start += 1;
         self.first_known = self.start;
-        if deletion == Deletion::Retention && self.start == self.end {
+        if deletion == Deletion::KeepsEpoch && self.start == self.end {
             self.first_known -= 1;
         }
     }

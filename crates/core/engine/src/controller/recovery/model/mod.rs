@@ -63,7 +63,7 @@ impl Model for Partition {
             for step in [Step::Fetch, Step::LeaveIsr] {
                 actions.push(Action::Step(at, step));
             }
-            for deletion in [Deletion::Retention, Deletion::DeleteRecords] {
+            for deletion in [Deletion::KeepsEpoch, Deletion::LosesEpoch] {
                 actions.push(Action::Step(at, Step::Delete(deletion)));
             }
             if running.epoch + 1 < self.epochs {
