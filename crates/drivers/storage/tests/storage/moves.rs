@@ -321,6 +321,7 @@ fn future_log_of_apache_kafka_is_promoted_only_if_its_log_is_gone() {
         let harness = Harness::memory();
         let node = Node::with_log(&harness);
         let contents = node.contents();
+        harness.disk.remove_file(&harness.root.join("a/t-0/ottla.bounds")).unwrap();
         node.move_to(1);
         node.manager.stop(1).unwrap();
         drop(node);

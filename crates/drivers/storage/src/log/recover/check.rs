@@ -224,13 +224,13 @@ impl Recovery<'_> {
         let epoch = leader_epoch.unwrap_or(LeaderEpoch::new(0));
         let offsets = base_offset..batch.header.next_offset();
         segment.recover_batch(batch, self.config.index_interval_bytes)?;
-        if offsets.end > self.recovery_point() || self.epochs.entries().is_empty() {
+        let is_deleted = Some(base_offset) < self.checkpointed.start;
+        if offsets.end > self.recovery_point() || (is_deleted && self.epochs.latest() < Some(epoch)) {
             if self.epochs.latest() > Some(epoch) {
                 segment.suspect_anywhere();
             }
             self.observe_epoch(&batch.header);
-        } else if base_offset >= self.checkpointed.start.unwrap_or(Offset::ZERO) && !self.epochs.covers(epoch, &offsets)
-        {
+        } else if !is_deleted && !self.epochs.covers(epoch, &offsets) {
             // The leader epoch checkpoint is damaged. A scan of the segment corrects its earlier entries.
             self.epochs.correct(epoch, &offsets);
             segment.suspect_anywhere();

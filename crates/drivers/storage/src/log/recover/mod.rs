@@ -139,11 +139,6 @@ impl Recovery<'_> {
             self.rebuild_epochs(&segments, self.recovery_point())?;
         }
         let end = if self.checkpointed.is_clean { self.recovery_point() } else { self.check(&mut segments)? };
-        if self.has_rebuilt_epochs && end < self.recovery_point() {
-            // Rebuild again, to exclude the epochs of truncated batches.
-            self.epochs.clear();
-            self.rebuild_epochs(&segments, end)?;
-        }
         self.finish(segments, end)
     }
 
