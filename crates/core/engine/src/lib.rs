@@ -30,6 +30,7 @@ pub use interface::input::{self, Input};
 pub use interface::{peer, problem};
 pub use node::{Node, NodeSetup};
 pub use partitions::share;
+pub use primitives::coverage;
 pub use primitives::snapshot_id::SnapshotId;
 pub use primitives::time::{self, Mono, Now};
 pub use quorum::publisher::{check_metadata_version, check_takeover};

@@ -16,3 +16,8 @@ pub mod simulation;
 mod tests;
 
 pub use simulation::{Disaster, InjectedBug, Plan, Report, Simulation};
+
+/// Returns the coverage marks of the simulated code. They count the hits of all simulations in this process.
+pub fn coverage_marks() -> impl Iterator<Item = &'static ottla_protocol::coverage::Mark> {
+    ottla_engine::coverage::MARKS.iter().chain(ottla_storage::coverage::MARKS).copied()
+}

@@ -1,6 +1,7 @@
 //! Small types and algorithms without Kafka state.
 
 pub(crate) mod api_error;
+pub mod coverage;
 pub(crate) mod deadlines;
 pub(crate) mod endpoint;
 pub(crate) mod id_map;

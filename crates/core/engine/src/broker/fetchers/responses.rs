@@ -12,6 +12,7 @@ use super::{Backoff, BoundQuery, Fetcher, Fetchers, InFlight, LogBound};
 use crate::context::Context;
 use crate::interface::event::{Cause, EventKind};
 use crate::interface::peer::{CallId, FetcherId};
+use crate::primitives::coverage;
 use crate::replica::{Proposer, Replica, Replicas};
 
 /// How long a new replica tries to skip the remote records that its leader still has, before it copies them.
@@ -107,9 +108,11 @@ impl Fetchers {
                 return None;
             }
             let high_watermark = Offset::from_wire(data.high_watermark)?;
+            coverage::FOLLOWER_HAS_DAMAGED_LEADER.hit();
             return Some(LeaderProgress { high_watermark, is_served: false });
         }
         if let Some(end_offset) = Offset::from_wire(data.diverging_epoch.end_offset) {
+            coverage::FOLLOWER_HAS_DIVERGED.hit();
             let leader_epoch = LeaderEpoch::new(data.diverging_epoch.epoch);
             if !replica.truncate_to_diverging_epoch(OffsetAndEpoch { leader_epoch, end_offset }, cx.effects) {
                 backoff.record_failure(now.mono, max_backoff_ms);
@@ -120,6 +123,7 @@ impl Fetchers {
         if replica.reset_if_unverifiable(log_start_offset, cx.effects) {
             // The log is being reset, so this response's high watermark cannot be applied. Rejoin the session to make
             // the leader send the high watermark again.
+            coverage::FOLLOWER_RESETS_UNVERIFIABLE_LOG.hit();
             fetcher.session.rejoin(log);
             return None;
         }
@@ -170,6 +174,7 @@ impl Fetchers {
         };
         match bound {
             LogBound::LatestTiered => {
+                coverage::FOLLOWER_SKIPS_REMOTE_RECORDS.hit();
                 replica.begin_restart();
                 self.restarts.push((log, (found, epoch)));
             }

@@ -22,6 +22,7 @@ use crate::context::Context;
 use crate::interface::effect::Effect;
 use crate::interface::event::DamageChange;
 use crate::interface::peer::{Call, CallId, Link};
+use crate::primitives::coverage;
 use crate::replica::{Proposer, Replica};
 
 /// The maximum size of one fetch, in bytes.
@@ -66,6 +67,7 @@ impl Repairs {
         let offsets = &attempt.range.offsets;
         if offsets.end <= offsets.start.max(replica.log_start_offset()) || offsets.start >= replica.log_end_offset() {
             // No record has to be fetched, so the storage only removes the damaged bytes.
+            coverage::REPAIR_OF_DELETED_RECORDS.hit();
             attempt.is_lacking = false;
             return self.write_repair(attempt, Bytes::new(), cx);
         }
@@ -95,6 +97,7 @@ impl Repairs {
             && let Some(replica) = shared.replicas.get(attempt.log)
             && let Some(read) = remote_read(replica, &attempt.range)
         {
+            coverage::REPAIR_READS_REMOTE_STORAGE.hit();
             let ticket = cx.tickets.next();
             cx.effects.push(Effect::Remote(ticket, Box::new(replica.remote_read(read))));
             self.attempt = Some(Attempt { source: None, call: None, remote_read: Some(ticket), ..attempt });

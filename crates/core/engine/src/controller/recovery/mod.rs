@@ -34,6 +34,7 @@ use super::partition_change::Preference;
 use crate::config::ElectionConfig;
 use crate::interface::peer::CallId;
 use crate::metadata::{MetadataEventKind, Partition, Topic};
+use crate::primitives::coverage;
 use crate::primitives::time::Mono;
 
 use partition::{Next, PartitionRecovery};
@@ -191,12 +192,14 @@ impl Controller {
                     let logs = recovery.describe(partition);
                     let event = MetadataEventKind::UncleanRecovery { topic, partition: log.partition, leader, logs };
                     self.recoveries.events.push(event);
+                    coverage::UNCLEAN_RECOVERY_ELECTS.hit();
                     self.emit(change);
                     return true;
                 }
             }
             Next::Dispute(best) if !recovery.has_disputed => {
                 recovery.has_warned = true;
+                coverage::UNCLEAN_RECOVERY_IS_DISPUTED.hit();
                 recovery.has_disputed = true;
                 let topic = topic.name.clone();
                 let logs = recovery.describe(partition);
@@ -205,7 +208,10 @@ impl Controller {
                 let event = MetadataEventKind::RecoveryDisputed { topic, partition, leader_epoch, best, logs };
                 self.recoveries.events.push(event);
             }
-            Next::Query(node, epoch) => run.queries.entry(node).or_default().push(query(epoch)),
+            Next::Query(node, epoch) => {
+                coverage::UNCLEAN_RECOVERY_QUERIES_PREFIX.hit();
+                run.queries.entry(node).or_default().push(query(epoch));
+            }
             Next::WaitUntil(deadline) => run.deadlines.push(deadline),
             Next::Dispute(_) | Next::Wait => {}
         }

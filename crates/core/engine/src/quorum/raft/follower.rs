@@ -29,6 +29,7 @@ use super::unattached::Unattached;
 use super::{Fatal, Raft, Role, batches, voters};
 use crate::interface::effect::Effects;
 use crate::interface::peer::{CallId, Endpoint};
+use crate::primitives::coverage;
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::primitives::time::{Mono, Now};
 
@@ -290,6 +291,7 @@ impl Raft {
 
     /// Truncates the log to where it diverges from the leader's. Fails if that would remove committed records.
     fn truncate_diverging(&mut self, epoch: i32, end_offset: Offset, effects: &mut Effects) -> Result<(), Fatal> {
+        coverage::QUORUM_FOLLOWER_HAS_DIVERGED.hit();
         let to = self.log.truncation_offset(epoch, end_offset);
         if to < self.high_watermark {
             return Err(Fatal(format!(

@@ -3,6 +3,7 @@
 
 use super::{Raft, Role};
 use crate::interface::effect::Effects;
+use crate::primitives::coverage;
 use crate::primitives::time::Now;
 
 impl Raft {
@@ -20,6 +21,7 @@ impl Raft {
     /// Ends a failed pre-vote. This member follows the epoch's leader again, because that leader may still be alive. It
     /// becomes unattached instead if it does not know the leader's endpoint, or was the leader itself.
     pub(super) fn abandon_pre_vote(&mut self, now: Now, effects: &mut Effects) {
+        coverage::QUORUM_ABANDONS_PRE_VOTE.hit();
         let epoch = self.leader_and_epoch.epoch;
         match (self.leader_and_epoch.leader, self.leader_and_epoch.endpoint.clone()) {
             (Some(leader), endpoint @ Some(_)) if leader != self.setup.node => {

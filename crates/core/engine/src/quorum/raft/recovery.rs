@@ -18,6 +18,7 @@ use ottla_protocol::ids::{NodeId, Offset};
 use super::messages::Candidacy;
 use super::{Raft, RaftEvent};
 use crate::interface::effect::Effects;
+use crate::primitives::coverage;
 
 /// The last epoch and the end offset of an empty log.
 pub(super) const EMPTY_LOG: (i32, Offset) = (0, Offset::ZERO);
@@ -42,6 +43,7 @@ impl Raft {
 
     /// Starts recovery, or raises the `lost_end` of the one in progress. The caller persists the quorum state.
     pub(super) fn begin_recovery(&mut self, lost_end: (i32, Offset)) {
+        coverage::QUORUM_VOTER_RECOVERS.hit();
         if self.setup.is_controller {
             let recovery = self.recovery.get_or_insert_default();
             recovery.lost_end = recovery.lost_end.max(lost_end);

@@ -19,6 +19,7 @@ use ottla_protocol::log::{DiskJob, LogState, MetadataFile, StorageError, Storage
 
 use super::{Fatal, Raft, RaftEvent, Role, storage_error};
 use crate::interface::effect::{Effect, Effects};
+use crate::primitives::coverage;
 use crate::primitives::time::{Mono, Now};
 
 /// The minimum time between two rebuilds of the log, in ms. It doubles with each rebuild until a verification finds no
@@ -118,6 +119,7 @@ impl Raft {
     }
 
     pub(super) fn on_rebuilt(&mut self, now: Now, report: Result<LogState, StorageError>) -> Result<(), Fatal> {
+        coverage::QUORUM_REBUILDS_LOG.hit();
         self.repair.is_rebuilding = false;
         self.repair.backoff_ms = self.repair.backoff_ms.saturating_mul(2).clamp(MIN_BACKOFF_MS, i32::MAX.into());
         self.repair.rebuild_at = Some(now.mono.plus_ms(self.repair.backoff_ms));

@@ -13,6 +13,7 @@ use super::snapshot_file;
 use super::{Fatal, Raft, RaftEvent, Role};
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::peer::CallId;
+use crate::primitives::coverage;
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::primitives::time::Now;
 
@@ -80,6 +81,7 @@ impl Raft {
 
     /// Installs a downloaded snapshot once it is durable. The old log must be kept until then.
     pub(super) fn on_snapshot_persisted(&mut self, now: Now, end_offset: Offset, effects: &mut Effects) {
+        coverage::QUORUM_INSTALLS_SNAPSHOT.hit();
         let Role::Follower(it) = &mut self.role else { return };
         if !matches!(&it.fetch_state, FetchState::PersistingSnapshot(id, _) if id.end_offset == end_offset) {
             return;

@@ -377,6 +377,8 @@ impl Machine {
         self.log_fault(now, format_args!("fsyncs are dropped"));
         self.disk_faults.lying_syncs_ppm = ppm;
         self.disk_faults.lying = vec![(Operation::Sync, "topic-".to_owned())];
+        // Like the checkpoints, this file may be the only record of a deletion.
+        self.disk_faults.truthful = vec![(Operation::Sync, "ottla.bounds".to_owned())];
         self.disk.set_faults(self.disk_faults.clone());
     }
 

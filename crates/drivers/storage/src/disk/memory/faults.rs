@@ -53,6 +53,8 @@ pub struct FaultPlan {
     /// Restricts `lying_syncs_ppm` to syncs that match one of these (operation, path substring) pairs. If the list is
     /// empty, any sync may be affected.
     pub lying: Vec<(Operation, String)>,
+    /// Exempts the syncs that match one of these pairs from `lying`.
+    pub truthful: Vec<(Operation, String)>,
     /// Probability, in parts per million, that an operation fails with an I/O error.
     pub errors_ppm: u32,
     /// Operations that match one of these (operation, path substring) pairs fail with an I/O error.
@@ -114,6 +116,7 @@ impl FaultInjector {
     pub(super) fn lies(&mut self, operation: Operation, path: &Path) -> bool {
         self.plan.lying_syncs_ppm > 0
             && (self.plan.lying.is_empty() || is_planned(&self.plan.lying, operation, path))
+            && !is_planned(&self.plan.truthful, operation, path)
             && self.rng.chance(self.plan.lying_syncs_ppm)
     }
 
@@ -143,8 +146,7 @@ impl FaultInjector {
 }
 
 fn is_planned(planned: &[(Operation, String)], operation: Operation, path: &Path) -> bool {
-    let path = path.to_string_lossy();
-    planned.iter().any(|(candidate, part)| *candidate == operation && path.contains(part.as_str()))
+    planned.iter().any(|(candidate, part)| *candidate == operation && path.to_string_lossy().contains(part.as_str()))
 }
 
 /// A seeded SplitMix64 generator that decides which faults occur and what a crash loses.

@@ -19,6 +19,8 @@ use core::fmt;
 
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
 
+use crate::primitives::coverage;
+
 /// The end of a log, or of its prefix up to some leader epoch. Ends are ordered by epoch, and then by offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(super) struct LogEnd {
@@ -224,6 +226,7 @@ fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candi
             // A base that is empty or has lost its tail does not show every divergence.
             let has_diverged = anchor > base && contender.contradicts(anchor)?;
             if !has_diverged {
+                coverage::UNCLEAN_RECOVERY_PREFERS_LONGER_LOG.hit();
                 return Ok(Some(contender));
             }
         }
@@ -240,6 +243,7 @@ fn disputes(rival: &Candidate<'_>, winner: &Candidate<'_>, anchor: LogEnd) -> Re
         return Ok(rival.was_complete && !winner.was_complete && rival_end.epoch > winner.last_epoch());
     }
     if rival_end.epoch.is_none() {
+        coverage::UNCLEAN_RECOVERY_COMPARES_EMPTY_LOG.hit();
         // The rival's records were committed and then deleted, so they cannot be compared with the winner's.
         return Ok(!winner.is_verified_up_to(rival_end.offset, anchor)?);
     }
