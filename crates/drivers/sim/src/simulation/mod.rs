@@ -422,7 +422,9 @@ impl Simulation {
             self.check_images();
         }
         for machine in 0..self.machines.len() {
-            self.process_output(machine);
+            if self.machines[machine].has_output() {
+                self.process_output(machine);
+            }
         }
         if self.plan.has_workload() && self.history.is_cluster {
             self.track_propagation();

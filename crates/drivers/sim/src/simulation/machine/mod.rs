@@ -8,6 +8,7 @@ mod listeners;
 mod log_aliases;
 mod metadata_faults;
 mod observed;
+mod output;
 mod queues;
 mod recovery;
 mod registry;
@@ -31,7 +32,7 @@ use ottla_engine::node::Node;
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{FlushGroup, Flushes, LogQueues};
@@ -282,67 +283,9 @@ impl Machine {
         self.process.as_ref().is_some_and(|process| process.is_serving || listener == CONTROLLER)
     }
 
-    pub(crate) fn take_tasks(&mut self) -> Vec<(u64, Task)> {
-        std::mem::take(&mut self.tasks)
-    }
-
-    pub(crate) fn take_responses(&mut self) -> Vec<OutgoingResponse> {
-        std::mem::take(&mut self.responses)
-    }
-
-    pub(crate) fn take_unblocked(&mut self) -> Vec<ConnectionId> {
-        std::mem::take(&mut self.unblocked)
-    }
-
-    /// Takes the node's pending requests to other nodes.
-    pub(crate) fn take_calls(&mut self) -> Vec<OutgoingCall> {
-        std::mem::take(&mut self.calls)
-    }
-
-    pub(crate) const fn take_ready(&mut self) -> bool {
-        std::mem::replace(&mut self.became_ready, false)
-    }
-
-    pub(crate) const fn take_stopped(&mut self) -> bool {
-        std::mem::replace(&mut self.became_stopped, false)
-    }
-
-    pub(crate) fn take_anomalies(&mut self) -> Vec<Anomaly> {
-        std::mem::take(&mut self.anomalies)
-    }
-
     /// Returns whether this log has ever lost data to a dropped fsync.
     pub(crate) fn has_fsync_loss(&self, log: LogId) -> bool {
         self.log_history.has_fsync_loss(log)
-    }
-
-    /// Takes the fsync losses of the logs opened since the previous call, as (log, first lost offset, recovered log end
-    /// offset).
-    pub(crate) fn take_losses(&mut self) -> Vec<(LogId, Offset, Offset)> {
-        self.log_history.take_losses()
-    }
-
-    /// Takes the truncations below the high watermark, as (log, target offset, high watermark).
-    pub(crate) fn take_truncations(&mut self) -> Vec<(LogId, Offset, Offset)> {
-        std::mem::take(&mut self.truncations)
-    }
-
-    /// Takes the tracked batches that the high watermark has passed.
-    pub(crate) fn take_committed_batches(&mut self) -> Vec<(LogId, PendingBatch)> {
-        std::mem::take(&mut self.batches.committed)
-    }
-
-    /// Takes the epochs in which the node became the metadata quorum leader.
-    pub(crate) fn take_elections(&mut self) -> Vec<i32> {
-        std::mem::take(&mut self.elections)
-    }
-
-    pub(crate) fn take_disputes(&mut self) -> Vec<Dispute> {
-        std::mem::take(&mut self.disputes)
-    }
-
-    pub(crate) fn take_events(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.events)
     }
 
     /// Stops the node immediately. `kind` determines which data survives on disk.

@@ -121,6 +121,10 @@ impl LogHistory {
     pub(super) fn take_losses(&mut self) -> Vec<(LogId, Offset, Offset)> {
         std::mem::take(&mut self.losses)
     }
+
+    pub(super) const fn has_new_losses(&self) -> bool {
+        !self.losses.is_empty()
+    }
 }
 
 impl Machine {
