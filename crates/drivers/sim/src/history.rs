@@ -186,7 +186,7 @@ pub enum OpKind {
         /// The coordinator that assigned the partition. The operation's `server` is the member's last coordinator.
         assigned_by: Option<Server>,
     },
-    /// Send JoinGroup, SyncGroup, Heartbeat or ConsumerGroupHeartbeat.
+    /// Send JoinGroup, SyncGroup, Heartbeat, ConsumerGroupHeartbeat or StreamsGroupHeartbeat.
     JoinOrHeartbeat {
         /// The group.
         group: Arc<str>,
@@ -304,6 +304,8 @@ pub struct History {
     pub resets: Vec<(LogId, i64)>,
     /// The partitions for which a reassignment was requested.
     pub reassigned: Vec<LogId>,
+    /// The partitions that were added to a topic, each with the time until which some node did not know it.
+    pub added_partitions: Vec<(LogId, u64)>,
     /// The replicas that were deleted, each with its machine and the time.
     pub deleted_replicas: Vec<(usize, LogId, u64)>,
     /// The transactional requests that arrived late.
@@ -423,7 +425,7 @@ pub struct FinalLog {
     pub retention_ms: Option<i64>,
     /// `retention.bytes` of the topic, if any.
     pub retention_bytes: Option<i64>,
-    /// The simulated wall clock at the end, in ms since the epoch.
+    /// The wall clock at the end, plus the most that a broker's clock has been ahead, in ms since the epoch.
     pub now: i64,
 }
 
@@ -529,6 +531,13 @@ impl History {
     pub fn may_have_forgotten(&self, tp: &Tp, first: i64, second: i64) -> bool {
         self.resets.iter().any(|(log, at)| tp.may_be(*log) && first < *at && *at <= second)
             || self.losses_of(tp).any(|loss| loss.from <= first && first < loss.recovered_end && first < second)
+    }
+
+    /// Returns whether an operation is about an added partition that some node did not know yet at time `at`.
+    #[must_use]
+    pub fn is_on_new_partition(&self, op: &Operation, at: u64) -> bool {
+        let Some(tp) = op.kind.tp() else { return false };
+        self.added_partitions.iter().any(|(log, until)| tp.may_be(*log) && at <= *until)
     }
 
     /// Counts an operation that the checker `name` examines, and returns `is_exempt`.

@@ -15,4 +15,4 @@ pub mod simulation;
 #[cfg(test)]
 mod tests;
 
-pub use simulation::{Disaster, InjectedBug, Plan, Report, Simulation};
+pub use simulation::{Disaster, Feature, Features, InjectedBug, Plan, Report, Simulation};

@@ -43,14 +43,18 @@ impl Random {
         Uuid::random(|| (u128::from(self.next()) << 64) | u128::from(self.next()))
     }
 
+    /// Returns an index below `len`, or 0 if `len` is 0.
+    pub(crate) fn index(&mut self, len: usize) -> usize {
+        usize::try_from(self.below(len as u64)).expect("an index below a length fits in usize")
+    }
+
     /// Returns a random element.
     ///
     /// # Panics
     ///
     /// Panics if `from` is empty.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
-        let at = usize::try_from(self.below(from.len() as u64)).expect("an index below a slice length fits in usize");
-        from.get(at).expect("the caller passes a non-empty slice")
+        from.get(self.index(from.len())).expect("the caller passes a non-empty slice")
     }
 }
 

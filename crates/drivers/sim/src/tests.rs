@@ -5,8 +5,8 @@ use ottla_protocol::messages::ApiKey;
 use ottla_storage::CrashKind;
 
 use crate::history::{MachineFault, OpKind, Operation, Outcome};
-use crate::simulation::{GroupProtocol, PlannedTopic, PlannedTransactions};
-use crate::{InjectedBug, Plan, Simulation};
+use crate::simulation::{GroupProtocol, PlannedTransactions};
+use crate::{Feature, Features, InjectedBug, Plan, Simulation};
 
 fn report(seed: u64, bug: InjectedBug) -> crate::Report {
     let plan = Plan { bug, keeps_events: true, ..Plan::of(seed) };
@@ -84,7 +84,8 @@ const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::ReadRepeats => &["nonmonotonic-poll"],
         InjectedBug::CommitIsForgotten => &["lost-commit"],
         InjectedBug::CommittedIsAhead => &["delivery-skip"],
-        InjectedBug::PartitionIsShared => &["double-owner"],
+        InjectedBug::PartitionIsShared | InjectedBug::TaskIsShared => &["double-owner"],
+        InjectedBug::ChangeIsForgotten => &["metadata-regress", "lost-config", "wrong-voters", "wrong-deletion"],
         InjectedBug::EpochRegresses => &["epoch-regress"],
         InjectedBug::FollowersAreNotAwaited => &["not-replicated"],
         InjectedBug::DivergenceIsHidden => &["divergence"],
@@ -118,33 +119,36 @@ const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
     }
 }
 
-/// Returns whether a seed's plan has the features needed to trigger the bug.
-fn is_applicable(bug: InjectedBug, seed: u64) -> bool {
-    let plan = Plan::of(seed);
-    match bug {
-        InjectedBug::RecreatedTopicInheritsLog | InjectedBug::DeletionIsForgotten => plan.recreates_topics,
-        InjectedBug::CorruptReadIsEmpty | InjectedBug::DroppedFsyncEmptiesLog => plan.drops_fsyncs && plan.has_faults,
-        InjectedBug::FlushErrorIsIgnored => plan.has_disk_errors && plan.has_faults,
-        InjectedBug::DiskFullIsIgnored | InjectedBug::FreeSpaceIsNotSeen => plan.fills_up && plan.has_faults,
-        InjectedBug::LogDirFailureIsIgnored => plan.has_disk_errors && plan.log_dirs.len() > 1,
-        InjectedBug::KeysCollide => plan.topics.iter().any(PlannedTopic::is_compacted),
-        InjectedBug::RetentionIgnoresPolicy => {
-            let has_retention = |topic: &&PlannedTopic| topic.configs.iter().any(|(name, _)| *name == "retention.ms");
-            plan.topics.iter().filter(has_retention).any(PlannedTopic::is_compacted)
+/// Returns a plan with only the features that trigger the bug, or `None` if the seed's settings rule it out.
+fn plan_for_bug(bug: InjectedBug, seed: u64) -> Option<Plan> {
+    let features: &[_] = match bug {
+        InjectedBug::RecreatedTopicInheritsLog | InjectedBug::DeletionIsForgotten => &[Feature::RecreatedTopics],
+        InjectedBug::CorruptReadIsEmpty | InjectedBug::DroppedFsyncEmptiesLog => &[Feature::DroppedFsyncs],
+        InjectedBug::FlushIsSkipped => &[Feature::PowerLosses],
+        InjectedBug::FlushErrorIsIgnored => &[Feature::IoErrors, Feature::PowerLosses],
+        InjectedBug::DiskFullIsIgnored | InjectedBug::FreeSpaceIsNotSeen => &[Feature::FullDisks],
+        InjectedBug::LogDirFailureIsIgnored => &[Feature::IoErrors, Feature::SeveralLogDirs, Feature::Crashes],
+        InjectedBug::KeysCollide | InjectedBug::RetentionIgnoresPolicy => &[Feature::Compaction],
+        InjectedBug::LogStartIsForgotten => &[Feature::Crashes, Feature::DeletedRecords],
+        InjectedBug::ProducersAreForgotten => &[Feature::Crashes, Feature::LostRequests],
+        _ => &[Feature::Crashes],
+    };
+    let plan = Plan { bug, fault_every_us: 700_000, ..Plan::new(seed, &Features::only(None, features)) };
+    let is_applicable = match bug {
+        InjectedBug::RetentionIgnoresPolicy | InjectedBug::RetentionIsEarly => {
+            plan.topics[0].setting("retention.ms").is_some()
         }
         InjectedBug::PartitionIsShared | InjectedBug::EpochRegresses => plan.group.protocol == GroupProtocol::Consumer,
         _ => true,
-    }
+    };
+    is_applicable.then_some(plan)
 }
 
 fn assert_detected(bugs: impl Iterator<Item = &'static InjectedBug>) {
     for &bug in bugs {
-        let is_found = |seed| {
-            let report = Simulation::new(seed, Plan { bug, ..Plan::of(seed) }).run();
-            report.anomalies.iter().any(|anomaly| expected_anomalies(bug).contains(&anomaly.name))
-        };
-        let mut seeds = (0..300).filter(|seed| is_applicable(bug, *seed));
-        assert!(seeds.any(is_found), "{bug:?} was not detected in 300 seeds");
+        let mut reports = (0..300).filter_map(|seed| Some(Simulation::new(seed, plan_for_bug(bug, seed)?).run()));
+        let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_anomalies(bug).contains(&a.name)));
+        assert!(is_found, "{bug:?} was not detected in 300 seeds");
     }
 }
 
@@ -184,7 +188,7 @@ fn every_injected_repair_bug_is_detected_by_expected_check() {
 #[test]
 fn every_injected_access_or_schema_bug_is_detected_by_expected_check() {
     for &bug in InjectedBug::WITH_PROBES {
-        let plan = |seed| Plan { bug, has_acls: true, validates_schemas: true, ..Plan::of_cluster(seed, 3) };
+        let plan = |seed| Plan { bug, ..Plan::new(seed, &Features::only(Some(3), &[Feature::Acls, Feature::Schemas])) };
         let mut anomalies = (0..10).flat_map(|seed| Simulation::new(seed, plan(seed)).run().anomalies);
         assert!(anomalies.any(|it| expected_anomalies(bug).contains(&it.name)), "{bug:?} was not detected in 10 seeds");
     }
@@ -201,6 +205,24 @@ fn every_injected_share_group_bug_is_detected_by_expected_check() {
             (0..).map(|seed| (seed, Plan { bug, ..Plan::of(seed) })).filter(|(_, plan)| has_every_feature(plan));
         let mut anomalies = plans.take(10).flat_map(|(seed, plan)| Simulation::new(seed, plan).run().anomalies);
         assert!(anomalies.any(|it| expected_anomalies(bug).contains(&it.name)), "{bug:?} was not detected in 10 seeds");
+    }
+}
+
+#[test]
+fn every_injected_administration_or_streams_bug_is_detected_by_all_expected_checks() {
+    use Feature::{AddedPartitions, ConfigChanges, DeletedGroups, StreamsGroup, VoterChanges};
+    let features =
+        Features::only(Some(1), &[AddedPartitions, ConfigChanges, DeletedGroups, StreamsGroup, VoterChanges]);
+    for bug in [InjectedBug::ChangeIsForgotten, InjectedBug::TaskIsShared] {
+        let mut missing = expected_anomalies(bug).to_vec();
+        let is_detected = (0..10).any(|seed| {
+            let mut plan = Plan { bug, work_us: 8_000_000, ..Plan::new(seed, &features) };
+            plan.topics[0].partitions = 3;
+            let anomalies = Simulation::new(seed, plan).run().anomalies;
+            missing.retain(|name| anomalies.iter().all(|anomaly| anomaly.name != *name));
+            missing.is_empty()
+        });
+        assert!(is_detected, "{bug:?} was not reported as {missing:?} in 10 seeds");
     }
 }
 
@@ -230,7 +252,7 @@ fn plan_for_transaction_bug(bug: InjectedBug, seed: u64) -> Option<Plan> {
         moves_coordinators,
         ..PlannedTransactions::of(seed)
     };
-    let plan = if moves_coordinators { Plan::of_cluster(seed, 3) } else { Plan::of(seed) };
+    let plan = Plan::new(seed, &Features::of(seed, moves_coordinators.then_some(3), &[Feature::Transactions]));
     let is_applicable = bug != InjectedBug::CompactionIgnoresTransactions || plan.topics[0].is_compacted();
     is_applicable.then(|| Plan { bug, has_faults: moves_coordinators, ..plan.with_transactions(transactions) })
 }

@@ -32,7 +32,7 @@ enum SimCommand {
         /// The random seed; with FILE, overrides the file's seed.
         #[arg(long, required_unless_present = "file")]
         seed: Option<u64>,
-        /// Without FILE: simulate a three-node cluster with this replication factor.
+        /// Without FILE: simulate a cluster with this replication factor.
         #[arg(long, conflicts_with = "file")]
         replicas: Option<i16>,
         /// Without FILE: add transactional clients even if the seed has none.
@@ -81,7 +81,7 @@ enum SimCommand {
         /// The first seed.
         #[arg(long, default_value_t = 0)]
         from: u64,
-        /// Simulate three-node clusters with this replication factor.
+        /// Simulate clusters with this replication factor.
         #[arg(long)]
         replicas: Option<i16>,
         /// Add transactional clients to every seed, instead of about half of them.

@@ -7,8 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result};
 use ottla_sim::history::Exemptions;
-use ottla_sim::simulation::PlannedTransactions;
-use ottla_sim::{Disaster, Plan, Report, Simulation};
+use ottla_sim::{Disaster, Feature, Features, Plan, Report, Simulation};
 
 /// The flags that modify the simulation plan generated from a seed.
 #[derive(Debug, Clone, Copy)]
@@ -25,7 +24,7 @@ impl PlanOptions {
         if self.disasters {
             return Disaster::new(seed, keeps_events).run();
         }
-        Simulation::new(seed, Plan { keeps_events, ..self.plan(seed) }).run()
+        Simulation::new(seed, Plan { keeps_events, ..Plan::new(seed, &self.features(seed)) }).run()
     }
 
     /// Describes how much the simulations have done.
@@ -33,15 +32,19 @@ impl PlanOptions {
         if self.disasters { format!("{restores} restores") } else { format!("{operations} operations") }
     }
 
-    fn plan(self, seed: u64) -> Plan {
-        let plan = self.replicas.map_or_else(|| Plan::of(seed), |replicas| Plan::of_cluster(seed, replicas));
-        let plan = if self.share_group { plan.with_share_group(seed) } else { plan };
-        let plan = if self.tiering { plan.with_tiering(seed) } else { plan };
-        if self.transactions { plan.with_transactions(PlannedTransactions::of(seed)) } else { plan }
+    fn features(self, seed: u64) -> Features {
+        let mut required = Vec::new();
+        required.extend(self.transactions.then_some(Feature::Transactions));
+        required.extend(self.share_group.then_some(Feature::ShareGroup));
+        required.extend(self.tiering.then_some(Feature::Tiering));
+        Features::of(seed, self.replicas, &required)
     }
 }
 
 pub(super) fn run_seed(seed: u64, options: PlanOptions, events: bool, history: bool) -> Result<bool> {
+    if !options.disasters {
+        writeln!(io::stderr(), "seed {seed}: features: {}", options.features(seed))?;
+    }
     let report = options.run(seed, events);
     let mut out = io::BufWriter::new(io::stdout().lock());
     for event in &report.events {

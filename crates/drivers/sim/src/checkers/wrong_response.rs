@@ -26,7 +26,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             .incarnations
             .iter()
             .filter(|incarnation| incarnation.topic == *topic && id.is_none_or(|id| id == incarnation.id));
-        if candidates.any(|incarnation| incarnation.must_exist(op.invoked, op.completed)) && !history.may_be_stale(op) {
+        if candidates.any(|incarnation| incarnation.must_exist(op.invoked, op.completed))
+            && !history.may_be_stale(op)
+            && !history.is_on_new_partition(op, op.invoked)
+        {
             let detail = format!(
                 "process {} got a response between {} and {} us that reports the existing topic {topic} as unknown: {}",
                 op.process, op.invoked, op.completed, op.kind
@@ -88,6 +91,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
     let is_new = || {
         let mut candidates = op.kind.tp().into_iter().flat_map(|tp| history.incarnations_of(tp));
         candidates.any(|incarnation| incarnation.create_confirmed_at >= window.from)
+            || history.is_on_new_partition(op, window.from)
             || history.reassigned.iter().any(|log| op.kind.tp().is_some_and(|tp| tp.may_be(*log)))
     };
     window.overlaps(op)

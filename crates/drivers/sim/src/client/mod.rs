@@ -15,6 +15,7 @@ mod reads;
 mod recreator;
 mod routes;
 mod sends;
+mod streams;
 mod transactional;
 pub mod value;
 mod worker;
@@ -37,6 +38,7 @@ pub(crate) use producer::Producer;
 pub(crate) use reader::Reader;
 pub(crate) use recreator::Recreator;
 pub(crate) use routes::{Route, Routes};
+pub(crate) use streams::StreamsMember;
 pub(crate) use transactional::{Copier, Role, SessionSetup, TRANSACTION_TIMEOUT_MS_MAX, Writer};
 pub(crate) use worker::Worker;
 
@@ -110,6 +112,11 @@ pub(crate) trait Client {
     /// Returns whether the client has produced records that are neither acknowledged nor failed.
     fn is_writing(&self) -> bool {
         false
+    }
+
+    /// Returns the member epoch and the active tasks, if the client is a member of the streams group.
+    fn streams_assignment(&self) -> Option<(i32, Vec<&Tp>)> {
+        None
     }
 
     /// Records any outstanding operations at the end of the simulation.

@@ -130,6 +130,7 @@ fn subject(body: &RequestBody) -> Subject<'_> {
     };
     let group = match body {
         RequestBody::OffsetFetch(body) => Some(body.groups.first().map_or(&body.group_id, |group| &group.group_id)),
+        RequestBody::StreamsGroupHeartbeat(body) => Some(&body.group_id),
         RequestBody::ConsumerGroupDescribe(body) => body.group_ids.first(),
         _ => None,
     };
@@ -149,6 +150,7 @@ fn first_error(body: &ResponseBody) -> Option<ErrorCode> {
         ResponseBody::OffsetFetch(response) => {
             response.groups.first().map_or(response.error_code, |group| group.error_code)
         }
+        ResponseBody::StreamsGroupHeartbeat(response) => response.error_code,
         ResponseBody::ConsumerGroupDescribe(response) => response.groups.first()?.error_code,
         _ => return None,
     };

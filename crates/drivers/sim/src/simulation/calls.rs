@@ -17,7 +17,7 @@ impl Simulation {
     /// Sends a request from one node to another.
     pub(super) fn call(&mut self, from: usize, call: OutgoingCall) {
         let OutgoingCall { sender, number, to, timeout_ms, mut body } = call;
-        let nodes = i32::try_from(self.machines.len()).unwrap_or(i32::MAX);
+        let nodes = i32::try_from(self.plan.brokers().len()).unwrap_or(i32::MAX);
         let is_first_incarnation = self.machines.get(from).is_some_and(|machine| machine.incarnation() == 1);
         self.plan.bug.tamper_with_call(&mut body, nodes, is_first_incarnation);
         let delay = self.network.between(20, 3_000);

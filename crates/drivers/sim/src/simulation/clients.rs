@@ -17,10 +17,10 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::connections::{Caller, Packet};
 use super::machine::{CLIENTS, Listener, host};
-use super::{GroupProtocol, Plan, PlannedTransactions, ScheduledEvent, Simulation};
+use super::{GroupProtocol, Plan, PlannedTransactions, ScheduledEvent, Simulation, streams_group};
 use crate::client::{
     Admin, Auditor, Client, ClientEvent, Copier, Member, MemberSetup, Producer, Reader, Recreator, Role, Route, Routes,
-    SessionSetup, Worker, Writer,
+    SessionSetup, StreamsMember, Worker, Writer,
 };
 use crate::history::Server;
 use crate::random::Random;
@@ -72,6 +72,11 @@ pub(super) fn build_clients(seed: u64, plan: &Plan) -> Vec<SimClient> {
     for at in 0..plan.share_group.map_or(0, |planned| planned.members) {
         clients.push(Box::new(Worker::new(70 + at, bootstrap(plan))));
     }
+    if plan.has_streams_group {
+        for process in 80..83 {
+            clients.push(Box::new(StreamsMember::new(process, streams_group::topology(plan))));
+        }
+    }
     let connected = |(at, client)| SimClient {
         client,
         random: Random::stream(seed, &format!("client {at}")),
@@ -88,7 +93,7 @@ pub(super) fn build_clients(seed: u64, plan: &Plan) -> Vec<SimClient> {
 }
 
 fn bootstrap(plan: &Plan) -> Vec<Address> {
-    (0..plan.machines).map(|at| Address { host: host(at), port: CLIENTS.port }).collect()
+    plan.brokers().map(|at| Address { host: host(at), port: CLIENTS.port }).collect()
 }
 
 /// Creates the group's members and its auditor.
@@ -139,6 +144,7 @@ fn member_setup(plan: &Plan, group: &Arc<str>, at: u32, isolation_level: Isolati
         instance: (at < plan.group.static_members).then(|| format!("instance-{at}")),
         uses_topic_ids: plan.recreates_topics,
         isolation_level,
+        rack: plan.client_rack(),
     }
 }
 
@@ -156,7 +162,7 @@ impl Simulation {
         if self.clients.get(client).is_none_or(|entry| entry.home.is_some()) {
             return;
         }
-        let serving: Vec<usize> = self.serving().collect();
+        let serving: Vec<usize> = self.serving().filter(|at| self.plan.is_broker(*at)).collect();
         let home = match serving[..] {
             // No machine is serving. The client tries again when one becomes ready.
             [] => return,
@@ -292,7 +298,7 @@ impl Simulation {
         self.queue.push(self.now + pause, ScheduledEvent::Connect { client });
     }
 
-    /// Returns the machines that are serving clients.
+    /// Returns the machines that are serving.
     pub(super) fn serving(&self) -> impl Iterator<Item = usize> {
         self.machines.iter().enumerate().filter(|(_, machine)| machine.is_serving()).map(|(at, _)| at)
     }

@@ -69,7 +69,8 @@ impl Simulation {
     pub(super) fn on_damage_timer(&mut self) {
         self.queue.push(self.now + CHECK_INTERVAL_US, ScheduledEvent::Damage);
         self.check_damage_reports();
-        let replicated_below = |log| self.machines.iter().map(|machine| machine.high_watermark(log)).min();
+        let replicated_below =
+            |log| self.replicas_of(log).iter().map(|at| self.machines[*at].high_watermark(log)).min();
         let replicated = self.metadata.partitions().filter_map(|(log, ..)| Some((log, replicated_below(log)?)));
         self.damage.replicated.push(replicated.collect());
         if self.damage.replicated.len() > AGE_CHECKS {
@@ -81,14 +82,16 @@ impl Simulation {
                 let below = later.map(|(_, below)| *below).fold(below, Offset::min);
                 let first = usize::try_from(self.damage.random.below(3)).unwrap_or(0);
                 let count = *self.damage.random.pick(&[1, 1, 2, 3]);
-                (first..first + count).for_each(|at| self.damage_replica(at % self.machines.len(), log, below));
+                for at in self.replicas_of(log).into_iter().cycle().skip(first).take(count) {
+                    self.damage_replica(at, log, below);
+                }
             }
         }
     }
 
     /// Damages a batch below `below` in one replica, or a file that is derived from such batches.
     fn damage_replica(&mut self, at: usize, log: LogId, below: Offset) {
-        let is_replicated = self.machines.iter().all(|machine| machine.end_of(log).is_some_and(|end| end >= below));
+        let is_replicated = self.replicas_of(log).iter().all(|at| self.machines[*at].end_of(log) >= Some(below));
         let machine = &self.machines[at];
         let random = &mut self.damage.random;
         let has_aged = machine.started_at().is_none_or(|at| at + AGE_CHECKS as u64 * CHECK_INTERVAL_US <= self.now);
@@ -166,8 +169,8 @@ impl Simulation {
     /// Returns the offset below which all other replicas have deleted a log, if this machine's replica is damaged below
     /// it. Such damage cannot be repaired, and affects only records that retention was entitled to delete.
     pub(super) fn deleted_around_damage(&self, at: usize, log: LogId) -> Option<Offset> {
-        let others = self.machines.iter().enumerate().filter(|(other, _)| *other != at);
-        let start = others.map(|(_, machine)| machine.start_of(log)).min()??;
+        let others = self.replicas_of(log).into_iter().filter(|other| *other != at);
+        let start = others.map(|other| self.machines[other].start_of(log)).min()??;
         let is_below = |it: &Injection| it.machine == at && it.log == log && it.header.base_offset < start;
         self.damage.injections.iter().any(|it| !it.is_repaired && is_below(it)).then_some(start)
     }
@@ -177,7 +180,8 @@ impl Simulation {
         self.damage.injections.iter().find_map(|&Injection { machine, log, header, .. }| {
             let machine = &self.machines[machine];
             let offset = header.base_offset;
-            let others = self.machines.iter().filter(|other| other.node_id() != machine.node_id());
+            let replicas = self.replicas_of(log).into_iter().map(|at| &self.machines[at]);
+            let others = replicas.filter(|other| other.node_id() != machine.node_id());
             let (_, topic, _) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
             let is_compacted = self.plan.is_compacted(topic);
             let is_stored = || {

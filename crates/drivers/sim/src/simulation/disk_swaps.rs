@@ -4,7 +4,7 @@
 
 use ottla_collections::OrdMap;
 use ottla_engine::Node;
-
+use ottla_engine::metadata::Partition;
 use ottla_protocol::log::LogId;
 
 use super::machine::{FileDamage, VERIFY_METADATA_MS};
@@ -48,7 +48,7 @@ impl Simulation {
         if !is_planned || is_sole_voter || !self.is_metadata_replicated() {
             return false;
         }
-        let is_in_sync = self.metadata.partitions().all(|(.., it)| it.isr.len() == self.machines.len());
+        let is_in_sync = self.metadata.partitions().all(|(.., it)| it.isr.len() == it.replicas.len().max(3));
         if self.plan.swaps_disks && is_in_sync && !self.damage.is_outstanding() && self.disk_swaps.random.chance(1, 2) {
             self.swap_disk(at);
         } else if self.plan.damages_metadata && self.disk_swaps.random.chance(2, 3) {
@@ -95,7 +95,9 @@ impl Simulation {
     pub(super) fn empty_disk(&mut self, at: usize) {
         self.machines[at].log_fault(self.now, format_args!("the disk is empty"));
         self.machines[at].replace_disk();
-        self.disk_swaps.emptied.insert(at, true);
+        if self.plan.is_broker(at) {
+            self.disk_swaps.emptied.insert(at, true);
+        }
     }
 
     /// Counts a log directory that is gone as a failed disk, until the node has re-created its logs. Those replicas are
@@ -105,7 +107,10 @@ impl Simulation {
         for at in gone.collect::<Vec<_>>() {
             self.open_fault_window(at, MachineFault::DiskFailed);
             let machine = &self.machines[at];
-            if machine.is_serving() && self.metadata.partitions().all(|(log, ..)| machine.end_of(log).is_some()) {
+            let is_missing = |(log, _, it): (_, _, &Partition)| {
+                it.replicas.contains(&machine.node_id()) && machine.end_of(log).is_none()
+            };
+            if machine.is_serving() && !self.metadata.partitions().any(is_missing) {
                 // The new disk may have failed in the meantime, which lasts until the next restart.
                 if !machine.has_failed_disk() {
                     self.close_fault_windows(at, MachineFault::DiskFailed, self.now + REPORTED_WITHIN_US);

@@ -77,16 +77,17 @@ impl Simulation {
     fn inject_machine_fault(&mut self, at: usize) {
         let Some(machine) = self.machines.get_mut(at) else { return };
         let is_serving = machine.is_serving() && !self.pauses.is_paused(at);
-        if is_serving && self.plan.drops_fsyncs && self.faults.chance(1, 2) {
+        let has_topics = is_serving && self.plan.is_broker(at);
+        if has_topics && self.plan.drops_fsyncs && self.faults.chance(1, 2) {
             let ppm = u32::try_from(self.faults.between(50_000, 1_500_000)).unwrap_or(0);
             machine.drop_fsyncs(self.now, ppm);
         } else if is_serving && self.plan.fills_up && self.faults.chance(1, 2) {
             self.fill_disk(at);
-        } else if is_serving && self.plan.has_disk_errors && self.faults.chance(1, 3) {
+        } else if has_topics && self.plan.has_disk_errors && self.faults.chance(1, 3) {
             self.break_disk(at);
-        } else if is_serving && self.faults.chance(1, 5) {
+        } else if is_serving && self.plan.has_crashes && self.faults.chance(1, 5) {
             self.stop(at);
-        } else if machine.is_running() {
+        } else if machine.is_running() && self.plan.has_crashes {
             let pause = self.faults.between(CLOSED_WITHIN_US, 800_000);
             self.crash_for(at, pause);
         }
@@ -198,6 +199,7 @@ impl Simulation {
         self.is_draining = true;
         self.network_faults.heal();
         self.heal_store();
+        self.correct_clocks();
         for machine in 0..self.machines.len() {
             self.resume(machine);
         }

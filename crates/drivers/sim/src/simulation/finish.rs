@@ -128,7 +128,7 @@ impl Simulation {
             is_compacted,
             retention_ms: if is_compacted { None } else { Some(setting("retention.ms").unwrap_or(604_800_000)) },
             retention_bytes: if is_compacted { None } else { setting("retention.bytes") },
-            now: self.wall(),
+            now: self.wall() + self.max_clock_error_ms(),
             ..FinalLog::default()
         }
     }

@@ -12,7 +12,7 @@ use ottla_engine::metadata::{ConfigResource, Image};
 use ottla_protocol::ids::{Offset, TopicId};
 
 use super::machine::host;
-use super::{Anomaly, PlannedTopic, Simulation};
+use super::{Administration, Anomaly, PlannedTopic, Simulation, racks};
 use crate::history::Server;
 
 #[derive(Debug, Default)]
@@ -54,13 +54,17 @@ impl Images {
 }
 
 /// Compares a created topic with its plan, and names what the image lacks, if anything.
-fn missing(image: &Image, id: TopicId, planned: &PlannedTopic) -> Option<&'static str> {
+fn missing(image: &Image, id: TopicId, planned: &PlannedTopic, changes: &Administration) -> Option<&'static str> {
     let Some(topic) = image.topics.by_id(id) else { return Some("everything") };
-    if usize::try_from(planned.partitions) != Ok(topic.partitions.len()) {
+    let counts = changes.partitions.possible_counts(planned, image.end_offset);
+    if !i32::try_from(topic.partitions.len()).is_ok_and(|count| counts.contains(&count)) {
         return Some("a partition");
     }
-    let configs = image.configs.get(&ConfigResource::topic(&topic.name));
-    planned.configs.iter().find(|(key, value)| configs.get(*key) != Some(value)).map(|(key, _)| *key)
+    let resource = ConfigResource::topic(&topic.name);
+    let configs = image.configs.get(&resource);
+    // `lost-config` checks the others.
+    let mut unchanged = planned.configs.iter().filter(|(key, _)| !changes.configs.has_changed(&resource, key));
+    unchanged.find(|(key, value)| configs.get(*key) != Some(value)).map(|(key, _)| *key)
 }
 
 impl Simulation {
@@ -72,10 +76,14 @@ impl Simulation {
             let Some(image) = machine.node().map(|node| node.image()) else { continue };
             self.anomalies
                 .extend(self.images.compare(Server { machine: at, incarnation: machine.incarnation() }, image));
+            if let Some((_, older)) = self.images.known.range(..image.end_offset).next_back() {
+                self.anomalies.extend(racks::check_placement(&self.plan, older, image));
+            }
             for (topic, since) in self.history.incarnations.iter().zip(&self.images.acknowledged) {
                 if topic.delete_requested_at.is_none()
                     && *since <= image.end_offset
-                    && let Some(problem) = self.plan.topic(&topic.topic).and_then(|it| missing(image, topic.id, it))
+                    && let Some(problem) =
+                        self.plan.topic(&topic.topic).and_then(|it| missing(image, topic.id, it, &self.administration))
                 {
                     let node = host(at);
                     let end = image.end_offset;
@@ -90,7 +98,7 @@ impl Simulation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Plan;
+    use crate::{Features, Plan};
 
     const FIRST: Server = Server { machine: 0, incarnation: 1 };
     const SECOND: Server = Server { machine: 1, incarnation: 1 };
@@ -100,7 +108,7 @@ mod tests {
     }
 
     fn cluster() -> Simulation {
-        let mut sim = Simulation::new(1, Plan { has_faults: false, recreates_topics: false, ..Plan::of_cluster(1, 3) });
+        let mut sim = Simulation::new(1, Plan::new(1, &Features::only(Some(3), &[])));
         while sim.topics.is_empty() && sim.step() {}
         sim
     }

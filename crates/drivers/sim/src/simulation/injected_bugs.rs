@@ -135,6 +135,10 @@ pub enum InjectedBug {
     StartOffsetRegresses,
     /// A `read_committed` share group gets the records of aborted transactions.
     ShareIsolationIsIgnored,
+    /// The operator's changes and deletions are acknowledged, but not applied.
+    ChangeIsForgotten,
+    /// A member of the streams group gets an active task that another member has.
+    TaskIsShared,
 }
 
 impl InjectedBug {
@@ -290,6 +294,18 @@ impl InjectedBug {
         }
     }
 
+    /// Like [`Self::fake_response`], for a request of the operator.
+    pub(super) fn fake_admin_response(self, body: &RequestBody) -> Option<ResponseBody> {
+        match body {
+            _ if self != Self::ChangeIsForgotten => None,
+            RequestBody::CreatePartitions(_) => Some(ResponseBody::CreatePartitions(Default::default())),
+            RequestBody::IncrementalAlterConfigs(_) => Some(ResponseBody::IncrementalAlterConfigs(Default::default())),
+            RequestBody::RemoveRaftVoter(_) => Some(ResponseBody::RemoveRaftVoter(Default::default())),
+            RequestBody::DeleteGroups(_) => Some(ResponseBody::DeleteGroups(Default::default())),
+            _ => None,
+        }
+    }
+
     /// Applies the bug to a response to a client.
     pub(super) fn tamper_with_response(self, body: &mut ResponseBody, random: &mut Random) {
         self.tamper_with_transactional_response(body);
@@ -343,6 +359,9 @@ impl InjectedBug {
                         topic.partitions.push(0);
                     }
                 }
+            }
+            (Self::TaskIsShared, ResponseBody::StreamsGroupHeartbeat(response)) if random.chance(1, 2) => {
+                response.active_tasks.iter_mut().flatten().for_each(|tasks| tasks.partitions.push(0));
             }
             (Self::EpochRegresses, ResponseBody::ConsumerGroupDescribe(response)) => {
                 for group in &mut response.groups {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::metadata::{Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC};
-use ottla_protocol::ids::{Offset, PartitionId, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
 use super::machine::{Machine, host};
@@ -199,6 +199,20 @@ impl Simulation {
                 current.into_iter().for_each(|fault| self.open_fault_window(at, fault));
             }
         }
+    }
+
+    /// Returns the machines that have a replica of a partition.
+    pub(super) fn replicas_of(&self, log: LogId) -> Vec<usize> {
+        let Some(partition) = self.metadata.partition(log) else { return Vec::new() };
+        self.plan.brokers().filter(|at| partition.replicas.contains(&self.plan.node_id(*at))).collect()
+    }
+
+    /// Returns the machine that coordinates all groups, and its leader epoch, once that machine knows it.
+    pub(super) fn group_coordinator(&self) -> Option<(usize, LeaderEpoch)> {
+        let (log, _, newest) = self.metadata.partitions().find(|(_, topic, _)| *topic == OFFSETS_TOPIC)?;
+        let at = self.leader_of(log.topic_id, log.partition.get())?;
+        let known = self.machines[at].node()?.image().topics.by_id(log.topic_id)?.partition(log.partition)?;
+        (known.leader_epoch == newest.leader_epoch).then_some((at, newest.leader_epoch))
     }
 
     /// Returns the machine that leads a partition.

@@ -8,10 +8,12 @@
 //! | drain | finish pending work and read to the end | none |
 
 mod access;
+mod administration;
 mod backup_requests;
 mod bucket;
 mod calls;
 mod clients;
+mod clocks;
 mod compaction;
 mod connections;
 mod coordinator_faults;
@@ -21,6 +23,7 @@ mod disk_swaps;
 mod dump;
 mod executor;
 mod faults;
+mod features;
 mod finish;
 mod host;
 mod images;
@@ -37,10 +40,13 @@ mod observation;
 mod operator;
 mod pauses;
 mod plan;
+mod planned_clients;
 mod planned_tiering;
 mod probes;
 mod propagation;
 mod queue;
+mod racks;
+mod random_plan;
 mod raw;
 mod reassignments;
 mod replicas;
@@ -50,6 +56,7 @@ mod setup;
 mod share_bugs;
 mod share_group;
 mod share_requests;
+mod streams_group;
 #[cfg(test)]
 mod tests;
 mod tiering;
@@ -62,12 +69,14 @@ use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_runtime::faults::Rules;
 
+use self::administration::Administration;
 use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::coordinator_faults::CoordinatorFault;
 use self::damage::LogDamage;
 pub use self::disaster::Disaster;
 use self::disk_swaps::DiskSwaps;
+pub use self::features::{Feature, Features};
 pub use self::host::Host;
 use self::images::Images;
 pub use self::injected_bugs::InjectedBug;
@@ -82,7 +91,8 @@ use self::metadata::MetadataTracker;
 use self::network::Network;
 pub use self::observation::Observation;
 use self::pauses::Pauses;
-pub use self::plan::{GroupProtocol, IsolationFaults, Plan, PlannedGroup, PlannedShareGroup, PlannedTransactions};
+pub use self::plan::{IsolationFaults, Plan};
+pub use self::planned_clients::{GroupProtocol, PlannedGroup, PlannedShareGroup, PlannedTransactions};
 pub use self::planned_tiering::PlannedTiering;
 use self::probes::Probes;
 use self::propagation::Propagation;
@@ -202,6 +212,7 @@ pub struct Simulation {
     damage: LogDamage,
     probes: Probes,
     probe_random: Random,
+    administration: Administration,
     schemas: Schemas,
     share_requests: ShareRequests,
     /// The topics, if the share group had finished them all at the latest check after the last write.
@@ -268,6 +279,7 @@ impl Simulation {
             damage: LogDamage::new(seed),
             probes: Probes::default(),
             probe_random: Random::stream(seed, "probes"),
+            administration: Administration::default(),
             schemas: Schemas::default(),
             share_requests: ShareRequests::default(),
             drained_share_topics: Vec::new(),
@@ -305,6 +317,7 @@ impl Simulation {
                 let started_at = *drain_started_at.get_or_insert(self.now);
                 if self.is_done() {
                     self.history.is_drained = true;
+                    self.await_absence(Self::find_unfinished_change);
                     if self.history.is_replicated {
                         self.await_convergence();
                     }
@@ -349,6 +362,7 @@ impl Simulation {
             && self.clients.iter().all(|entry| entry.client.is_done())
             && !self.ledger.has_open_transaction()
             && self.is_share_group_drained()
+            && self.is_streams_group_stable()
     }
 
     fn report_stuck(&mut self) {
@@ -359,10 +373,11 @@ impl Simulation {
         let leaderless = self.metadata.partitions().filter(|(.., partition)| partition.leader.is_none());
         let leaderless: Vec<String> = leaderless.map(|(log, _, partition)| format!("{log}: {partition:?}")).collect();
         let detail = format!(
-            "{} s after the last fault, clients {pending:?} are not done{} (machines serving: {serving:?} of {}; \
+            "{} s after the last fault, clients {pending:?} are not done{}{} (machines serving: {serving:?} of {}; \
              leaderless partitions: {leaderless:?})",
             DRAIN_MAX_US / 1_000_000,
             if self.is_share_group_drained() { "" } else { ", and the share group has lag" },
+            if self.is_streams_group_stable() { "" } else { ", and the streams group is not stable" },
             self.machines.len()
         );
         self.anomalies.push(Anomaly { name: "no-progress", detail });
@@ -420,6 +435,7 @@ impl Simulation {
             // Track metadata first, because the responses checked below may depend on it.
             self.track_metadata();
             self.check_images();
+            self.track_added_partitions();
         }
         for machine in 0..self.machines.len() {
             if self.machines[machine].has_output() {

@@ -10,11 +10,36 @@ use ottla_protocol::frame::{RequestHeader, encode_request};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::connections::origin;
-use super::machine::{ADMIN, CLIENTS};
+use super::machine::{ADMIN, CLIENTS, CONTROLLER};
 use super::{ScheduledEvent, Simulation};
 
-/// The mean interval of the probes in the work phase, in µs.
+/// The mean interval of the probes, in µs.
 const INTERVAL_US: u64 = 250_000;
+
+/// A request of the operator, with what is needed to interpret its response.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum AdminRequest {
+    /// CreatePartitions for the planned topic with this index.
+    AddPartitions {
+        topic: usize,
+        count: i32,
+    },
+    /// IncrementalAlterConfigs for the change with this index.
+    ChangeConfig {
+        change: usize,
+    },
+    DescribeQuorum,
+    /// AddRaftVoter or RemoveRaftVoter, sent to the leader of `epoch`.
+    ChangeVoter {
+        node: i32,
+        epoch: i32,
+        number: u64,
+    },
+    /// The request with this number about the group that is deleted.
+    Group {
+        number: i64,
+    },
+}
 
 /// What to do with the response to a probe.
 #[derive(Debug, Clone, Copy)]
@@ -27,6 +52,8 @@ pub(super) enum Purpose {
     Validation { sent_at: u64, is_registered: bool },
     /// The share group's offsets were requested at this time, after the last write or not.
     ShareOffsets { sent_at: u64, is_final: bool },
+    /// The operator has sent this request.
+    Administration(AdminRequest),
     /// A disaster or a test takes the response from [`Probes::responses`].
     Script,
 }
@@ -52,8 +79,13 @@ impl Simulation {
         self.probes.pending.insert(id, (at, purpose));
         let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id: None };
         let frame = encode_request(&header, body).expect("the request is valid for its version").to_bytes().slice(4..);
-        let origin = origin(id, Arc::from("client"), Principal::user(user), at, CLIENTS);
-        let received = machine.decode(CLIENTS, &origin, &frame).expect("an encoded request can be decoded");
+        let is_for_quorum = matches!(
+            body,
+            RequestBody::DescribeQuorum(_) | RequestBody::AddRaftVoter(_) | RequestBody::RemoveRaftVoter(_)
+        );
+        let listener = if is_for_quorum { CONTROLLER } else { CLIENTS };
+        let origin = origin(id, Arc::from("client"), Principal::user(user), at, listener);
+        let received = machine.decode(listener, &origin, &frame).expect("an encoded request can be decoded");
         machine.on_request(self.now, self.epoch_ms, received);
     }
 
@@ -69,6 +101,7 @@ impl Simulation {
                 self.check_validation(at, sent_at, is_registered, body);
             }
             (Purpose::ShareOffsets { sent_at, is_final }, Some(body)) => self.on_share_offsets(sent_at, is_final, body),
+            (Purpose::Administration(request), Some(body)) => self.on_admin_response(at, request, body),
             (Purpose::Script, Some(body)) => self.probes.responses.push(body.clone()),
         }
         true
@@ -77,10 +110,20 @@ impl Simulation {
     /// Sends the probes that the plan calls for, and schedules the next call.
     pub(super) fn on_probe_timer(&mut self) {
         let plan = &self.plan;
-        if self.is_draining || !(plan.has_acls || plan.validates_schemas || plan.reassigns || plan.moves_logs()) {
+        let has_checks = plan.has_acls || plan.validates_schemas;
+        let has_moves = plan.reassigns || plan.moves_logs();
+        let has_changes = plan.changes_voters || plan.adds_partitions || plan.changes_configs || plan.deletes_groups;
+        if !(has_checks || has_moves || has_changes || plan.has_wrong_clocks) {
             return;
         }
         self.queue.push(self.now + self.probe_random.below(2 * INTERVAL_US), ScheduledEvent::Probe);
+        self.administer();
+        if self.is_draining {
+            return;
+        }
+        if self.plan.has_faults && self.plan.has_wrong_clocks {
+            self.maybe_step_clocks();
+        }
         if self.plan.has_acls {
             self.intrude();
         }

@@ -35,14 +35,20 @@ impl Simulation {
             return self.reassign(log, &from);
         }
         let planned = self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some());
-        let partitions: Vec<_> = planned.map(|(log, _, partition)| (log, partition.replicas.to_vec())).collect();
+        let partitions: Vec<_> = planned.map(|(log, _, partition)| (log, partition)).collect();
         if self.undone_move.is_some() || partitions.is_empty() || !self.probe_random.chance(1, 4) {
             return;
         }
-        let (log, from) = self.probe_random.pick(&partitions).clone();
-        let Some(target) = self.machines.iter().map(|it| it.node_id()).find(|node| !from.contains(node)) else {
+        let (log, partition) = *self.probe_random.pick(&partitions);
+        let brokers = self.plan.brokers().map(|at| self.plan.node_id(at));
+        let spare: Vec<NodeId> = brokers.filter(|node| !partition.replicas.contains(node)).collect();
+        if spare.is_empty() {
             return;
-        };
+        }
+        // A move that is in progress is replaced.
+        let from: Vec<NodeId> =
+            partition.replicas.iter().copied().filter(|it| !partition.removing.contains(it)).collect();
+        let target = *self.probe_random.pick(&spare);
         let source = *self.probe_random.pick(&from);
         let to: Vec<NodeId> = from.iter().map(|node| if *node == source { target } else { *node }).collect();
         self.reassign(log, &to);

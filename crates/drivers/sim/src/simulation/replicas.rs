@@ -81,6 +81,13 @@ impl Simulation {
                 partition.replicas, partition.isr
             ));
         }
+        if !partition.adding.is_empty() || !partition.removing.is_empty() {
+            return behind(format!("{log}: the reassignment has not completed: {partition:?}"));
+        }
+        let mut others = self.machines.iter().filter(|machine| !partition.replicas.contains(&machine.node_id()));
+        if let Some(former) = others.find(|machine| machine.end_of(log).is_some()) {
+            return behind(format!("{log}: node {} has not deleted its former replica", former.node_id()));
+        }
         let ends: Vec<Option<Offset>> = replicas().map(|replica| replica.end_of(log)).collect();
         if ends.iter().any(|end| *end != leader.end_of(log)) {
             return behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas));

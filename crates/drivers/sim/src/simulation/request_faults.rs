@@ -22,11 +22,11 @@ const APIS: [ApiKey; 8] = [
     ApiKey::EndTxn,
 ];
 
-/// Returns three rules for a quarter of the runs with faults.
+/// Returns three rules if the plan calls for lost requests.
 pub(super) fn rules_of(seed: u64, plan: &Plan) -> Rules {
     let mut rules = Rules::default();
     let mut random = Random::stream(seed, "fault rules");
-    if plan.has_workload() && plan.has_faults && random.chance(1, 4) {
+    if plan.has_workload() && plan.has_faults && plan.loses_requests {
         for _ in 0..3 {
             let rule = Rule {
                 effect: Effect::Disconnect,

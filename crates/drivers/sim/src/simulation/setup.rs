@@ -158,7 +158,7 @@ impl Simulation {
     }
 
     pub(super) fn send_setup_request(&mut self, version: i16, body: RequestBody) {
-        self.send_to(0, version, body);
+        self.send_to(self.plan.brokers().start, version, body);
     }
 
     fn fail_setup(&mut self, detail: String) {
@@ -186,6 +186,9 @@ impl Simulation {
         self.queue.push(end, ScheduledEvent::Drain);
         self.schedule_fault(end);
         self.connect_all();
+        if self.plan.has_faults && self.plan.has_wrong_clocks {
+            self.skew_clocks();
+        }
         self.on_probe_timer();
         self.on_tiering_timer();
         if self.plan.share_group.is_some() {

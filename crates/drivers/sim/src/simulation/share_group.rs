@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
@@ -10,7 +9,8 @@ use ottla_protocol::messages::{DescribeShareGroupOffsetsRequest, ResponseBody};
 use ottla_protocol::records::{Record, batches};
 
 use super::machine::ADMIN;
-use super::plan::{DEAD_LETTER_TOPIC, Plan, PlannedShareGroup};
+use super::plan::{DEAD_LETTER_TOPIC, Plan};
+use super::planned_clients::PlannedShareGroup;
 use super::probes::Purpose;
 use super::{InjectedBug, PlannedTopic, ScheduledEvent, Simulation};
 use crate::client::{Topic, value};
@@ -54,9 +54,7 @@ impl Simulation {
     pub(super) fn describe_share_group(&mut self) {
         let interval_us = DESCRIBE_INTERVAL_US[usize::from(self.is_draining)];
         self.queue.push(self.now + self.probe_random.below(2 * interval_us), ScheduledEvent::DescribeShareGroup);
-        let offsets = self.metadata.partitions().find(|(_, topic, _)| *topic == OFFSETS_TOPIC);
-        let coordinator = offsets.and_then(|(log, ..)| self.leader_of(log.topic_id, log.partition.get()));
-        let Some(at) = coordinator.filter(|at| self.is_reachable(*at)) else { return };
+        let Some((at, _)) = self.group_coordinator().filter(|(at, _)| self.is_reachable(*at)) else { return };
         let group = DescribeShareGroupOffsetsRequestGroup {
             group_id: SHARE_GROUP.to_owned(),
             topics: None,

@@ -1,5 +1,6 @@
 //! Tests of cluster formation and restarts.
 
+mod features;
 mod lost_data;
 mod remote_reads;
 mod remote_replay;
@@ -10,6 +11,21 @@ mod transactions;
 use ottla_engine::Node;
 
 use super::{Machine, Plan, ScheduledEvent, Simulation};
+use crate::random::Random;
+
+impl Plan {
+    /// Returns the base of a scripted scenario. It has no random features, so that a new one changes no scenario.
+    fn of_scenario(seed: u64) -> Self {
+        let plain = Self::plain(seed);
+        Self {
+            log_dirs: &["/data", "/more"],
+            max_step_us: *Random::stream(seed, "step time").pick(&[0, 0, 100, 1_000]),
+            group: plain.group.unmixed(),
+            work_us: 600_000_000,
+            ..plain
+        }
+    }
+}
 
 impl Simulation {
     /// Runs until `condition` holds. Returns the elapsed time in µs.

@@ -8,7 +8,7 @@ use ottla_runtime::connection::Received;
 use super::connections::{Caller, Packet};
 use super::leaders::produced_topics;
 use super::machine::OutgoingResponse;
-use super::{ConnectionId, Host, Observation, ScheduledEvent, Simulation, request_faults};
+use super::{ConnectionId, Host, Observation, ScheduledEvent, Simulation, racks, request_faults};
 use crate::checkers::Anomaly;
 use crate::client::{Client, ClientEvent, ClientIo};
 use crate::history::Server;
@@ -74,6 +74,7 @@ impl Simulation {
         let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
         if is_client && self.plan.has_workload() {
             self.check_leader(machine, &body, &acks_all);
+            self.anomalies.extend(racks::check_redirects(&self.plan, &body));
             self.plan.bug.tamper_with_response(&mut body, &mut self.faults);
         }
         let api = body.api_key();

@@ -61,6 +61,8 @@ pub(crate) struct MemberSetup {
     /// Whether requests must use topic ids, because topics are re-created.
     pub(crate) uses_topic_ids: bool,
     pub(crate) isolation_level: IsolationLevel,
+    /// `client.rack`, with which the member may fetch from followers (KIP-392).
+    pub(crate) rack: Option<String>,
 }
 
 impl MemberSetup {
@@ -80,6 +82,7 @@ impl MemberSetup {
             group_id: self.group.to_string(),
             group_instance_id: self.instance.clone(),
             group_protocol: if self.uses_consumer_protocol { GroupProtocol::Consumer } else { GroupProtocol::Classic },
+            client_rack: self.rack.clone(),
             assignor: self.assignor,
             session_timeout_ms: SESSION_MS,
             heartbeat_interval_ms: 350,

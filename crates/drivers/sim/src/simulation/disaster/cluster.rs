@@ -180,7 +180,7 @@ impl Cluster {
             self.observe_metadata();
         }
         for machine in &self.sim.machines {
-            self.max_wall_ms = self.max_wall_ms.max(self.sim.wall() + machine.remote.clock_error_ms);
+            self.max_wall_ms = self.max_wall_ms.max(self.sim.wall() + machine.clock_error_ms);
         }
         let now = Moment { us: self.sim.now, max_wall_ms: self.max_wall_ms };
         for (log, batch) in self.sim.machines.iter_mut().flat_map(|machine| machine.take_committed_batches()) {

@@ -165,8 +165,7 @@ impl Disaster {
             let only = *self.random.pick(&[None, None, Some(0), Some(1)]);
             for (index, machine) in sim.machines.iter_mut().enumerate() {
                 if only.is_none_or(|only| only == index) {
-                    machine.log_fault(self.now, format_args!("the wall clock is off by {error_ms} ms"));
-                    machine.remote.clock_error_ms = error_ms;
+                    machine.set_clock_error(self.now, error_ms);
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! Boots a machine: opens its log directories, builds its config and starts its node.
 //!
-//! The first `voters` machines are both brokers and controllers. In a manual simulation, they are controllers only. The
-//! remaining machines are brokers only.
+//! The first `voters` machines are controllers and, unless those are dedicated, brokers. The remaining machines are
+//! brokers only.
 
 use std::sync::Arc;
 
@@ -105,8 +105,12 @@ impl Machine {
         if self.plan.is_cluster() {
             self.set_cluster_properties(&mut set);
         }
-        if self.custom_properties.is_none() {
+        if self.plan.has_clients() {
             self.shorten_timeouts(&mut set);
+            if let Some(rack) = self.plan.rack_of(self.node_id()) {
+                set("broker.rack", &rack);
+                set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
+            }
         }
         if self.plan.has_acls {
             set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
@@ -148,6 +152,15 @@ impl Machine {
             set("share.coordinator.state.topic.prune.interval.ms", "2000");
             set("share.coordinator.cold.partition.snapshot.interval.ms", "3000");
         }
+        if self.plan.has_streams_group {
+            set("group.streams.min.session.timeout.ms", "100");
+            set("group.streams.session.timeout.ms", &SESSION_MS.to_string());
+            set("group.streams.min.heartbeat.interval.ms", "100");
+            set("group.streams.heartbeat.interval.ms", "300");
+            set("group.streams.assignment.interval.ms", "100");
+            set("group.streams.initial.rebalance.delay.ms", "200");
+            set("group.streams.num.standby.replicas", "1");
+        }
         if let Some(tiering) = self.plan.tiering() {
             let roll_ms = Random::stream(self.seed, &format!("rolls of machine {}", self.at)).between(150, 1_500);
             tiering.configure(self.plan.replication_factor(), roll_ms, set);
@@ -166,7 +179,7 @@ impl Machine {
         if let Some(rate) = self.plan.log_move_rate {
             set("replica.alter.log.dirs.io.max.bytes.per.second", &rate.to_string());
         }
-        if self.plan.damages_metadata {
+        if self.plan.damages_metadata || self.plan.changes_voters {
             set("metadata.log.max.record.bytes.between.snapshots", &(1000 + self.seed % 7 * 1000).to_string());
             set("internal.metadata.log.segment.bytes", "3000");
             set("ottla.metadata.log.verify.interval.ms", &VERIFY_METADATA_MS.to_string());
@@ -184,7 +197,7 @@ impl Machine {
         let address = |listener: Listener, at| format!("{}:{}", host(at), listener.port);
         let local = |listener: Listener| format!("{}://{}", listener.name, address(listener, self.at));
         set("controller.listener.names", CONTROLLER.name);
-        if self.at < self.plan.voters && self.plan.is_manual {
+        if !self.plan.is_broker(self.at) {
             set("process.roles", "controller");
             set("listeners", &local(CONTROLLER));
         } else if self.at < self.plan.voters {
@@ -195,10 +208,12 @@ impl Machine {
             set("listeners", &local(CLIENTS));
         }
         let controllers = (0..self.plan.voters).map(|at| address(CONTROLLER, at));
-        if self.plan.voters > 1 || self.plan.is_manual {
+        // The first controller founds a dynamic quorum. By its next start, it may no longer be a voter.
+        let is_founder = self.at == 0 && (self.incarnation <= 1 || !self.plan.changes_voters);
+        if (self.plan.voters > 1 && !self.plan.changes_voters) || self.plan.is_manual {
             let voters = controllers.enumerate().map(|(at, address)| format!("{}@{address}", self.plan.node_id(at)));
             set("controller.quorum.voters", &voters.collect::<Vec<_>>().join(","));
-        } else if self.at > 0 {
+        } else if !is_founder {
             set("controller.quorum.bootstrap.servers", &controllers.collect::<Vec<_>>().join(","));
         }
     }

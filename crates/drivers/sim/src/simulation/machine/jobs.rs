@@ -20,7 +20,7 @@ impl Machine {
         {
             return fake_report;
         }
-        self.track_high_watermark(&job);
+        self.track_job(&job);
         let original = self.log_aliases.redirect(&mut job);
         let mut report = match job {
             DiskJob::Clean(clean) => self.clean(&clean, original.unwrap_or(clean.log))?,
@@ -41,8 +41,8 @@ impl Machine {
         Some(report)
     }
 
-    /// Tracks high watermarks and collects truncations below them for `committed-records-truncated`.
-    fn track_high_watermark(&mut self, job: &DiskJob) {
+    /// Tracks configs and high watermarks, and collects the truncations for `committed-records-truncated`.
+    fn track_job(&mut self, job: &DiskJob) {
         let Some(process) = &mut self.process else { return };
         match job {
             DiskJob::UpdateHighWatermark(log, to) => {
@@ -54,6 +54,11 @@ impl Machine {
                 let committed = process.opened.get(log).map(|opened| opened.high_watermark);
                 self.truncations
                     .extend(committed.filter(|committed| to < committed).map(|committed| (*log, *to, committed)));
+            }
+            DiskJob::Configure(log, config) => {
+                if let Some(opened) = process.opened.get_mut(log) {
+                    opened.index_interval_bytes = config.index_interval_bytes;
+                }
             }
             DiskJob::MarkStray(log) => {
                 process.opened.remove(log);
@@ -80,6 +85,7 @@ impl Machine {
                     end,
                     high_watermark: Offset::ZERO,
                     node_high_watermark: Offset::ZERO,
+                    index_interval_bytes: open.config.index_interval_bytes,
                 };
                 // Opening a log that is already open only queries its end offset.
                 if let Entry::Vacant(entry) = process.opened.entry(*log) {

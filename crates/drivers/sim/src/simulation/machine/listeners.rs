@@ -9,7 +9,7 @@ pub(crate) struct Listener {
 
 /// The listener for clients and for replication.
 pub(crate) const CLIENTS: Listener = Listener { name: "PLAINTEXT", port: 9092 };
-/// The listener for the metadata quorum and for broker-to-controller requests. Only voters have it.
+/// The listener for the metadata quorum and for broker-to-controller requests. Only controllers have it.
 pub(crate) const CONTROLLER: Listener = Listener { name: "CONTROLLER", port: 9093 };
 
 /// The super user. The nodes connect as this user, and so do the simulation's own requests.

@@ -161,6 +161,8 @@ struct OpenedLog {
     high_watermark: Offset,
     /// The node's own high watermark, which reaches the storage after the log's earlier disk jobs.
     node_high_watermark: Offset,
+    /// The `index.interval.bytes` that has reached the storage.
+    index_interval_bytes: u32,
 }
 
 pub(crate) struct Machine {
@@ -170,6 +172,10 @@ pub(crate) struct Machine {
     plan: Plan,
     /// The node's properties, if the code that drives a manual simulation supplied them.
     custom_properties: Option<Properties>,
+    /// How far the wall clock is ahead, in ms.
+    pub(super) clock_error_ms: i64,
+    /// The highest value that `clock_error_ms` has had.
+    pub(super) max_clock_error_ms: i64,
     disk: MemDisk,
     /// The active disk faults.
     disk_faults: FaultPlan,
@@ -222,6 +228,8 @@ impl Machine {
             seed,
             plan: plan.clone(),
             custom_properties: None,
+            clock_error_ms: 0,
+            max_clock_error_ms: 0,
             disk: MemDisk::new(if at == 0 { seed } else { stream("disk").next() }),
             disk_faults: FaultPlan::default(),
             delays: stream("delays"),
@@ -280,7 +288,8 @@ impl Machine {
     /// Returns whether a listener accepts requests. The controller listener does so from startup, before the node is
     /// ready.
     pub(crate) fn accepts_requests(&self, listener: Listener) -> bool {
-        self.process.as_ref().is_some_and(|process| process.is_serving || listener == CONTROLLER)
+        let Some(process) = &self.process else { return false };
+        listener == CONTROLLER || (process.is_serving && self.plan.is_broker(self.at))
     }
 
     /// Returns whether this log has ever lost data to a dropped fsync.
@@ -356,6 +365,13 @@ impl Machine {
         }
     }
 
+    /// Steps the wall clock, so that it is `error_ms` ahead of the true time.
+    pub(crate) fn set_clock_error(&mut self, now: u64, error_ms: i64) {
+        self.log_fault(now, format_args!("the wall clock is off by {error_ms} ms"));
+        self.clock_error_ms = error_ms;
+        self.max_clock_error_ms = self.max_clock_error_ms.max(error_ms);
+    }
+
     /// Clears all disk faults.
     pub(crate) fn heal_disk(&mut self) {
         self.disk_faults = FaultPlan::default();
@@ -393,6 +409,11 @@ impl Machine {
     /// Like [`Self::high_watermark`], but includes updates that have not reached the storage yet.
     pub(crate) fn node_high_watermark(&self, log: LogId) -> Offset {
         self.opened(log).map_or(Offset::ZERO, |opened| opened.node_high_watermark)
+    }
+
+    /// Returns the `index.interval.bytes` that the storage uses for a log, if the log is open.
+    pub(crate) fn index_interval_of(&self, log: LogId) -> Option<u32> {
+        self.opened(log).map(|opened| opened.index_interval_bytes)
     }
 
     fn opened(&self, log: LogId) -> Option<&OpenedLog> {
@@ -450,7 +471,7 @@ impl Machine {
                 }
             }
             Task::Housekeeping => {
-                let wall = Timestamp::new(wall(now, epoch_ms));
+                let wall = Timestamp::new(wall(now, epoch_ms + self.clock_error_ms));
                 let errors =
                     self.process.as_ref().map(|process| process.manager.run_housekeeping(wall)).unwrap_or_default();
                 self.step(now, epoch_ms, errors.into_iter().map(|it| Input::Disk(DiskReport::LogDirFailed(it))));

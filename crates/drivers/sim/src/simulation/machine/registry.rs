@@ -87,7 +87,7 @@ impl Machine {
     pub(super) fn poll_registry(&mut self, now: u64, epoch_ms: i64) {
         let Some(process) = &mut self.process else { return };
         let metadata = Metadata::of(process.node.image(), &process.config);
-        let clock = process.now(now, epoch_ms);
+        let clock = process.now(now, epoch_ms + self.clock_error_ms);
         let registry = &mut process.registry;
         let effects = registry.service.poll(clock, &metadata);
         registry.poll_at.take_if(|at| *at <= now);

@@ -29,8 +29,6 @@ pub(super) struct RemoteJobs {
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct RemoteHistory {
     pub(in crate::simulation) bucket: Option<SimBucket>,
-    /// How far the wall clock is ahead, in ms. Only a disaster sets this.
-    pub(in crate::simulation) clock_error_ms: i64,
     /// The highest start offset that each log has ever had.
     pub(in crate::simulation) highest_starts: OrdMap<LogId, Offset>,
     /// The jobs that have failed, and the logs that were opened or restarted after remote records.
@@ -116,6 +114,14 @@ impl Machine {
         let batches = raw::stored(disk, dir);
         let first = &batches.first()?.file;
         Some(batches.iter().filter(|it| it.file != *first).map(|it| u64::from(it.header.size_bytes)).sum())
+    }
+
+    /// Returns the largest timestamp in the first local segment of a log.
+    pub(crate) fn first_segment_timestamp(&self, log: LogId) -> Option<i64> {
+        let (disk, dir) = self.files_of(log)?;
+        let batches = raw::stored(disk, dir);
+        let first = &batches.first()?.file;
+        batches.iter().filter(|it| it.file == *first).map(|it| it.header.max_timestamp.get()).max()
     }
 
     /// Returns the size of the node's downloads that are cached or in flight.

@@ -44,8 +44,7 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         let stretch = if self.step_times.chance(1, SLOW_STEP_ONE_IN) { SLOW_STEP_FACTOR } else { 1 };
         process.busy_until = now + self.step_times.below(self.plan.max_step_us + 1) * stretch;
-        let error_ms = if self.plan.is_in_disaster() { self.remote.clock_error_ms } else { 0 };
-        let clock = process.now(now, epoch_ms + error_ms);
+        let clock = process.now(now, epoch_ms + self.clock_error_ms);
         self.disk.set_now(clock.wall);
         process.inbox.iter().for_each(|input| process.log_queues.on_input(input));
         let mut effects = Vec::new();

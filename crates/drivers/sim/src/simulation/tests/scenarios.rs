@@ -34,21 +34,7 @@ impl Simulation {
             replication_factor: 3,
             configs: vec![("min.insync.replicas", "2".to_owned())],
         };
-        Plan {
-            machines,
-            voters,
-            topics: vec![topic],
-            crash: CrashKind::Process,
-            has_faults: false,
-            drops_fsyncs: false,
-            share_group: None,
-            tiering: None,
-            deletes_records: false,
-            recreates_topics: false,
-            log_move_rate: None,
-            work_us: 600 * SECOND_US,
-            ..Plan::of(seed)
-        }
+        Plan { machines, voters, topics: vec![topic], ..Plan::of_scenario(seed) }
     }
 
     pub(super) fn under_plan(seed: u64, plan: Plan) -> Self {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use ottla_client_core::TransactionProtocol::{self, Original, V2};
 use ottla_protocol::messages::ApiKey;
-use ottla_storage::CrashKind;
 
 use super::super::coordinator_faults::CoordinatorFault;
 use super::{Plan, Simulation};
@@ -33,12 +32,7 @@ impl Simulation {
             machines: 3,
             voters: 3,
             topics: vec![topic],
-            crash: CrashKind::Process,
-            has_faults: false,
-            share_group: None,
-            deletes_records: false,
-            work_us: 600 * SECOND_US,
-            ..Plan::of(0).with_transactions(transactions)
+            ..Plan::of_scenario(0).with_transactions(transactions)
         };
         let mut sim = Self::new(0, plan);
         sim.run_until("a copier commits", |sim| {

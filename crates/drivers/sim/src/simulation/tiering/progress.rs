@@ -106,7 +106,8 @@ impl Simulation {
     }
 
     fn has_restarted_since(&self, segment: &RemoteSegment) -> bool {
-        let created_at = (segment.created_at.get() - self.epoch_ms).unsigned_abs() * 1000;
+        let created_at =
+            (segment.created_at.get() - self.max_clock_error_ms() - self.epoch_ms).max(0).unsigned_abs() * 1000;
         self.history.fault_windows.iter().any(|it| {
             it.kind == MachineFault::Down
                 && self.machines[it.machine].node_id() == segment.broker
@@ -146,6 +147,11 @@ impl Simulation {
         let kept_bytes =
             topic.setting("local.retention.bytes").or_else(|| topic.setting("local.retention.ms").and(Some(0)))?;
         self.machines.iter().find_map(|machine| {
+            // A broker whose clock was ahead has dated its markers and its files in the future.
+            let expires_by_time = topic.setting("local.retention.ms").is_some();
+            if self.plan.has_wrong_clocks && expires_by_time && machine.first_segment_timestamp(log)? > self.wall() {
+                return None;
+            }
             let excess_bytes = machine.bytes_after_first_segment(log)?.cast_signed() - kept_bytes;
             (excess_bytes >= 0).then(|| format!("node {} exceeds the local retention", machine.node_id()))
         })

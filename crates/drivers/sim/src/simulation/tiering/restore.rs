@@ -46,7 +46,8 @@ impl Simulation {
         let point = self.latest_point()?;
         let summary = point.summary();
         let requested_at = self.epoch_ms + (self.tiering.requests.fulfilled_until(&summary) / 1000).cast_signed();
-        let complete_at = summary.complete?.wall.get().max(requested_at);
+        // A restore point shows the time of a broker's clock.
+        let complete_at = (summary.complete?.wall.get() - self.max_clock_error_ms()).max(requested_at);
         self.tiering.seen_points.push(SeenPoint::new(&summary, self.now));
         for (log, ..) in self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some()) {
             let plan = at_once(backup.plan(&point, log)).expect("no request fails");
