@@ -8,6 +8,7 @@ mod listeners;
 mod log_aliases;
 mod metadata_faults;
 mod observed;
+mod output;
 mod queues;
 mod recovery;
 mod registry;
@@ -31,7 +32,7 @@ use ottla_engine::node::Node;
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{FlushGroup, Flushes, LogQueues};
@@ -160,6 +161,8 @@ struct OpenedLog {
     high_watermark: Offset,
     /// The node's own high watermark, which reaches the storage after the log's earlier disk jobs.
     node_high_watermark: Offset,
+    /// The `index.interval.bytes` that has reached the storage.
+    index_interval_bytes: u32,
 }
 
 pub(crate) struct Machine {
@@ -169,6 +172,10 @@ pub(crate) struct Machine {
     plan: Plan,
     /// The node's properties, if the code that drives a manual simulation supplied them.
     custom_properties: Option<Properties>,
+    /// How far the wall clock is ahead, in ms.
+    pub(super) clock_error_ms: i64,
+    /// The highest value that `clock_error_ms` has had.
+    pub(super) max_clock_error_ms: i64,
     disk: MemDisk,
     /// The active disk faults.
     disk_faults: FaultPlan,
@@ -221,6 +228,8 @@ impl Machine {
             seed,
             plan: plan.clone(),
             custom_properties: None,
+            clock_error_ms: 0,
+            max_clock_error_ms: 0,
             disk: MemDisk::new(if at == 0 { seed } else { stream("disk").next() }),
             disk_faults: FaultPlan::default(),
             delays: stream("delays"),
@@ -279,70 +288,13 @@ impl Machine {
     /// Returns whether a listener accepts requests. The controller listener does so from startup, before the node is
     /// ready.
     pub(crate) fn accepts_requests(&self, listener: Listener) -> bool {
-        self.process.as_ref().is_some_and(|process| process.is_serving || listener == CONTROLLER)
-    }
-
-    pub(crate) fn take_tasks(&mut self) -> Vec<(u64, Task)> {
-        std::mem::take(&mut self.tasks)
-    }
-
-    pub(crate) fn take_responses(&mut self) -> Vec<OutgoingResponse> {
-        std::mem::take(&mut self.responses)
-    }
-
-    pub(crate) fn take_unblocked(&mut self) -> Vec<ConnectionId> {
-        std::mem::take(&mut self.unblocked)
-    }
-
-    /// Takes the node's pending requests to other nodes.
-    pub(crate) fn take_calls(&mut self) -> Vec<OutgoingCall> {
-        std::mem::take(&mut self.calls)
-    }
-
-    pub(crate) const fn take_ready(&mut self) -> bool {
-        std::mem::replace(&mut self.became_ready, false)
-    }
-
-    pub(crate) const fn take_stopped(&mut self) -> bool {
-        std::mem::replace(&mut self.became_stopped, false)
-    }
-
-    pub(crate) fn take_anomalies(&mut self) -> Vec<Anomaly> {
-        std::mem::take(&mut self.anomalies)
+        let Some(process) = &self.process else { return false };
+        listener == CONTROLLER || (process.is_serving && self.plan.is_broker(self.at))
     }
 
     /// Returns whether this log has ever lost data to a dropped fsync.
     pub(crate) fn has_fsync_loss(&self, log: LogId) -> bool {
         self.log_history.has_fsync_loss(log)
-    }
-
-    /// Takes the fsync losses of the logs opened since the previous call, as (log, first lost offset, recovered log end
-    /// offset).
-    pub(crate) fn take_losses(&mut self) -> Vec<(LogId, Offset, Offset)> {
-        self.log_history.take_losses()
-    }
-
-    /// Takes the truncations below the high watermark, as (log, target offset, high watermark).
-    pub(crate) fn take_truncations(&mut self) -> Vec<(LogId, Offset, Offset)> {
-        std::mem::take(&mut self.truncations)
-    }
-
-    /// Takes the tracked batches that the high watermark has passed.
-    pub(crate) fn take_committed_batches(&mut self) -> Vec<(LogId, PendingBatch)> {
-        std::mem::take(&mut self.batches.committed)
-    }
-
-    /// Takes the epochs in which the node became the metadata quorum leader.
-    pub(crate) fn take_elections(&mut self) -> Vec<i32> {
-        std::mem::take(&mut self.elections)
-    }
-
-    pub(crate) fn take_disputes(&mut self) -> Vec<Dispute> {
-        std::mem::take(&mut self.disputes)
-    }
-
-    pub(crate) fn take_events(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.events)
     }
 
     /// Stops the node immediately. `kind` determines which data survives on disk.
@@ -415,6 +367,13 @@ impl Machine {
         }
     }
 
+    /// Steps the wall clock, so that it is `error_ms` ahead of the true time.
+    pub(crate) fn set_clock_error(&mut self, now: u64, error_ms: i64) {
+        self.log_fault(now, format_args!("the wall clock is off by {error_ms} ms"));
+        self.clock_error_ms = error_ms;
+        self.max_clock_error_ms = self.max_clock_error_ms.max(error_ms);
+    }
+
     /// Clears all disk faults.
     pub(crate) fn heal_disk(&mut self) {
         self.disk_faults = FaultPlan::default();
@@ -452,6 +411,11 @@ impl Machine {
     /// Like [`Self::high_watermark`], but includes updates that have not reached the storage yet.
     pub(crate) fn node_high_watermark(&self, log: LogId) -> Offset {
         self.opened(log).map_or(Offset::ZERO, |opened| opened.node_high_watermark)
+    }
+
+    /// Returns the `index.interval.bytes` that the storage uses for a log, if the log is open.
+    pub(crate) fn index_interval_of(&self, log: LogId) -> Option<u32> {
+        self.opened(log).map(|opened| opened.index_interval_bytes)
     }
 
     fn opened(&self, log: LogId) -> Option<&OpenedLog> {
@@ -509,7 +473,7 @@ impl Machine {
                 }
             }
             Task::Housekeeping => {
-                let wall = Timestamp::new(wall(now, epoch_ms));
+                let wall = Timestamp::new(wall(now, epoch_ms + self.clock_error_ms));
                 let errors =
                     self.process.as_ref().map(|process| process.manager.run_housekeeping(wall)).unwrap_or_default();
                 self.step(now, epoch_ms, errors.into_iter().map(|it| Input::Disk(DiskReport::LogDirFailed(it))));
