@@ -145,8 +145,11 @@ fn sweep(workspace: &Workspace) -> Result<()> {
     sweep_seeds(workspace, &workspace.test_binary()?, 50, [20, 10, 40])
 }
 
+/// A sweep of this many seeds must reach every coverage mark.
+const COVERAGE_SEEDS: u64 = 10_000;
+
 fn soak_simulation(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, fresh_seed()?, [2_000, 1_000, 10_000])
+    sweep_seeds(workspace, &workspace.test_binary()?, fresh_seed()?, [2_000, 1_000, COVERAGE_SEEDS])
 }
 
 fn disasters(workspace: &Workspace) -> Result<()> {
@@ -161,11 +164,12 @@ fn fresh_seed() -> Result<u64> {
     Ok(first_seed)
 }
 
-/// Simulates consecutive seeds: on one node, then on three with two replicas, then with three replicas.
+/// Simulates consecutive seeds: on one node, then in a cluster with two replicas, then with three replicas.
 fn sweep_seeds(workspace: &Workspace, ottla: &Path, first_seed: u64, counts: [u64; 3]) -> Result<()> {
     for (count, cluster) in counts.into_iter().zip([&[][..], &["--replicas", "2"], &["--replicas", "3"]]) {
         let args = ["sim", "sweep", "--from", &first_seed.to_string(), "--seeds", &count.to_string()];
-        workspace.command(ottla, &args).args(cluster).run()?;
+        let coverage = (count >= COVERAGE_SEEDS).then_some("--coverage");
+        workspace.command(ottla, &args).args(cluster).args(coverage).run()?;
     }
     Ok(())
 }

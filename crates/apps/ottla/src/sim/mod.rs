@@ -96,6 +96,9 @@ enum SimCommand {
         /// Simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["replicas", "transactions", "share_group", "tiering"])]
         disasters: bool,
+        /// Report the coverage marks, and fail if one is never reached; needs thousands of seeds with --replicas 3.
+        #[arg(long)]
+        coverage: bool,
         /// The number of parallel simulations [default: the number of cores].
         #[arg(long)]
         jobs: Option<usize>,
@@ -144,8 +147,8 @@ fn execute(command: &SimCommand) -> Result<bool> {
         }
         SimCommand::Replay { file, events } => scenarios::replay(scenarios::load(file, None, None)?, *events),
         SimCommand::Check { file, variant, seed } => scenarios::check(file.as_deref(), variant.as_ref(), *seed),
-        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, tiering, disasters, jobs } => {
-            seeds::sweep(
+        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, tiering, disasters, coverage, jobs } => {
+            let has_passed = seeds::sweep(
                 *from,
                 *seeds,
                 PlanOptions {
@@ -156,7 +159,9 @@ fn execute(command: &SimCommand) -> Result<bool> {
                     disasters: *disasters,
                 },
                 *jobs,
-            )
+            )?;
+            let is_covered = !coverage || seeds::print_coverage(&mut io::stdout(), ottla_sim::coverage_marks())?;
+            Ok(has_passed && is_covered)
         }
     }
 }

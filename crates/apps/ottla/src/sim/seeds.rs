@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result};
+use ottla_protocol::coverage::Mark;
 use ottla_sim::history::Exemptions;
 use ottla_sim::{Disaster, Feature, Features, Plan, Report, Simulation};
 
@@ -127,6 +128,20 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
     Ok(print_exemptions(&mut io::stdout(), &exemptions, seeds)? && failed_seeds == 0)
 }
 
+/// Prints how often the simulations have reached each coverage mark. Returns `false` if they have missed any.
+pub(super) fn print_coverage<'a>(out: &mut impl io::Write, marks: impl Iterator<Item = &'a Mark>) -> Result<bool> {
+    let mut has_reached_all = true;
+    for mark in marks {
+        if mark.hits() == 0 {
+            has_reached_all = false;
+            writeln!(out, "{} was never reached; run more seeds, or add the fault that leads there", mark.name())?;
+        } else {
+            writeln!(out, "{} was reached {} times", mark.name(), mark.hits())?;
+        }
+    }
+    Ok(has_reached_all)
+}
+
 /// Prints what each checker has exempted. Returns `false` if that is too much for a sweep of this many seeds.
 fn print_exemptions(out: &mut impl io::Write, exemptions: &Exemptions, seeds: u64) -> Result<bool> {
     let mut is_within_limits = true;
@@ -149,6 +164,16 @@ mod tests {
     use ottla_sim::history::Tally;
 
     use super::*;
+
+    #[test]
+    fn coverage_fails_until_every_mark_is_reached() {
+        let marks = [Mark::new("COMMON"), Mark::new("RARE")];
+        for mark in &marks {
+            assert!(!print_coverage(&mut io::sink(), marks.iter()).unwrap());
+            mark.hit();
+        }
+        assert!(print_coverage(&mut io::sink(), marks.iter()).unwrap());
+    }
 
     #[test]
     fn a_sweep_fails_if_a_checker_exempts_too_much() {
