@@ -170,9 +170,10 @@ fn unexpected_errors(history: &History) -> Vec<Anomaly> {
             | (OpKind::DeleteRecords { .. }, "POLICY_VIOLATION")
             | (OpKind::CreateTopic { .. }, "TOPIC_ALREADY_EXISTS") => false,
             // A broker that is down or shutting down gets no new replicas, so too few brokers may be available.
+            // A dedicated controller that is isolated may also have fenced all brokers.
             (OpKind::CreateTopic { .. }, "INVALID_REPLICATION_FACTOR") => {
-                let is_down = |window: &FaultWindow| window.kind == MachineFault::Down && window.overlaps(op);
-                !history.fault_windows.iter().any(is_down)
+                let mut windows = history.fault_windows.iter().filter(|window| window.overlaps(op));
+                !windows.any(|window| matches!(window.kind, MachineFault::Down | MachineFault::Isolated))
             }
             // With replication, a new leader returns this error until its high watermark has caught up (KIP-207).
             (OpKind::EndOffset { .. } | OpKind::OffsetForTime { .. }, "OFFSET_NOT_AVAILABLE") => !history.is_replicated,
