@@ -146,14 +146,16 @@ impl Raft {
         (self.is_in_voter_set() || self.has_uncommitted_removal()) && !self.is_shutting_down
     }
 
-    /// Returns whether the latest voter change removes this controller, and is not known to be committed.
+    /// Returns whether the latest voter change removes this controller as one of two, and is not known to be committed.
     ///
-    /// The other voters may lack that record. They may then need this member's vote, and not get it because their logs
-    /// are shorter. So this member must remain a candidate, although its own vote does not count (section 4.2.2 of
-    /// Ongaro's dissertation).
+    /// The other voter may lack that record. It then needs this member's vote, and does not get it because its log is
+    /// shorter. So this member must remain a candidate, although its own vote does not count (section 4.2.2 of Ongaro's
+    /// dissertation). In a larger quorum, the others are a majority by themselves, and a recovering voter relies on
+    /// every candidate being a voter.
     fn has_uncommitted_removal(&self) -> bool {
         let changed_at = self.voters.changed_at();
         self.setup.is_controller
+            && self.voters.current().len() == 1
             && self.high_watermark <= changed_at
             && self.voters.before(changed_at).contains(self.me())
     }
