@@ -12,6 +12,7 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
+use crate::client::SESSION_MS;
 use crate::history::{History, OpKind, Operation};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
@@ -30,7 +31,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut last_to_end: Option<&Operation> = None;
         for op in owners {
             let overlapping = last_to_end.filter(|other| other.process != op.process && op.invoked < other.completed);
-            let is_exempt = overlapping.is_some_and(|it| is_excused(history, it, op) || is_excused(history, op, it));
+            let is_exempt = overlapping.is_some_and(|it| {
+                is_excused(history, it, op) || is_excused(history, op, it) || was_renewed_in_vain(history, it, op)
+            });
             if !history.exempts("double-owner", is_exempt)
                 && let Some(other) = overlapping
             {
@@ -56,4 +59,11 @@ fn is_excused(history: &History, one: &Operation, other: &Operation) -> bool {
     let assigned_by = if let OpKind::Own { assigned_by, .. } = one.kind { assigned_by } else { None };
     let was_deposed = |server| history.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
     was_deposed(one.server) || was_deposed(assigned_by)
+}
+
+/// Returns whether a deposed coordinator may have renewed the session during which `next` began. Its successor counts
+/// that session from an earlier time.
+fn was_renewed_in_vain(history: &History, earlier: &Operation, next: &Operation) -> bool {
+    let invoked = earlier.completed.saturating_sub(u64::from(SESSION_MS) * 1000).max(earlier.invoked);
+    invoked <= next.invoked && history.may_be_stale(&Operation { invoked, completed: next.invoked, ..earlier.clone() })
 }
