@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId};
 
+use super::log_dirs::LogDirs;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::primitives::time::Mono;
@@ -37,12 +38,14 @@ impl Retention {
     }
 
     /// Applies retention to the next slice of replicas, and schedules the next slice or round.
-    pub(super) fn on_timer(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
+    pub(super) fn on_timer(&mut self, replicas: &mut Replicas, log_dirs: &LogDirs, cx: &mut Context<'_>) {
         let round = self.round.take();
         let remaining = replicas.iter_after(round.map(|round| round.last_visited));
         let slice: Vec<LogId> = remaining.take(SLICE_REPLICAS).map(|replica| replica.log).collect();
+        // With a full disk, the broker may be unable to store the metadata that shows it out of sync.
+        let is_full = log_dirs.full().next().is_some();
         for log in &slice {
-            apply_to(*log, replicas, cx);
+            apply_as(*log, is_full.then_some(RetentionBy::Replica), replicas, cx);
         }
         let started_at = round.map_or(cx.now.mono, |round| round.started_at);
         let due = match slice.get(SLICE_REPLICAS - 1) {
@@ -58,12 +61,17 @@ impl Retention {
 
 /// Applies retention to one log.
 pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
+    apply_as(log, None, replicas, cx);
+}
+
+/// `by` overrides what the replica's role implies.
+fn apply_as(log: LogId, by: Option<RetentionBy>, replicas: &mut Replicas, cx: &mut Context<'_>) {
     let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {
         let now = cx.now.wall;
         let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
-        let limits = replica.retention_limits(retention_by(replica, cx));
+        let limits = replica.retention_limits(by.unwrap_or_else(|| retention_by(replica, cx)));
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, limits }));
     }
     // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.

@@ -168,7 +168,7 @@ impl Replica {
         let was_empty = self.log_start_offset() == previous_end;
         let end = state.log_end_offset;
         self.adopt_offsets(state, visible.min(end).max(state.local_log_start_offset));
-        self.set_lineage(None);
+        self.tier.on_truncated(end);
         self.role.raise_epoch_start(state.local_log_start_offset);
         events.report(Cause::Node, || EventKind::LogTruncated {
             part: self.name.clone(),

@@ -166,7 +166,7 @@ impl Broker {
                         self.log_dirs.reset_needed_bytes();
                         self.fetches.expire_sessions(cx.now.mono);
                     }
-                    self.retention.on_timer(&mut self.shared.replicas, cx);
+                    self.retention.on_timer(&mut self.shared.replicas, &self.log_dirs, cx);
                 }
                 Timer::Clean(log) => {
                     self.cleaner.on_timer(log);
@@ -194,7 +194,7 @@ impl Broker {
                 Timer::DeadLetters => self.shares.on_dead_letters_timer(cx),
                 Timer::Produce(id) => self.produces.expire(id, cx),
                 Timer::Fetch(id) => self.fetches.wake(id, &self.shared.replicas, cx),
-                Timer::Query(id) => self.queries.on_timeout(id, cx),
+                Timer::Query(id) => self.queries.on_timeout(id, &self.shared.replicas, cx),
                 Timer::RemoteReads => self.fetches.remote.expire(cx),
                 Timer::Remote(timer) => self.remote.on_timer(timer, cx),
                 Timer::WriteTxnMarkers(id) => self.markers.expire(id, cx),

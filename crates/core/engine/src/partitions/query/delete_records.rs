@@ -113,8 +113,10 @@ impl Queries {
     /// Times out the partitions that are waiting for followers. If the leader's disk job for a partition is still in
     /// flight, that partition gets its result when the job completes. As in Apache Kafka, the timeout limits only the
     /// wait for followers.
-    pub(super) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
+    pub(super) fn on_delete_records_timeout(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
         for log in self.deletions.keys().copied().collect::<Vec<_>>() {
+            // No event reports that the low watermark counts again once the controller is back in contact.
+            self.advance_deletions(log, replicas, cx);
             self.complete_deletions(log, |it| it.is_saved && it.request == id, Err(ErrorCode::RequestTimedOut), cx);
         }
     }

@@ -19,6 +19,7 @@ use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsReques
 use crate::context::{Context, PartialResponses, Timer};
 use crate::interface::input::RequestId;
 use crate::primitives::time::Mono;
+use crate::replica::Replicas;
 
 pub(crate) use leader_epoch::offset_for_leader_epoch;
 pub(crate) use log_dirs::{FutureReplica, describe_log_dirs};
@@ -67,8 +68,8 @@ impl Queries {
     }
 
     /// Times out a request.
-    pub(crate) fn on_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        self.on_delete_records_timeout(id, cx);
+    pub(crate) fn on_timeout(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
+        self.on_delete_records_timeout(id, replicas, cx);
         self.fail_remote_searches(|request| request == id, ErrorCode::RequestTimedOut, cx);
     }
 

@@ -31,6 +31,12 @@ impl Tier {
         self.lineage = lineage;
     }
 
+    /// Discards the lineage. The segments below the new log end offset still count as found.
+    pub(crate) fn on_truncated(&mut self, end: Offset) {
+        self.lineage = None;
+        self.found_end = self.found_end.min(end);
+    }
+
     /// Returns the first of the `uploaded` offsets whose segment has not been found, or else their end.
     pub(crate) fn stored_end(&self, uploaded: Range<Offset>) -> Offset {
         self.found_end.max(uploaded.start).min(uploaded.end)
