@@ -46,6 +46,15 @@ impl Controller {
         self.expanding_topics().iter().for_each(|topic| self.expand(topic));
     }
 
+    /// Expands a topic that has just been created. The broker that chose its replication factor may not have known of
+    /// all active brokers yet.
+    pub(super) fn expand_new_topic(&mut self, name: &str) {
+        let is_system = name == self.config.registry.topic || CoordinatorTopic::ALL.iter().any(|it| it.name() == name);
+        if is_system && let Some(topic) = self.expanding_topics().iter().find(|topic| topic.name == name) {
+            self.expand(topic);
+        }
+    }
+
     /// Returns the topics for which expansion is enabled, whether or not they exist.
     fn expanding_topics(&self) -> Vec<SystemTopic> {
         let coordinators = CoordinatorTopic::ALL.map(|kind| SystemTopic {

@@ -65,7 +65,9 @@ impl Controller {
                     let result = self.success_result(&new, &mut described);
                     if !request.validate_only {
                         self.write_topic(new, &mut load);
-                        if !topic.assignments.is_empty() {
+                        if topic.assignments.is_empty() {
+                            self.expand_new_topic(&topic.name);
+                        } else {
                             self.on_explicit_assignment(&topic.name);
                         }
                     }

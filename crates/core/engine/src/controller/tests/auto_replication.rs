@@ -49,6 +49,15 @@ fn offsets_topic_does_not_expand_with_replication_factor_1() {
     assert_eq!(replicas(&cluster, OFFSETS), [[1], [1], [1]]);
 }
 
+#[test]
+fn a_topic_that_a_broker_with_stale_metadata_creates_expands_at_once() {
+    for topic in [OFFSETS, "__transaction_state", "__share_group_state", "_schemas"] {
+        let mut cluster = Cluster::new(&[2, 3]);
+        create_topic(&mut cluster, topic);
+        assert!(replicas(&cluster, topic).iter().all(|replicas| replicas.len() == 3), "{topic}");
+    }
+}
+
 /// Restarts the controller, restarts broker 2, and adds broker 4.
 fn change_membership(cluster: &mut Cluster) {
     cluster.node.crash(false);
