@@ -115,7 +115,6 @@ impl Listing {
 fn read_bounds(disk: &dyn Disk, dir: &Path) -> Result<Option<Bounds>, StorageError> {
     let found = bounds::read(disk, dir);
     if found.is_none() {
-        coverage::BOUNDS_UNUSABLE.hit();
         // A failed read is damage only if the device still works.
         disk.list(dir).context("list", dir)?;
         bounds::remove(disk, dir).context("remove", &dir.join(bounds::NAME))?;

@@ -19,7 +19,6 @@ use ottla_protocol::log::StorageError;
 use super::Log;
 use super::output::Output;
 use super::range::SealedSegment;
-use crate::coverage;
 use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::bounds::Extent;
 use crate::files::names::{CLEANED, FileKind, SWAP, append_suffix, parse_segment_file};
@@ -134,7 +133,6 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), CLEANED))?;
     }
     for (base, _) in swaps.iter().filter(|(_, kind)| *kind == FileKind::Log) {
-        coverage::RECOVERY_FINISHES_SWAP.hit();
         let end = end_offset_of(disk, &append_suffix(&FileKind::Log.path(dir, *base), SWAP), *base)?;
         // Even an empty output replaces the segment at its base offset.
         let replaced = *base..end.max(base.next());
