@@ -75,7 +75,7 @@ pub(crate) const SOAK: Suite = Suite {
     name: "soak",
     is_long: true,
     steps: &[
-        Step::new("simulation", "2,000 new seeds on one node and 11,000 on three", soak_simulation).needs(&[CC]),
+        Step::new("simulation", "2,000 new seeds on one node and 11,000 in clusters", soak_simulation).needs(&[CC]),
         Step::new("disasters", "5,000 new seeds in which clusters are lost and restored", disasters).needs(&[CC]),
         Step::new("model", "the model of replication and recovery, with larger bounds", model).needs(&[CC]),
         Step::pytest("conformance", "all cases on three nodes, then 1,000 faults").needs(CLIENT_TOOLS),
