@@ -12,7 +12,7 @@ use super::log_dirs::LogDirs;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::primitives::time::Mono;
-use crate::replica::{Replica, Replicas, RetentionBy};
+use crate::replica::{Replicas, RetentionBy};
 
 /// The number of replicas that one step visits.
 const SLICE_REPLICAS: usize = 500;
@@ -42,10 +42,10 @@ impl Retention {
         let round = self.round.take();
         let remaining = replicas.iter_after(round.map(|round| round.last_visited));
         let slice: Vec<LogId> = remaining.take(SLICE_REPLICAS).map(|replica| replica.log).collect();
-        // With a full disk, the broker may be unable to store the metadata that shows it out of sync.
-        let is_full = log_dirs.full().next().is_some();
+        // A broker with a full disk may be unable to store the metadata that it needs to reach the leaders.
+        let by = if log_dirs.full().next().is_some() { RetentionBy::Replica } else { RetentionBy::Leader };
         for log in &slice {
-            apply_as(*log, is_full.then_some(RetentionBy::Replica), replicas, cx);
+            apply_as(*log, by, replicas, cx);
         }
         let started_at = round.map_or(cx.now.mono, |round| round.started_at);
         let due = match slice.get(SLICE_REPLICAS - 1) {
@@ -61,17 +61,16 @@ impl Retention {
 
 /// Applies retention to one log.
 pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
-    apply_as(log, None, replicas, cx);
+    apply_as(log, RetentionBy::Leader, replicas, cx);
 }
 
-/// `by` overrides what the replica's role implies.
-fn apply_as(log: LogId, by: Option<RetentionBy>, replicas: &mut Replicas, cx: &mut Context<'_>) {
+fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx: &mut Context<'_>) {
     let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {
         let now = cx.now.wall;
         let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
-        let limits = replica.retention_limits(by.unwrap_or_else(|| retention_by(replica, cx)));
+        let limits = replica.retention_limits(if replica.is_leader() { RetentionBy::Replica } else { by });
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, limits }));
     }
     // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
@@ -80,13 +79,4 @@ fn apply_as(log: LogId, by: Option<RetentionBy>, replicas: &mut Replicas, cx: &m
     {
         replica.expire_verifications(cx.now.mono);
     }
-}
-
-/// A follower leaves retention to its leader for as long as it knows that it is in sync.
-fn retention_by(replica: &Replica, cx: &Context<'_>) -> RetentionBy {
-    if replica.is_leader() || replica.leader().is_none() || cx.may_be_fenced {
-        return RetentionBy::Replica;
-    }
-    let is_in_sync = cx.image.partition(replica.log).is_some_and(|it| it.isr.contains(&cx.config.node_id));
-    if is_in_sync { RetentionBy::Leader } else { RetentionBy::Replica }
 }

@@ -11,6 +11,7 @@ use ottla_protocol::messages::{FetchRequest, FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use super::{Fixture, fetch_as, partition_data};
+use crate::controller::tests::alter_partition::{proposal, propose};
 use crate::interface::peer::Call;
 use crate::metadata::tests::driver::Disk;
 
@@ -204,4 +205,19 @@ fn a_failed_save_fails_only_the_deletions_that_wait_for_it() {
     assert!(!f.has_advanced_start_to(7), "the save must not be retried in a busy loop");
     super::fetch_with_log_start(&mut f.cluster, 2, f.log.topic_id, 3..10);
     assert_eq!(requests.map(|id| f.low_watermark(id)), [Some(3), Some(-1), Some(-1)]);
+}
+
+/// It would rejoin the ISR without those records, and delete them everywhere once it leads.
+#[test]
+fn a_follower_outside_the_isr_does_not_apply_its_own_retention() {
+    let mut f = Fixture::unopened(&[2, 1], &[("log.retention.check.interval.ms", "1000")]);
+    f.opened();
+    let call = f.call();
+    f.respond_to_fetch(&call, partition_data(10, 0));
+    let shrunk = proposal(&f.cluster, "orders", &[2]);
+    assert_eq!(propose(&mut f.cluster, 2, f.log.topic_id, shrunk).isr, [2]);
+    f.cluster.node.advance_with_ticks(1000);
+    assert!(
+        f.has_job(|job| matches!(job, DiskJob::ApplyRetention { limits, .. } if limits.log_start_offset.get() == 0))
+    );
 }

@@ -17,7 +17,6 @@ use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::interface::event::{Cause, EventKind};
 use crate::metadata::LOST_DIRECTORY;
-use crate::primitives::coverage;
 use crate::replica::Replica;
 
 /// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
@@ -214,7 +213,6 @@ impl WithdrawalHandle<'_> {
     }
 
     fn replace_log(&mut self, log: LogId, cx: &mut Context<'_>) {
-        coverage::REPLICA_REPLACES_LOG.hit();
         let Some(replica) = self.shared.replicas.get(log) else { return };
         // Wait for the old log's flush, because its report is not ordered with the jobs below.
         if replica.is_flushing() || self.shared.is_stopping() {

@@ -16,7 +16,7 @@ use super::cluster::{Cluster, log_dir};
 use crate::metadata::LOST_DIRECTORY;
 
 /// Builds a valid ISR proposal for partition 0.
-pub(super) fn proposal(cluster: &Cluster, topic: &str, isr: &[i32]) -> PartitionData {
+pub(crate) fn proposal(cluster: &Cluster, topic: &str, isr: &[i32]) -> PartitionData {
     let partition = cluster.partition(topic, 0);
     let member =
         |id: &i32| BrokerState { broker_id: *id, broker_epoch: cluster.brokers[id].epoch, ..Default::default() };
@@ -28,7 +28,7 @@ pub(super) fn proposal(cluster: &Cluster, topic: &str, isr: &[i32]) -> Partition
     }
 }
 
-pub(super) fn propose(
+pub(crate) fn propose(
     cluster: &mut Cluster,
     broker: i32,
     topic_id: TopicId,

@@ -1,7 +1,7 @@
 //! Controller tests, with simulated brokers that connect to the controller listener.
 #![allow(clippy::wildcard_enum_match_arm, reason = "tests match only the variants that they expect")]
 
-mod alter_partition;
+pub(crate) mod alter_partition;
 mod auto_replication;
 mod broker_lifecycles;
 pub(crate) mod cluster;

@@ -46,9 +46,9 @@ pub(crate) struct Conditions {
 /// Whose retention settings and clock decide which records of a replica have expired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RetentionBy {
-    /// The replica leads, or cannot rely on a leader to free its disk.
+    /// The replica leads, or its broker has a full disk.
     Replica,
-    /// The replica is an in-sync follower.
+    /// Any other replica. Its log grows only while it fetches, and each fetch brings the leader's start.
     Leader,
 }
 
