@@ -47,12 +47,12 @@ pub fn give_up(
     let len = file.len().context("stat", &path)?;
     let copy = write_copy(disk, &path, &*file, len, &damage.bytes, &filler)?;
     disk.open(&dir.join(REBUILD_MARKER), FileMode::Create).context("create a file in", dir)?;
-    if let Some(mut recorded) = bounds::read(disk, dir)
+    if let Some((log, mut recorded)) = bounds::read_with_id(disk, dir)
         && let Some(extent) = recorded.sealed.iter_mut().find(|extent| extent.base == base)
     {
         let removed_bytes = (damage.bytes.end - damage.bytes.start).saturating_sub(filler.len() as u64);
         extent.size_bytes = extent.size_bytes.saturating_sub(removed_bytes);
-        bounds::write(disk, dir, &recorded).context("write", &dir.join(bounds::NAME))?;
+        bounds::write(disk, dir, log, &recorded).context("write", &dir.join(bounds::NAME))?;
     }
     remove_indexes(disk, dir, base)?;
     install_copy(disk, dir, &copy, &path).map(|()| kept)

@@ -125,10 +125,14 @@ impl StoppedLogs {
         let lookup = |offsets: &Offsets| offsets.get(key.as_ref()?).copied();
         let is_metadata = key.as_ref().is_some_and(|(topic, _)| &**topic == METADATA_TOPIC);
         let has_gaps = !is_metadata && (is_compacted || key.is_none() || lookup(&known.compacted).is_some());
-        let by_checkpoint = Bounds { start: lookup(&known.starts).unwrap_or_default(), ..Bounds::default() };
-        let bounds = bounds::read(disk, dir).unwrap_or(by_checkpoint);
+        let checkpointed =
+            lookup(&known.starts).unwrap_or_default()..lookup(&known.recovery_points).unwrap_or_default();
+        let bounds = match bounds::read_with_id(disk, dir) {
+            Some((_, bounds)) if !bounds::is_old_copy(disk, dir, &bounds, checkpointed.clone()) => bounds,
+            Some(_) | None => Bounds { start: checkpointed.start, ..Bounds::default() },
+        };
         let start = bounds.start.max(bounds.first_base.unwrap_or_default());
-        let recovery_point = lookup(&known.recovery_points).max(bounds.sealed_end()).unwrap_or_default();
+        let recovery_point = checkpointed.end.max(bounds.sealed_end().unwrap_or_default());
         let epochs_path = dir.join(LEADER_EPOCHS);
         let epochs = EpochCache::from_entries(self.or_warn(checkpoint::read_epochs(disk, &epochs_path), &epochs_path));
         let files = OrdSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));

@@ -4,12 +4,15 @@
 //! the body can be cut off, which needs no free space.
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use bytes::{Buf as _, BufMut as _};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::EpochCache;
+use ottla_protocol::log::{EpochCache, LogId};
 
+use super::names::{self, DirName};
+use super::{checkpoint, partition_metadata};
 use crate::disk::{read_file, replace_file};
 use crate::error::into_fatal;
 use crate::{Disk, FileMode};
@@ -113,12 +116,12 @@ impl Bounds {
         }
     }
 
-    fn encode(&self) -> Vec<u8> {
+    fn encode(&self, log: LogId) -> Vec<u8> {
         let mut content = Vec::new();
         content.put_i16(VERSION);
         content.put_i64(self.start.get());
         content.put_i32(self.epoch_before_start.map_or(-1, LeaderEpoch::get));
-        content.put_u32(crc32c::crc32c(&content));
+        content.put_u32(checksum(log, &content));
         if let Some(first_base) = self.first_base {
             content.put_i64(first_base.get());
             content.put_u64(self.epochs.entries().len() as u64);
@@ -131,13 +134,13 @@ impl Bounds {
                 content.put_i64(extent.end.get());
                 content.put_u64(extent.size_bytes);
             }
-            content.put_u32(crc32c::crc32c(&content));
+            content.put_u32(checksum(log, &content));
         }
         content
     }
 
-    fn decode(content: &[u8]) -> Option<Self> {
-        let mut header = without_checksum(content.get(..HEADER_BYTES)?)?;
+    fn decode(log: LogId, content: &[u8]) -> Option<Self> {
+        let mut header = without_checksum(log, content.get(..HEADER_BYTES)?)?;
         if header.try_get_i16().ok()? != VERSION {
             return None;
         }
@@ -145,7 +148,7 @@ impl Bounds {
         let epoch = header.try_get_i32().ok()?;
         let epoch_before_start = (epoch >= 0).then(|| LeaderEpoch::new(epoch));
         let mut bounds = Self { start, epoch_before_start, ..Self::default() };
-        if let Some(mut body) = without_checksum(content).and_then(|checked| checked.get(HEADER_BYTES..)) {
+        if let Some(mut body) = without_checksum(log, content).and_then(|checked| checked.get(HEADER_BYTES..)) {
             bounds.first_base = Some(Offset::new(body.try_get_i64().ok()?));
             for _ in 0..body.try_get_u64().ok()? {
                 let epoch = LeaderEpoch::new(body.try_get_i32().ok()?);
@@ -161,25 +164,52 @@ impl Bounds {
     }
 }
 
+/// Covers the log's id too, so that a file that was copied from another log cannot delete records.
+fn checksum(log: LogId, bytes: &[u8]) -> u32 {
+    let topic = crc32c::crc32c(&log.topic_id.as_u128().to_be_bytes());
+    let partition = crc32c::crc32c_append(topic, &log.partition.get().to_be_bytes());
+    crc32c::crc32c_append(partition, bytes)
+}
+
 /// Returns the bytes before a trailing CRC-32C, if it matches them.
-fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
+fn without_checksum(log: LogId, bytes: &[u8]) -> Option<&[u8]> {
     let (checked, crc) = bytes.split_last_chunk()?;
-    (crc32c::crc32c(checked) == u32::from_be_bytes(*crc)).then_some(checked)
+    (checksum(log, checked) == u32::from_be_bytes(*crc)).then_some(checked)
 }
 
 /// Reads the bounds in a partition directory. Returns `None` if they are missing, damaged or outdated.
-pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Option<Bounds> {
+pub(crate) fn read(disk: &dyn Disk, dir: &Path, log: LogId) -> Option<Bounds> {
     disk.file_len(&dir.join(SENTINEL)).ok()?;
-    Bounds::decode(&read_file(disk, &dir.join(NAME), MAX_BYTES).ok()??)
+    Bounds::decode(log, &read_file(disk, &dir.join(NAME), MAX_BYTES).ok()??)
+}
+
+/// Like [`read`], for a log whose id only its directory shows.
+pub(crate) fn read_with_id(disk: &dyn Disk, dir: &Path) -> Option<(LogId, Bounds)> {
+    let DirName::Partition(_, partition) = names::parse_dir(dir.file_name()?.to_str()?) else { return None };
+    let log = LogId { topic_id: partition_metadata::read(disk, dir).ok()??, partition };
+    Some((log, read(disk, dir, log)?))
+}
+
+/// Returns whether `bounds` are an old copy: the leader epoch checkpoint confirms a higher log start offset.
+/// `checkpointed` runs from the checkpointed log start offset to the checkpointed recovery point.
+pub(crate) fn is_old_copy(disk: &dyn Disk, dir: &Path, bounds: &Bounds, checkpointed: Range<Offset>) -> bool {
+    if checkpointed.start <= bounds.start {
+        return false;
+    }
+    let epochs = checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)).unwrap_or_default();
+    let Some(&(_, first)) = epochs.first() else { return false };
+    // An empty log keeps the epoch of its last deleted record.
+    let is_emptied = checkpointed.start == checkpointed.end && first.next() == checkpointed.start;
+    first > bounds.start && (first == checkpointed.start || is_emptied)
 }
 
 /// Replaces the bounds, durably. Outdated ones must have been [removed](remove), or a crash could make them valid.
-pub(crate) fn write(disk: &dyn Disk, dir: &Path, bounds: &Bounds) -> io::Result<()> {
+pub(crate) fn write(disk: &dyn Disk, dir: &Path, log: LogId, bounds: &Bounds) -> io::Result<()> {
     let sentinel = dir.join(SENTINEL);
     if disk.file_len(&sentinel).is_err() {
         disk.open(&sentinel, FileMode::Create)?;
     }
-    replace_file(disk, &dir.join(NAME), &bounds.encode())
+    replace_file(disk, &dir.join(NAME), &bounds.encode(log))
 }
 
 /// Durably cuts off the body, if the file exists.

@@ -129,7 +129,7 @@ impl Log {
     pub(super) fn repair_bounds_file(&self) -> Result<(), StorageError> {
         let current = self.bounds_file.bounds.lock();
         let Some(current) = current.as_deref() else { return Ok(()) };
-        if bounds::read(self.disk(), &self.dir).as_ref() == Some(current) {
+        if bounds::read(self.disk(), &self.dir, self.id).as_ref() == Some(current) {
             return Ok(());
         }
         self.bounds_file.is_behind.store(true, Ordering::Release);
@@ -168,7 +168,7 @@ impl Log {
             // The directory's name may already belong to another log.
             return Err(missing(self.id));
         }
-        bounds::write(self.disk(), &self.dir, bounds).context("write", &self.file(bounds::NAME))?;
+        bounds::write(self.disk(), &self.dir, self.id, bounds).context("write", &self.file(bounds::NAME))?;
         self.bounds_file.is_behind.store(false, Ordering::Release);
         Ok(())
     }

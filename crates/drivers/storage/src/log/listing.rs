@@ -1,10 +1,11 @@
 //! Lists the segments of a partition directory, and compares them with the log's bounds.
 
+use std::ops::Range;
 use std::path::Path;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::StorageError;
+use ottla_protocol::log::{LogId, StorageError};
 
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::bounds::{self, Bounds};
@@ -29,8 +30,14 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    /// Lists the directory, and removes its `.deleted` files and any invalid bounds.
-    pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, StorageError> {
+    /// Lists the directory, and removes its `.deleted` files and any invalid bounds. For `checkpointed`, see
+    /// [`bounds::is_old_copy`].
+    pub(super) fn read(
+        disk: &dyn Disk,
+        dir: &Path,
+        log: LogId,
+        checkpointed: &Range<Offset>,
+    ) -> Result<Self, StorageError> {
         let mut listing = Self::default();
         for entry in disk.list(dir).context("list", dir)?.iter().filter(|entry| !entry.is_dir) {
             listing.has_rebuild_marker |= entry.name == REBUILD_MARKER;
@@ -45,7 +52,7 @@ impl Listing {
                     listing.last_deleted = Some(base);
                     remove_if_exists(disk, &dir.join(&entry.name))?;
                 }
-                None if entry.name == bounds::NAME => listing.bounds = read_bounds(disk, dir)?,
+                None if entry.name == bounds::NAME => listing.bounds = read_bounds(disk, dir, log, checkpointed)?,
                 _ => {}
             }
         }
@@ -112,8 +119,13 @@ impl Listing {
 }
 
 /// Reads an existing `ottla.bounds`, and removes it if it is invalid.
-fn read_bounds(disk: &dyn Disk, dir: &Path) -> Result<Option<Bounds>, StorageError> {
-    let found = bounds::read(disk, dir);
+fn read_bounds(
+    disk: &dyn Disk,
+    dir: &Path,
+    log: LogId,
+    checkpointed: &Range<Offset>,
+) -> Result<Option<Bounds>, StorageError> {
+    let found = bounds::read(disk, dir, log).filter(|it| !bounds::is_old_copy(disk, dir, it, checkpointed.clone()));
     if found.is_none() {
         // A failed read is damage only if the device still works.
         disk.list(dir).context("list", dir)?;

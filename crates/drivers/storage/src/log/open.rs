@@ -162,7 +162,8 @@ fn prepare_dir(
 ) -> Result<Listing, StorageError> {
     let disk = shared.disk.as_ref();
     clean::recover_swap_files(disk, dir)?;
-    let mut listing = Listing::read(disk, dir)?;
+    let offsets = checkpointed.start.unwrap_or_default()..checkpointed.recovery_point.unwrap_or_default();
+    let mut listing = Listing::read(disk, dir, id, &offsets)?;
     if let Some(bounds) = &listing.bounds {
         checkpointed.start = Some(bounds.start);
         checkpointed.first_base = bounds.first_base;

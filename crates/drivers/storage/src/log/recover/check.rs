@@ -299,7 +299,6 @@ impl Recovery<'_> {
         let is_known = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
         let may_stay = !is_torn || (is_flushed && is_known);
         if is_last && may_stay && end > damage.offsets.start {
-            coverage::RECOVERY_KEEPS_DAMAGED_END.hit();
             segment.extend_over_damage(len, end);
             return Ok(true);
         }

@@ -1,7 +1,7 @@
 //! Recovery compares a log with its `ottla.bounds`, and is safe without that file (ADR 0030).
 
-use ottla_protocol::ids::{LeaderEpoch, Timestamp};
-use ottla_protocol::log::LogConfig;
+use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp};
+use ottla_protocol::log::{LogConfig, LogId};
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, FaultPlan, Operation};
@@ -224,4 +224,30 @@ fn without_bounds_the_indexes_reveal_a_missing_first_segment() {
     assert_eq!(replica.state.log_start_offset, at(0));
     replica.heal(&[&source]);
     replica.assert_matches(&source, "after the repair");
+}
+
+#[test]
+fn an_old_copy_of_the_bounds_does_not_undo_a_deletion() {
+    for start in [3, 30, END] {
+        let source = Replica::new(Topic::Plain);
+        let old = source.content(BOUNDS);
+        source.node().advance_log_start(LOG, at(start)).unwrap();
+        source.node().apply_retention(LOG, Timestamp::new(0)).unwrap();
+        let replica = source.damaged(Moment::Stopped, |it| {
+            it.overwrite(BOUNDS, &old);
+            assert!(!is_damaged_while_stopped(it));
+        });
+        assert_eq!((replica.state.log_start_offset, replica.damage()), (at(start), vec![]));
+    }
+}
+
+#[test]
+fn the_bounds_of_another_log_delete_nothing() {
+    for (topic, log) in [("u", log_id(5)), ("t", LogId { partition: PartitionId::new(1), ..LOG })] {
+        let source = Replica::new(Topic::Plain);
+        source.node().open(&open_request(log, topic, config())).unwrap();
+        source.node().truncate_fully(log, at(30)).unwrap();
+        let foreign = source.content(&format!("../{topic}-{}/{BOUNDS}", log.partition));
+        source.damaged(Moment::Crashed, |it| it.overwrite(BOUNDS, &foreign)).assert_matches(&source, topic);
+    }
 }
