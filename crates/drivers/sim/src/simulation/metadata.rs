@@ -140,6 +140,12 @@ impl MetadataTracker {
         });
     }
 
+    /// Returns whether a machine leads a partition according to its own metadata, although the topic has been deleted.
+    fn leads_deleted(&self, machine: &Machine, log: LogId) -> bool {
+        let known = machine.node().and_then(|node| node.image().topics.by_id(log.topic_id)?.partition(log.partition));
+        !self.has_topic(log.topic_id) && known.is_some_and(|partition| partition.leader == Some(machine.node_id()))
+    }
+
     /// Returns a fault for each partition that a machine leads according to its own metadata, but not according to the
     /// newest metadata.
     pub(super) fn depositions(&self, machine: &Machine) -> impl Iterator<Item = MachineFault> {
@@ -188,9 +194,16 @@ impl Simulation {
         self.metadata.track_unapplied_shrinks(&self.machines);
         if self.metadata.applied.iter().any(|(_, has_moved)| *has_moved) {
             for at in 0..self.machines.len() {
-                let current: Vec<_> = self.metadata.depositions(&self.machines[at]).collect();
+                let mut current: Vec<_> = self.metadata.depositions(&self.machines[at]).collect();
                 for window in self.history.fault_windows.iter_mut().filter(|window| window.machine == at) {
                     use MachineFault::{DeposedCoordinator, DeposedLeader, DeposedShareCoordinator};
+                    if let DeposedLeader(log) = window.kind
+                        && window.until > self.now
+                        && self.metadata.leads_deleted(&self.machines[at], log)
+                    {
+                        // The deletion of the topic does not end a deposition.
+                        current.push(window.kind);
+                    }
                     if matches!(window.kind, DeposedLeader(_) | DeposedCoordinator | DeposedShareCoordinator) {
                         window.until = window.until.min(self.now);
                     }
