@@ -104,7 +104,11 @@ impl Observed {
             // when they advance by one offset.
             let Some(now) = self.served.get(offset).copied() else { continue };
             let was_hidden = then.is_none() && *offset < other.state.recovery_point;
-            assert!(now.is_none() || was_hidden || now == *then, "{offset} was {then:?} and is {now:?} in {:?}", self.state);
+            assert!(
+                now.is_none() || was_hidden || now == *then,
+                "{offset} was {then:?} and is {now:?} in {:?}",
+                self.state
+            );
             assert!(now == *then || *offset < self.state.recovery_point, "{offset} is lost in {:?}", self.state);
         }
     }
