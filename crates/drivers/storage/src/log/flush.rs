@@ -236,11 +236,11 @@ impl Log {
     pub(super) fn repair_epochs_file(&self, is_corrected: bool) -> Result<(), StorageError> {
         let _flushing = self.flushing.read();
         let saved = checkpoint::read_epochs(self.disk(), &self.file(checkpoint::LEADER_EPOCHS));
-        let is_intact = |saved: Vec<_>| self.epochs_file.is_dirty_or_writing() || saved == self.epochs().entries();
-        if !is_corrected && saved.is_ok_and(is_intact) {
+        if is_corrected {
+            self.grow_bounds(&|bounds| bounds.epochs = self.derived().epochs())?;
+        } else if saved.is_ok_and(|saved| saved == self.epochs().entries()) {
             return Ok(());
         }
-        self.grow_bounds(&|bounds| bounds.epochs = self.derived().epochs())?;
         self.epochs_file.mark_dirty();
         self.save_epochs()
     }

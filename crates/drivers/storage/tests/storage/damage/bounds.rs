@@ -207,8 +207,10 @@ fn a_changed_leader_epoch_checkpoint_never_reaches_the_engine() {
     let file = "leader-epoch-checkpoint";
     for moment in [Moment::Stopped, Moment::Crashed] {
         for position in 0..source.len(file) {
-            let replica = source.damaged(moment, |it| it.disk.flip_bit(&it.path(file), position, 0).unwrap());
+            let mut replica = source.damaged(moment, |it| it.disk.flip_bit(&it.path(file), position, 0).unwrap());
             assert_eq!(replica.state.derived.epochs(), source.state.derived.epochs(), "{moment:?}, byte {position}");
+            replica.heal(&[]);
+            assert_eq!(replica.content(file), source.content(file), "{moment:?}, byte {position}");
         }
     }
 }
