@@ -507,3 +507,22 @@ fn a_stopped_log_is_verified_by_the_same_rule_for_torn_writes_as_in_recovery() {
     assert!(has_damage(&|disk| disk.flip_bit(path, len - 5, 0).unwrap()));
     assert!(!has_damage(&|disk| disk.open(path, FileMode::Write).unwrap().set_len(len - 5).unwrap()));
 }
+
+#[test]
+fn a_changed_index_interval_is_not_reported_as_damage() {
+    let harness = Harness::memory();
+    let node = harness.start();
+    let with_interval = |index_interval_bytes| LogConfig { index_interval_bytes, ..config() };
+    open(&node, with_interval(0));
+    let end = fill(&node, 0, 2);
+    node.configure(LOG, with_interval(4096).into());
+    fill(&node, end, 10);
+    node.configure(LOG, with_interval(0).into());
+    let index_bytes = || harness.disk.file_len(Path::new("/data/d0/t-0/00000000000000000000.index")).unwrap();
+    let before = index_bytes();
+    let job = LogScrub { now: Timestamp::new(0), max_bytes: 1 << 20, interval_ms: 1000 };
+    for _ in 0..10 {
+        assert_eq!(node.scrub(&job).unwrap().rebuilt, None);
+    }
+    assert!(index_bytes() > before);
+}

@@ -27,6 +27,8 @@ pub(super) struct IndexCheck {
     max_distance: Option<u64>,
     /// Whether the indexes have matched so far.
     pub(super) is_valid: bool,
+    /// Whether the offset index ends early. It may have been truncated, or `index.interval.bytes` may have changed.
+    pub(super) is_sparse: bool,
 }
 
 impl IndexCheck {
@@ -44,6 +46,7 @@ impl IndexCheck {
             indexed_position: 0,
             max_distance: None,
             is_valid,
+            is_sparse: false,
         }
     }
 
@@ -68,8 +71,9 @@ impl IndexCheck {
         self.is_valid &= self.offsets.peek().is_none() && self.times.peek().is_none();
         // Apache Kafka measures the distance to the next entry from zero after a restart, so allow for more.
         let usual_distance = self.max_distance.unwrap_or(MAX_APPEND_BYTES);
-        let is_complete = self.newest_indexed == self.newest
-            && self.unindexed_bytes <= 2 * (u64::from(index_interval_bytes) + usual_distance);
-        self.is_valid &= is_complete || !is_sealed;
+        if is_sealed {
+            self.is_valid &= self.newest_indexed == self.newest;
+            self.is_sparse = self.unindexed_bytes > 2 * (u64::from(index_interval_bytes) + usual_distance);
+        }
     }
 }

@@ -84,6 +84,7 @@ impl LogScrubber {
         if is_missing
             || has_changed
             || !scan.indexes.is_valid
+            || scan.indexes.is_sparse
             || (is_first_step && log.has_corrupt_snapshot(segment)?)
         {
             segment.suspect_anywhere();
@@ -189,11 +190,14 @@ impl Log {
             rebuilt.push("the producer snapshot");
         }
         // A segment that was marked has had a repair interrupted, so its indexes may not cover the repaired batches.
-        if !scan.indexes.is_valid || (was_marked && scan.damage.is_empty()) {
+        let has_wrong_indexes = !scan.indexes.is_valid || (was_marked && scan.damage.is_empty());
+        if has_wrong_indexes || scan.indexes.is_sparse {
             match self.seal(segment, save)? {
                 Some(next_base) => self.reload(segment, next_base, scan.damage, || Ok(()))?,
                 None => segment.set_marked(false)?,
             }
+        }
+        if has_wrong_indexes {
             rebuilt.push("the indexes");
         }
         Ok((!rebuilt.is_empty()).then(|| format!("{} of {}", rebuilt.join(" and "), segment.path().display())))
