@@ -116,6 +116,14 @@ impl Machine {
         Some(batches.iter().filter(|it| it.file != *first).map(|it| u64::from(it.header.size_bytes)).sum())
     }
 
+    /// Returns the timestamp of the first batch in the last segment of a log that has batches.
+    pub(crate) fn last_segment_timestamp(&self, log: LogId) -> Option<i64> {
+        let (disk, dir) = self.files_of(log)?;
+        let batches = raw::stored(disk, dir);
+        let last = &batches.last()?.file;
+        batches.iter().find(|it| it.file == *last).map(|it| it.header.max_timestamp.get())
+    }
+
     /// Returns the largest timestamp in the first local segment of a log.
     pub(crate) fn first_segment_timestamp(&self, log: LogId) -> Option<i64> {
         let (disk, dir) = self.files_of(log)?;

@@ -135,9 +135,16 @@ impl Simulation {
     fn find_retention_work(&self, log: LogId, topic: &PlannedTopic, start: Offset) -> Option<String> {
         let oldest_ms = topic.setting("retention.ms").map_or(i64::MIN, |ms| self.wall() - ms - EXPIRED_WITHIN_MS);
         let mut listed = self.tiering.segments.iter().filter(|(_, it)| it.segment.log == log);
+        // Retention deletes only from the start, so it stops at a record that a broker has dated in the future.
+        let finished = listed.clone().filter(|(_, it)| it.state == SegmentState::CopyFinished);
+        let postdated = finished.map(|(_, it)| &it.segment).filter(|it| it.max_timestamp.get() > self.wall());
+        let kept_from = postdated.filter(|it| it.offsets.end > start).map(|it| it.offsets.start).min();
+        let is_expired = |it: &RemoteSegment| {
+            it.max_timestamp.get() < oldest_ms && kept_from.is_none_or(|from| it.offsets.end <= from)
+        };
         let stale = listed.find(|(_, it)| match it.state {
             SegmentState::CopyStarted | SegmentState::DeleteStarted => true,
-            SegmentState::CopyFinished => it.segment.offsets.end <= start || it.segment.max_timestamp.get() < oldest_ms,
+            SegmentState::CopyFinished => it.segment.offsets.end <= start || is_expired(&it.segment),
             SegmentState::DeleteFinished => false,
         });
         if let Some((stem, listed)) = stale {
@@ -146,10 +153,15 @@ impl Simulation {
         // No record has been written for a while, so only `local.retention.bytes` may keep a segment.
         let kept_bytes =
             topic.setting("local.retention.bytes").or_else(|| topic.setting("local.retention.ms").and(Some(0)))?;
-        self.machines.iter().find_map(|machine| {
-            // A broker whose clock was ahead has dated its markers and its files in the future.
-            let expires_by_time = topic.setting("local.retention.ms").is_some();
-            if self.plan.has_wrong_clocks && expires_by_time && machine.first_segment_timestamp(log)? > self.wall() {
+        // A broker whose clock was ahead has dated its markers and its files in the future.
+        let is_postdated = |timestamp: Option<i64>| self.plan.has_wrong_clocks && timestamp > Some(self.wall());
+        let leader = self.leader_of(log.topic_id, log.partition.get())?;
+        self.machines.iter().enumerate().find_map(|(at, machine)| {
+            if topic.setting("local.retention.ms").is_some() && is_postdated(machine.first_segment_timestamp(log)) {
+                return None;
+            }
+            // The leader then does not roll its active segment, so a follower has to keep its copy of those records.
+            if at != leader && is_postdated(self.machines[leader].last_segment_timestamp(log)) {
                 return None;
             }
             let excess_bytes = machine.bytes_after_first_segment(log)?.cast_signed() - kept_bytes;
