@@ -10,6 +10,9 @@ use super::catalog::{Catalog, Checkpoint, HeldSegment, Point};
 pub(super) const CHECKPOINT_ENTRIES: u64 = 64;
 /// Objects expire only at checkpoints, so there are at least this many per retention period.
 const CHECKPOINTS_PER_RETENTION: i64 = 16;
+/// The most by which restore points outlast their retention. A broker sets its catalog clock from entries that were
+/// dated before their upload, so it can lag behind the others' clocks, and date a checkpoint too early.
+const MAX_CLOCK_LAG_MS: i64 = 60_000;
 
 impl Catalog {
     pub(super) fn is_checkpoint_due(&self, retention_ms: i64) -> bool {
@@ -26,7 +29,8 @@ impl Catalog {
 
     /// Expires the restore points that are purged, or are not needed for any time in the last `retention_ms`.
     pub(super) fn raise_floor(&mut self, retention_ms: i64) {
-        let horizon_ms = self.point.clock_ms.saturating_sub(retention_ms);
+        let margin_ms = MAX_CLOCK_LAG_MS.min(retention_ms / 4);
+        let horizon_ms = self.point.clock_ms.saturating_sub(retention_ms).saturating_sub(margin_ms);
         if let Some(commit_point) = self.commit_point() {
             let at_horizon = self.checkpoints.iter().rfind(|it| it.point.clock_ms <= horizon_ms);
             let by_age = at_horizon.and_then(|it| it.commit_point).unwrap_or(0);

@@ -140,9 +140,10 @@ fn restore_points_expire_by_elapsed_time_whatever_the_wall_clock_does() {
         let before = At::Point(broker.rounds(1).entry);
         broker.logs.clear();
         broker.now.wall = Timestamp::new(broker.now.wall.get() + step_ms);
-        broker.rounds(10);
+        // The last round is within the margin for a lagging catalog clock.
+        broker.rounds(11);
         assert_eq!(broker.restored(LOG, before).len(), 3);
-        broker.rounds(3);
+        broker.rounds(2);
         assert!(matches!(at_once(broker.backup().load(before)), Err(SelectError::NotFound(_))));
         assert!(broker.bucket.0.lock().objects.keys().all(|key| !key.contains("/logs/")));
     }
