@@ -12,7 +12,7 @@ const NO_INTACT_COPY: &str = "no other replica has these records. The broker kee
     partition stays readable. Stop the broker, and either restore the segment from a backup or give the records up \
     with `ottla log repair --offset`";
 const CUT: &str = "recovery has truncated the log at an invalid batch, and has kept the bytes from there. Delete the file \
-    once the partition is in sync";
+    once the partition is in sync, unless no other replica had those records";
 
 /// A step from finding damage in a log to repairing it.
 #[derive(Debug, Clone, PartialEq, Eq)]
