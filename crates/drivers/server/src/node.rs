@@ -103,7 +103,7 @@ pub(crate) struct PreparedNode {
 impl PreparedNode {
     /// Starts the node's threads, loads the security settings, and then binds the ports.
     pub(crate) async fn bind(config: NodeConfig) -> Result<Self, NodeError> {
-        let threads = NodeThreads::start(cores())
+        let threads = NodeThreads::start(cores(), config.log_dirs.len())
             .map_err(|error| io::Error::new(error.kind(), format!("cannot start worker threads: {error}")))?;
         let ports = threads.run(BoundNode::bind(config)).await.ok_or_else(driver_gone)??;
         Ok(Self { ports, threads })
@@ -471,7 +471,7 @@ fn is_configured(config: &NodeConfig, key: &str) -> bool {
     config.properties.contains_key(key)
 }
 
-/// Returns the number of available CPU cores, which is also the number of network threads.
+/// Returns the number of available CPU cores.
 #[must_use]
 pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)

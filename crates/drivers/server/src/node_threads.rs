@@ -28,8 +28,8 @@ pub(crate) struct NodeThreads {
 }
 
 impl NodeThreads {
-    pub(crate) fn start(cores: usize) -> io::Result<Self> {
-        Ok(Self { runtime: Some(workers::start(cores)?), driver: None })
+    pub(crate) fn start(cores: usize, log_dirs: usize) -> io::Result<Self> {
+        Ok(Self { runtime: Some(workers::start(workers::count(cores), log_dirs)?), driver: None })
     }
 
     /// Runs `task` on these threads, in the caller's span. Returns `None` if it panics.

@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// The maximum number of blocking threads is this constant plus `BLOCKING_THREADS_PER_WORKER` for each worker. Blocking
-/// threads are created on demand. The maximum exceeds the sum of the limits of the driver's pools, so no pool waits for
-/// another.
+/// The maximum number of blocking threads is this constant plus `BLOCKING_THREADS_PER_WORKER` for each worker, and as
+/// many again for each log directory. Blocking threads are created on demand. The maximum exceeds the sum of the limits
+/// of the driver's pools, so no pool waits for another.
 const BASE_BLOCKING_THREADS: usize = 64;
 const BLOCKING_THREADS_PER_WORKER: usize = 4;
 /// How long an idle blocking thread is kept alive.
@@ -23,17 +23,23 @@ const BLOCKING_THREAD_IDLE: Duration = Duration::from_secs(2);
 /// How long a worker may be busy before another one is woken.
 const STALL_THRESHOLD: Duration = Duration::from_millis(10);
 
-/// Starts a runtime with `count` workers. The watchdog ends when the runtime shuts down.
+/// Returns the number of workers for a machine with this many cores. One must remain if a disk blocks another.
+pub(crate) fn count(cores: usize) -> usize {
+    cores.max(2)
+}
+
+/// Starts a runtime with `count` workers, for a node with `log_dirs` data directories. The watchdog ends when the
+/// runtime shuts down.
 ///
 /// # Errors
 /// The system cannot create threads.
-pub(crate) fn start(count: usize) -> io::Result<Runtime> {
+pub(crate) fn start(count: usize, log_dirs: usize) -> io::Result<Runtime> {
     let watchdog = Arc::new(Watchdog::default());
     let parking = Arc::clone(&watchdog);
     let woken = Arc::clone(&watchdog);
     let runtime = Builder::new_multi_thread()
         .worker_threads(count)
-        .max_blocking_threads(BASE_BLOCKING_THREADS + BLOCKING_THREADS_PER_WORKER * count)
+        .max_blocking_threads((BASE_BLOCKING_THREADS + BLOCKING_THREADS_PER_WORKER * count) * (1 + log_dirs))
         .thread_keep_alive(BLOCKING_THREAD_IDLE)
         .thread_name("ottla")
         .on_thread_park(move || parking.on_park())
@@ -129,7 +135,7 @@ mod tests {
 
     #[test]
     fn blocked_worker_does_not_stall_other_connections() {
-        let runtime = start(2).unwrap();
+        let runtime = start(2, 1).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (sender, receiver) = channel();
         let mut clients = Vec::new();

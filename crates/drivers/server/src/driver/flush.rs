@@ -5,11 +5,11 @@ use std::time::Instant;
 
 use ottla_engine::Input;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskReport, LogId};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_runtime::disk::{FlushGroup, FlushRequest, Flushes};
 use parking_lot::Mutex;
 
-use super::{Driver, Pool};
+use super::Driver;
 use crate::histogram::Histogram;
 
 /// Schedules and runs flushes.
@@ -25,14 +25,14 @@ impl Flusher {
     pub(super) fn request(&self, driver: &Arc<Driver>, log: LogId, up_to: Offset) {
         let group = FlushGroup::of(log, |log| driver.storage.journal_of(log));
         if self.pending.lock().add(group, (log, up_to)) {
-            Self::start(driver, group);
+            Self::start(driver, group, driver.storage.log_dir_of(&DiskJob::Flush(log, up_to)));
         }
     }
 
     /// Flushes the group until it has no pending requests. Yields the thread between flushes if other groups are
     /// queued.
-    fn start(driver: &Arc<Driver>, group: FlushGroup) {
-        let own_pool = pool(group, driver);
+    fn start(driver: &Arc<Driver>, group: FlushGroup, log_dir: Option<usize>) {
+        let own_pool = driver.pools.for_flush(group, log_dir);
         let driver = Arc::clone(driver);
         own_pool.run(move || {
             while let Some(requests) = driver.flusher.next(group) {
@@ -40,9 +40,9 @@ impl Flusher {
                 let flush = |(log, up_to)| Input::Disk(DiskReport::Flushed(log, driver.storage.flush(log, up_to)));
                 let reports: Vec<Input> = requests.into_iter().map(flush).collect();
                 driver.flusher.durations.observe(started.elapsed());
-                driver.step_bounded(reports);
-                if pool(group, &driver).queued() > 0 {
-                    return Self::start(&driver, group);
+                driver.step(reports);
+                if driver.pools.for_flush(group, log_dir).queued() > 0 {
+                    return Self::start(&driver, group, log_dir);
                 }
             }
         });
@@ -56,8 +56,4 @@ impl Flusher {
     pub(super) fn active_groups(&self) -> usize {
         self.pending.lock().active_groups()
     }
-}
-
-fn pool(group: FlushGroup, driver: &Driver) -> &Pool {
-    if group == FlushGroup::METADATA { &driver.pools.quorum } else { &driver.pools.flush }
 }

@@ -30,7 +30,7 @@ pub(super) fn start(driver: Arc<Driver>, runtime: &Handle) {
             driver.housekeeper.due.notified().await;
             tokio::time::sleep(INTERVAL).await;
             let worker = Arc::clone(&driver);
-            driver.pools.jobs.run(move || worker.housekeep());
+            driver.pools.for_housekeeping().run(move || worker.housekeep());
         }
     });
 }

@@ -1,7 +1,7 @@
-//! Decides which disk jobs run inline, on the thread that stepped the core.
+//! Decides which disk jobs run inline, on a network thread.
 //!
-//! That thread is usually a network thread, which also carries the quorum's requests and the broker's heartbeats. It
-//! must therefore neither wait for a saturated disk nor keep appending for other connections.
+//! Those threads also carry the quorum's requests and the broker's heartbeats. They should therefore neither wait for a
+//! saturated disk nor keep appending for other connections.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -13,8 +13,7 @@ const MAX_INLINE_APPEND_BYTES: usize = 256 * 1024;
 /// The maximum number of reads resolved inline. A read of recent records is only an index lookup; its bytes are
 /// sent later. Other reads verify their batches.
 const MAX_INLINE_READS: usize = 64;
-/// The number of bytes that a thread appends inline before it hands further appends to a pool, where they run in
-/// parallel.
+/// The number of bytes of one step that are appended inline. Further appends go to a pool, where they run in parallel.
 const INLINE_BUDGET_BYTES: usize = 2 * 1024 * 1024;
 /// An append that takes this long has waited for the disk, for example because the kernel throttles writers.
 const SLOW_APPEND_US: u64 = 100_000;
@@ -46,7 +45,7 @@ impl Congestion {
     }
 }
 
-/// Limits the jobs that a thread runs inline before it returns to its caller.
+/// Limits the jobs of one step that run inline.
 #[derive(Debug, Default)]
 pub(super) struct InlineBudget {
     appended_bytes: usize,
@@ -64,11 +63,15 @@ impl InlineBudget {
     }
 }
 
+/// Returns whether a job neither waits for the disk nor has a report. A flush is only forwarded to the flusher.
+pub(super) const fn is_in_memory(job: &DiskJob) -> bool {
+    matches!(job, DiskJob::UpdateHighWatermark(..) | DiskJob::Configure(..) | DiskJob::Flush(..))
+}
+
 /// Returns the bytes that a job appends, or `None` if the job may take more than microseconds.
 fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
     let is_fast = disk == DiskState::Fast;
     match job {
-        // A flush is only forwarded to the flusher here.
         DiskJob::UpdateHighWatermark(..) | DiskJob::Configure(..) | DiskJob::Flush(..) => Some(0),
         DiskJob::Append(write) => {
             let bytes = write.batches.iter().map(|batch| batch.bytes.len()).sum();

@@ -8,20 +8,18 @@
 //! The thread that stepped the core then executes the effects:
 //!
 //! - Ordered disk jobs go through their log's queue ([`LogQueues`]), which one thread drains at a time. Cheap jobs run
-//!   inline, unless the disk is congested ([`job`]).
-//! - Flushes of all partition logs share a small pool, with group commit ([`flush`]).
+//!   on a network thread, and the others on the pools of their log directory ([`disk_jobs`]).
+//! - The flushes of a log directory share a small pool, with group commit ([`flush`]).
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
 //! - Large Metadata responses and metadata snapshots are built on a pool ([`pools`]).
 //! - Jobs on remote storage run on threads of their own ([`remote`](crate::remote)).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
-//!
-//! The thread passes the reports of its inline jobs straight back to the core, and repeats this until it has no work
-//! left.
 
 mod check;
 mod clock;
 mod coalescer;
+mod disk_jobs;
 mod execute;
 mod flush;
 mod holds;
@@ -53,11 +51,12 @@ use ottla_runtime::Inbox;
 use ottla_runtime::disk::{LogQueues, Queued};
 use ottla_storage::LogManager;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 
 use crate::histogram::Histogram;
 use crate::peers::{PeerError, Peers};
 use crate::remote::Remote;
+use crate::workers;
 use coalescer::Coalescer;
 use flush::Flusher;
 use holds::Holds;
@@ -127,6 +126,8 @@ pub struct Driver {
     housekeeper: Housekeeper,
     pools: Pools,
     congestion: Congestion,
+    /// Limits the network threads that run disk jobs to half of them, so that a hung disk cannot block them all.
+    inline_permits: Semaphore,
     /// The number of jobs in all log queues.
     queued_jobs: CachePadded<AtomicUsize>,
     peers: Peers,
@@ -153,9 +154,6 @@ impl fmt::Debug for Driver {
     }
 }
 
-/// The number of steps after which `step_bounded` offloads busy log queues to the pool.
-const MAX_BOUNDED_STEPS: usize = 8;
-
 impl Driver {
     /// Creates a driver, whose first input must be [`Input::Start`]. Its background tasks run on `runtime` until the
     /// runtime shuts down.
@@ -179,6 +177,7 @@ impl Driver {
         };
         let driver = Arc::new(Self {
             inbox: Inbox::new(core),
+            pools: Pools::new(cores, storage.log_dir_count(), runtime),
             storage,
             remote: OnceLock::new(),
             clock,
@@ -186,8 +185,8 @@ impl Driver {
             schema_validator: OnceLock::new(),
             flusher: Flusher::default(),
             housekeeper: Housekeeper::default(),
-            pools: Pools::new(cores, runtime),
             congestion: Congestion::default(),
+            inline_permits: Semaphore::new(workers::count(cores) / 2),
             queued_jobs: CachePadded::default(),
             peers,
             security_sink: OnceLock::new(),
@@ -278,9 +277,9 @@ impl Driver {
         self.inspect(|core| core.holds)
     }
 
-    /// Returns the thread pools.
+    /// Returns the thread pools. Those of different log directories have the same names.
     pub(crate) fn pools(&self) -> impl Iterator<Item = &Pool> {
-        self.pools.all().into_iter()
+        self.pools.all()
     }
 
     /// Returns the durations of the flushes that the core has requested.
@@ -387,13 +386,6 @@ impl Driver {
         self.run();
     }
 
-    /// Like [`step`](Self::step), but offloads log queues that stay busy to the pool. Use this on threads that have
-    /// other work to do.
-    fn step_bounded(self: &Arc<Self>, inputs: impl IntoIterator<Item = Input>) {
-        self.inbox.push(inputs.into_iter().map(InboxEntry::Input));
-        self.run_steps(MAX_BOUNDED_STEPS);
-    }
-
     /// Steps the core with requests from one connection, in order.
     pub fn submit(self: &Arc<Self>, requests: impl IntoIterator<Item = (Box<Request>, Box<dyn Responder>)>) {
         self.enqueue(requests);
@@ -434,31 +426,19 @@ impl Driver {
 
     /// Steps the core until all of this thread's effects are executed or handed to another thread.
     fn run(self: &Arc<Self>) {
-        self.run_steps(usize::MAX);
+        self.run_with(Vec::new(), Work::default());
     }
 
-    /// Like [`run`](Self::run), but offloads non-empty log queues to the pool after `limit` steps.
-    fn run_steps(self: &Arc<Self>, limit: usize) {
-        // Reset the coalescer before reading the inbox, so that later requests schedule their own step instead of
-        // relying on this thread, which may soon block on the disk.
+    /// Like [`run`](Self::run), for a thread with `reports` of the log queues in `work`. It keeps those queues until
+    /// the reports are in the inbox. Otherwise another thread could report later jobs first.
+    fn run_with(self: &Arc<Self>, mut reports: Vec<InboxEntry>, mut work: Work) {
+        // Reset the coalescer before reading the inbox, so that later requests schedule their own step.
         self.coalescer.begin_step();
-        let mut work = Work::default();
-        let mut reports = Vec::new();
-        for steps in 1_usize.. {
+        loop {
             self.step_inbox(&mut reports, &mut work);
-            if steps > limit {
-                // Handing the queues over cannot reorder reports, because this thread has already reported every job
-                // that it ran from these queues.
-                self.offload_queues(&mut work.log_queues);
-            }
             self.execute(&mut work, &mut reports);
-            // Keep ownership of a queue until its completed jobs are reported. Otherwise another thread could report
-            // later jobs first.
-            while reports.is_empty() {
-                if work.log_queues.is_empty() {
-                    return;
-                }
-                self.execute(&mut work, &mut reports);
+            if reports.is_empty() {
+                return;
             }
         }
     }

@@ -1,6 +1,8 @@
 //! The driver's thread pools. Each kind of work has its own, so that a backlog of one kind cannot delay another.
+//! Each log directory has its own too, because a disk that hangs keeps every thread that it gets.
 
 use ottla_protocol::log::{DiskJob, LogId};
+use ottla_runtime::disk::FlushGroup;
 use tokio::runtime::Handle;
 
 use super::Pool;
@@ -12,18 +14,27 @@ const FLUSH_THREADS: usize = 16;
 /// One thread for the metadata log's queue, and one for its flush.
 const QUORUM_THREADS: usize = 2;
 
-/// All pools of a node.
+/// The pools of one log directory.
 #[derive(Debug)]
-pub(super) struct Pools {
+struct DiskPools {
     /// Runs the appends and reads that are too slow for a network thread.
     records: Pool,
     /// Runs all other disk jobs, such as opening or deleting thousands of logs.
-    pub(super) jobs: Pool,
+    jobs: Pool,
     /// Flushes partition logs.
-    pub(super) flush: Pool,
+    flush: Pool,
+}
+
+/// All pools of a node.
+#[derive(Debug)]
+pub(super) struct Pools {
+    /// One entry per log directory, unless there is only one.
+    by_log_dir: Vec<DiskPools>,
+    /// For the jobs that may use any log directory.
+    shared: DiskPools,
     /// Runs the jobs and flushes of the metadata log. If they queued behind partition jobs on a saturated disk, they
     /// could wait long enough to cause an election.
-    pub(super) quorum: Pool,
+    quorum: Pool,
     /// Runs compaction, the scrubber, repairs and moves, which take much longer than other disk jobs. This pool has
     /// no limit of its own, because the core limits the number of these jobs.
     cleaning: Pool,
@@ -38,12 +49,16 @@ pub(super) struct Pools {
 }
 
 impl Pools {
-    pub(super) fn new(cores: usize, runtime: &Handle) -> Self {
+    pub(super) fn new(cores: usize, log_dirs: usize, runtime: &Handle) -> Self {
         let pool = |name, limit| Pool::new(name, limit, runtime.clone());
-        Self {
+        let disk_pools = || DiskPools {
             records: pool("records", MIN_JOB_THREADS.max(cores)),
             jobs: pool("jobs", MIN_JOB_THREADS.max(cores)),
             flush: pool("flush", FLUSH_THREADS),
+        };
+        Self {
+            by_log_dir: if log_dirs > 1 { (0..log_dirs).map(|_| disk_pools()).collect() } else { Vec::new() },
+            shared: disk_pools(),
             quorum: pool("quorum", QUORUM_THREADS),
             cleaning: pool("cleaning", Pool::UNLIMITED),
             metadata: pool("metadata", cores / 2),
@@ -54,7 +69,7 @@ impl Pools {
     }
 
     /// Returns the pool for consecutive disk jobs of one log that do not run inline.
-    pub(super) fn for_jobs<'a>(&self, jobs: impl IntoIterator<Item = &'a DiskJob>) -> &Pool {
+    pub(super) fn for_jobs<'a>(&self, jobs: impl IntoIterator<Item = &'a DiskJob>, log_dir: Option<usize>) -> &Pool {
         let is_metadata = |job: &DiskJob| job.ordering_key() == Some(LogId::METADATA);
         let is_traffic = |job: &DiskJob| {
             matches!(
@@ -67,15 +82,28 @@ impl Pools {
             )
         };
         match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {
-            None => &self.records,
+            None => &self.of(log_dir).records,
             Some(job) if is_metadata(job) => &self.quorum,
             Some(DiskJob::Clean(_) | DiskJob::Scrub(_) | DiskJob::Repair(_) | DiskJob::Move(_)) => &self.cleaning,
-            Some(_) => &self.jobs,
+            Some(_) => &self.of(log_dir).jobs,
         }
     }
 
-    pub(super) const fn all(&self) -> [&Pool; 9] {
-        let Self { records, jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks } = self;
-        [records, jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks]
+    pub(super) fn for_flush(&self, group: FlushGroup, log_dir: Option<usize>) -> &Pool {
+        if group == FlushGroup::METADATA { &self.quorum } else { &self.of(log_dir).flush }
+    }
+
+    pub(super) const fn for_housekeeping(&self) -> &Pool {
+        &self.shared.jobs
+    }
+
+    fn of(&self, log_dir: Option<usize>) -> &DiskPools {
+        log_dir.and_then(|index| self.by_log_dir.get(index)).unwrap_or(&self.shared)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Pool> {
+        let Self { by_log_dir, shared, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks } = self;
+        let for_disks = by_log_dir.iter().chain([shared]).flat_map(|it| [&it.records, &it.jobs, &it.flush]);
+        for_disks.chain([quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks])
     }
 }

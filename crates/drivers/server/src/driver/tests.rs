@@ -1,5 +1,7 @@
 #![allow(clippy::wildcard_enum_match_arm, reason = "a script handles only the inputs that its test needs")]
 
+mod hung_disk;
+
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
@@ -49,9 +51,16 @@ impl<F: FnMut(&Input, &mut Effects, &mut Option<Mono>) + Send> StateMachine for 
 fn drive(
     handler: impl FnMut(&Input, &mut Effects, &mut Option<Mono>) + Send + 'static,
 ) -> (Arc<Driver>, Receiver<Input>) {
-    let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1));
+    drive_on(Arc::new(MemDisk::new(1)), &["/data"], handler)
+}
+
+fn drive_on(
+    disk: Arc<dyn Disk>,
+    log_dirs: &[&str],
+    handler: impl FnMut(&Input, &mut Effects, &mut Option<Mono>) + Send + 'static,
+) -> (Arc<Driver>, Receiver<Input>) {
     let setup = LogManagerConfig {
-        log_dirs: vec!["/data".into()],
+        log_dirs: log_dirs.iter().map(Into::into).collect(),
         metadata_log_dir: None,
         node_id: NodeId::new(1),
         cluster_id: None,
@@ -97,10 +106,14 @@ fn batch(codec: Compression, value: &[u8]) -> Bytes {
 }
 
 fn append(offset: i64) -> Effect {
+    append_to(LOG, offset)
+}
+
+fn append_to(log: LogId, offset: i64) -> Effect {
     let bytes = batch(Compression::None, b"v");
     let summary = BatchView::parse(&bytes).unwrap().to_summary().unwrap();
     let pending = PendingBatch { bytes, summary, base_offset: Offset::new(offset), leader_epoch: LeaderEpoch::new(0) };
-    Effect::Disk(DiskJob::Append(LogWrite { log: LOG, batches: vec![pending], now: Timestamp::new(1) }))
+    Effect::Disk(DiskJob::Append(LogWrite { log, batches: vec![pending], now: Timestamp::new(1) }))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

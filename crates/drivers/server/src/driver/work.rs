@@ -8,7 +8,6 @@ use ottla_protocol::log::{DiskJob, Ticket};
 use ottla_protocol::remote::RemoteJob;
 use ottla_runtime::disk::LogQueue;
 
-use super::job::InlineBudget;
 use super::{NodeState, Responder};
 use crate::peers::Queue;
 
@@ -33,8 +32,6 @@ pub(super) struct Work {
     pub(super) calls: Vec<Arc<Queue>>,
     /// The log queues that this thread owns.
     pub(super) log_queues: Vec<Arc<LogQueue>>,
-    /// Limits this thread's inline jobs.
-    pub(super) inline_budget: InlineBudget,
     /// The node's new state, if it changed.
     pub(super) state: Option<NodeState>,
 }

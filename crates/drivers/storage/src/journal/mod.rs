@@ -449,9 +449,9 @@ impl Journal {
         Ok(file)
     }
 
-    /// Returns whether [`Journal::drain_idle`] has work to do.
+    /// Returns whether [`Journal::drain_idle`] may have work to do. Never waits for a write to the journal.
     pub(crate) fn needs_housekeeping(&self) -> bool {
-        let state = self.state.lock();
+        let Some(state) = self.state.try_lock() else { return true };
         matches!(state.lifecycle, Lifecycle::Unavailable)
             || state.files.iter().flatten().any(|tail| tail.end().is_some())
     }

@@ -69,6 +69,34 @@ impl LogManager {
         })
     }
 
+    /// Returns the number of log directories, including that of the metadata log.
+    #[must_use]
+    pub fn log_dir_count(&self) -> usize {
+        self.log_dirs.len()
+    }
+
+    /// Returns the index of the only log directory that a job may wait for, or `None` if it may wait for several. The
+    /// index is below [`Self::log_dir_count`].
+    #[must_use]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other jobs are ordered with those of their log")]
+    pub fn log_dir_of(&self, job: &DiskJob) -> Option<usize> {
+        if self.log_dirs.len() == 1 {
+            return Some(0);
+        }
+        let index_of = |id| self.log_dirs.iter().position(|log_dir| log_dir.id == id);
+        let of_log = |log| index_of(self.logs.read().get(&log)?.0.id);
+        match job {
+            DiskJob::Open(open) => of_log(open.log).or_else(|| index_of(open.log_dir?)),
+            DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) => {
+                let first = of_log(reads.first()?.log)?;
+                reads.iter().all(|read| of_log(read.log) == Some(first)).then_some(first)
+            }
+            DiskJob::FindOffset { log, .. } => of_log(*log),
+            DiskJob::FindUpload(_, query) => of_log(query.log),
+            job => of_log(job.ordering_key()?),
+        }
+    }
+
     fn read_up_to(&self, reads: &[LogRead], max_bytes: u64, to: Destination) -> Vec<Result<ReadSlice, StorageError>> {
         let mut total_bytes = 0;
         let mut results = Vec::new();

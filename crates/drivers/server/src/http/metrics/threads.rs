@@ -1,6 +1,11 @@
 //! Metrics of the core lock, the thread pools and flushes.
 
+use std::collections::BTreeMap;
+use std::ops::AddAssign;
+
 use super::definition::{Metric, counter, gauge, histogram};
+use super::scrape::Scrape;
+use crate::driver::Pool;
 
 pub(super) const METRICS: &[Metric] = &[
     counter(
@@ -14,16 +19,14 @@ pub(super) const METRICS: &[Metric] = &[
         |s, out| out.value(s.node.driver.holds().longest()),
     ),
     counter("ottla_thread_pool_busy_seconds_total", "Time that the threads of a pool have spent on tasks", |s, out| {
-        for pool in s.node.driver.pools() {
-            out.labeled(&[&pool.name()], pool.busy_time());
+        for (name, busy_time) in sum_by_name(s, |pool| Some(pool.busy_time())) {
+            out.labeled(&[&name], busy_time);
         }
     })
     .labels(&["pool"]),
     gauge("ottla_thread_pool_threads", "Maximum number of threads of a pool; no sample if unlimited", |s, out| {
-        for pool in s.node.driver.pools() {
-            if let Some(limit) = pool.limit() {
-                out.labeled(&[&pool.name()], limit);
-            }
+        for (name, limit) in sum_by_name(s, Pool::limit) {
+            out.labeled(&[&name], limit);
         }
     })
     .labels(&["pool"]),
@@ -34,3 +37,14 @@ pub(super) const METRICS: &[Metric] = &[
     )
     .jmx("kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs"),
 ];
+
+/// Adds up the values of the pools with the same name, of which each log directory has its own.
+fn sum_by_name<T: Default + AddAssign>(scrape: &Scrape, value_of: fn(&Pool) -> Option<T>) -> BTreeMap<&'static str, T> {
+    let mut sums: BTreeMap<&str, T> = BTreeMap::new();
+    for pool in scrape.node.driver.pools() {
+        if let Some(value) = value_of(pool) {
+            *sums.entry(pool.name()).or_default() += value;
+        }
+    }
+    sums
+}

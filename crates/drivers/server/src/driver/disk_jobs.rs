@@ -1,0 +1,142 @@
+//! Runs disk jobs so that a disk that hangs blocks only the jobs of its own log directory.
+//!
+//! Any thread may step the core: a connection's task, the timer's, or a pool thread of another disk. So that thread
+//! never waits for a disk itself. Slow jobs go to the pools of their log directory. Cheap ones run *inline*: in a task
+//! of their own, which tokio polls next on the same network thread, without a context switch.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ottla_engine::Input;
+use ottla_protocol::log::DiskJob;
+use ottla_runtime::disk::LogQueue;
+
+use super::job::{self, InlineBudget};
+use super::work::Work;
+use super::{Driver, InboxEntry, Pool};
+
+/// Jobs that one thread runs in order.
+struct Batch {
+    jobs: VecDeque<DiskJob>,
+    /// The queue that they were taken from, if they are ordered. The thread owns it until the jobs are reported.
+    log_queue: Option<Arc<LogQueue>>,
+    /// The index of their log directory, if they have only one.
+    log_dir: Option<usize>,
+}
+
+impl Driver {
+    /// Starts the unordered jobs of a step, and those in the log queues that this thread owns.
+    pub(super) fn start_disk_jobs(self: &Arc<Self>, work: &mut Work) {
+        let disk = self.congestion.state(self.clock.mono());
+        let mut budget = InlineBudget::default();
+        let mut inline = Vec::new();
+        let ordered = work.log_queues.drain(..).filter_map(|log_queue| self.next_batch(log_queue));
+        let unordered = work.jobs.drain(..).map(|job| self.batch_of(VecDeque::from([job]), None));
+        for batch in ordered.chain(unordered) {
+            if budget.admit(&batch.jobs, disk) {
+                inline.push(batch);
+            } else {
+                self.run_on_pool(batch);
+            }
+        }
+        while let Some(log_dir) = inline.first().map(|batch| batch.log_dir) {
+            let others = inline.extract_if(.., |batch| batch.log_dir != log_dir).collect();
+            let batches = std::mem::replace(&mut inline, others);
+            let driver = Arc::clone(self);
+            self.runtime.spawn(async move { driver.run_inline(batches) });
+        }
+    }
+
+    /// Takes the next jobs of a log queue that may wait for the disk, and runs any others right away. Returns `None`,
+    /// and gives up the queue, once it is empty.
+    fn next_batch(self: &Arc<Self>, log_queue: Arc<LogQueue>) -> Option<Batch> {
+        loop {
+            let jobs = log_queue.take()?;
+            self.queued_jobs.fetch_sub(jobs.len(), Ordering::Relaxed);
+            if !jobs.iter().all(job::is_in_memory) {
+                return Some(self.batch_of(jobs, Some(log_queue)));
+            }
+            let reports = self.execute_jobs(jobs);
+            debug_assert!(reports.is_empty(), "a job in memory has no report");
+        }
+    }
+
+    fn batch_of(&self, jobs: VecDeque<DiskJob>, log_queue: Option<Arc<LogQueue>>) -> Batch {
+        let log_dir = jobs.front().and_then(|job| self.storage.log_dir_of(job));
+        Batch { jobs, log_queue, log_dir }
+    }
+
+    /// Runs the batches of one log directory on this network thread, unless too few others would remain.
+    ///
+    /// The task must do nothing else first. A task that it wakes could run only on this thread, and so would hang too.
+    fn run_inline(self: &Arc<Self>, batches: Vec<Batch>) {
+        let Ok(permit) = self.inline_permits.try_acquire() else {
+            return batches.into_iter().for_each(|batch| self.run_on_pool(batch));
+        };
+        let mut work = Work::default();
+        let mut reports = Vec::new();
+        for batch in batches {
+            let results = batch.jobs.into_iter().filter_map(|job| self.execute_job(job));
+            reports.extend(results.map(InboxEntry::Input));
+            work.log_queues.extend(batch.log_queue);
+        }
+        drop(permit);
+        self.housekeeper.schedule_if_needed(&self.storage);
+        self.run_with(reports, work);
+    }
+
+    /// Runs a batch on a pool thread, and then its log queue's further jobs until the queue is empty. The log gives up
+    /// its thread whenever other tasks are waiting, so that a few busy logs cannot occupy the whole pool.
+    fn run_on_pool(self: &Arc<Self>, mut batch: Batch) {
+        let driver = Arc::clone(self);
+        self.pool_for(&batch).run(move || {
+            let pool = driver.pool_for(&batch);
+            loop {
+                driver.step(driver.execute_jobs(batch.jobs));
+                let Some(next) = batch.log_queue.and_then(|log_queue| driver.next_batch(log_queue)) else { return };
+                if pool.queued() > 0 || !std::ptr::eq(pool, driver.pool_for(&next)) {
+                    return driver.run_on_pool(next);
+                }
+                batch = next;
+            }
+        });
+    }
+
+    fn pool_for(&self, batch: &Batch) -> &Pool {
+        self.pools.for_jobs(&batch.jobs, batch.log_dir)
+    }
+
+    fn execute_jobs(self: &Arc<Self>, jobs: VecDeque<DiskJob>) -> Vec<Input> {
+        let reports = jobs.into_iter().filter_map(|job| self.execute_job(job)).collect();
+        self.housekeeper.schedule_if_needed(&self.storage);
+        reports
+    }
+
+    fn execute_job(self: &Arc<Self>, job: DiskJob) -> Option<Input> {
+        if let DiskJob::Flush(log, up_to) = job {
+            // The log queue has already ordered the flush after the appends it must cover, so the flush need not block
+            // the queue.
+            self.flusher.request(self, log, up_to);
+            return None;
+        }
+        // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
+        // too, and are reported after the node's first job, which opens the metadata log.
+        let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_));
+        let append_started = matches!(job, DiskJob::Append(_)).then(|| self.clock.mono());
+        let report = self.storage.execute(job);
+        if let Some(started) = append_started {
+            self.congestion.on_append(started, self.clock.mono());
+        }
+        if may_add_strays {
+            for path in self.storage.take_new_strays() {
+                tracing::warn!(
+                    path = %path.display(),
+                    "found a stray log, which is not served but uses disk space; delete the directory if its records \
+                     are not needed"
+                );
+            }
+        }
+        report.map(Input::Disk)
+    }
+}
