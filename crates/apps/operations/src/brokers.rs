@@ -31,6 +31,9 @@ pub struct BrokerSummary {
     pub free_bytes: Option<u64>,
     /// The paths of its log directories that have failed.
     pub offline_log_dirs: Vec<String>,
+    /// The paths of its log directories whose volume has less than a tenth free.
+    #[serde(skip)]
+    pub nearly_full_log_dirs: Vec<String>,
 }
 
 /// Whether a broker is up.
@@ -90,6 +93,11 @@ fn unmeasured(admin: &Admin, metadata: &Metadata) -> Results<NodeId, Vec<LogDir>
     rejected.chain(avoided).collect()
 }
 
+/// Uses the same limit as the alert `OttlaDiskSpaceLow`.
+fn is_nearly_full(dir: &LogDir) -> bool {
+    dir.usable_bytes.zip(dir.total_bytes).is_some_and(|(usable, total)| usable < total / 10)
+}
+
 fn summarize(
     metadata: &Metadata,
     fenced: &[BrokerDescription],
@@ -118,6 +126,8 @@ fn summarize(
                 broker.size_bytes = total(dirs.iter().flat_map(|dir| dir.replica_bytes.values().copied().map(Some)));
                 broker.free_bytes = dirs.iter().filter_map(|dir| dir.usable_bytes).min();
                 broker.offline_log_dirs = dirs.iter().filter(|it| !it.is_online).map(|it| it.path.clone()).collect();
+                let nearly_full = dirs.iter().filter(|it| is_nearly_full(it));
+                broker.nearly_full_log_dirs = nearly_full.map(|it| it.path.clone()).collect();
                 BrokerState::Up
             }
             // A rejection is still a response, so the broker is up.

@@ -141,10 +141,21 @@ impl Snapshot {
             Check::new("log_dirs", Status::Degraded, "failed", log_dirs)
                 .advise("Repair the device, or remove the directory from log.dirs. Then restart the broker."),
         ];
+        checks.extend(self.check_free_space());
         checks.extend(self.check_quorum());
         checks.extend(self.check_partitions());
         checks.extend(self.check_problems());
         checks
+    }
+
+    fn check_free_space(&self) -> Option<Check> {
+        let log_dirs = self
+            .brokers
+            .iter()
+            .flat_map(|it| it.nearly_full_log_dirs.iter().map(|dir| format!("{dir} on broker {}", it.id)));
+        let check = Check::new("free_space", Status::Notice, "more than 90% full", log_dirs)
+            .advise("Enlarge the volume, shorten the retention of large topics, or move replicas away.");
+        (check.status != Status::Ok).then_some(check)
     }
 
     fn check_quorum(&self) -> Option<Check> {
@@ -335,6 +346,16 @@ mod tests {
             let brokers = vec![BrokerSummary { state: BrokerState::Down, replicas, ..Default::default() }];
             assert_eq!(Snapshot { brokers, ..snapshot(1, &[1], &[1]) }.evaluate()[0].status, status);
         }
+    }
+
+    #[test]
+    fn a_disk_is_reported_before_it_is_full() {
+        let brokers = vec![BrokerSummary {
+            state: BrokerState::Up,
+            nearly_full_log_dirs: vec!["/data".into()],
+            ..Default::default()
+        }];
+        assert_eq!(findings(&Snapshot { brokers, ..snapshot(1, &[1], &[1]) }), ["free_space"]);
     }
 
     #[test]
