@@ -69,6 +69,34 @@ pub(crate) const KINDS: &[Kind] = &[
         next_step: "Check the disk. If this lasts, free space in the metadata log directory, and read the node's log.",
     },
     Kind {
+        name: "hung_disk",
+        check: "hung_disks",
+        problem: "has a disk that does not respond",
+        next_step: "Check the device and the kernel's log. Other brokers lead where they can, and the broker returns \
+                    by itself once the disk works.",
+    },
+    Kind {
+        name: "unreachable_broker",
+        check: "broker_links",
+        problem: "cannot be reached by other brokers",
+        next_step: "Check firewalls, DNS and certificates on the way to the broker's advertised address. Other brokers \
+                    lead where they can, and the broker returns by itself once they reach it.",
+    },
+    Kind {
+        name: "slow_broker",
+        check: "slow_brokers",
+        problem: "is much slower than the other brokers",
+        next_step: "Check the broker's disk, CPU limit and outgoing connections. Other brokers lead where they can, \
+                    and the broker returns by itself once it keeps up.",
+    },
+    Kind {
+        name: "stalled_follower",
+        check: "followers",
+        problem: "has a follower that holds writes back",
+        next_step: "Check that follower's disk and CPU, and the link between the two brokers. It is out of the ISR \
+                    where that is safe, and rejoins by itself once it keeps up.",
+    },
+    Kind {
         name: "log_dir_full",
         check: "disk_space",
         problem: "full",

@@ -33,6 +33,8 @@ const NODES: &[(&str, &str)] = &[
     ("log.cleaner.backoff.ms", "1000"),
     ("log.cleaner.dedupe.buffer.size", "100000"),
     ("log.retention.check.interval.ms", "1000"),
+    // The guide teaches how Apache Kafka behaves.
+    ("ottla.stall.failover.enable", "false"),
     ("share.coordinator.state.topic.num.partitions", "1"),
 ];
 

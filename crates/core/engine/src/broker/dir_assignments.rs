@@ -3,6 +3,7 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
@@ -12,6 +13,7 @@ use ottla_protocol::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirs
 use super::channel::Purpose;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
+use crate::interface::peer::MIN_REMAINING_ISR_TAG;
 use crate::metadata::MetadataCause;
 use crate::replica::Replicas;
 
@@ -25,6 +27,15 @@ pub(super) struct Assignment {
     pub(super) directory: Uuid,
     /// Whether to send the assignment again if the controller rejects it.
     pub(super) is_retried: bool,
+    /// The number of live in-sync replicas without which the controller must reject a withdrawal.
+    pub(super) min_remaining: Option<usize>,
+}
+
+impl Assignment {
+    /// Returns the assignment to a real directory.
+    pub(super) const fn to(directory: Uuid) -> Self {
+        Self { directory, is_retried: true, min_remaining: None }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -48,13 +59,20 @@ impl DirAssignments {
         cx: &Context<'_>,
     ) {
         let Some(epoch) = shared.epoch_for(&Purpose::Directories) else { return };
-        let mut directories: OrdMap<Uuid, OrdMap<TopicId, Vec<i32>>> = OrdMap::new();
+        let mut directories: OrdMap<Uuid, OrdMap<TopicId, Vec<PartitionData>>> = OrdMap::new();
         let mut count = 0;
         while count < MAX_ASSIGNMENTS_PER_REQUEST
             && let Some(log) = self.queued.pop_first()
         {
-            let Some(Assignment { directory, is_retried }) = assign(log, &shared.replicas) else { continue };
-            directories.entry(directory).or_default().entry(log.topic_id).or_default().push(log.partition.get());
+            let Some(Assignment { directory, is_retried, min_remaining }) = assign(log, &shared.replicas) else {
+                continue;
+            };
+            let mut partition = PartitionData { partition_index: log.partition.get(), ..Default::default() };
+            if let Some(count) = min_remaining {
+                let field = i32::try_from(count).unwrap_or(i32::MAX).to_be_bytes();
+                partition.unknown_tagged_fields.push(MIN_REMAINING_ISR_TAG, Bytes::copy_from_slice(&field));
+            }
+            directories.entry(directory).or_default().entry(log.topic_id).or_default().push(partition);
             count += 1;
             if is_retried {
                 self.unaccepted.insert(log);
@@ -63,13 +81,8 @@ impl DirAssignments {
         if directories.is_empty() {
             return;
         }
-        let partition = |partition_index| PartitionData { partition_index, ..Default::default() };
-        let topic = |(topic_id, partitions): (TopicId, Vec<i32>)| TopicData {
-            topic_id,
-            partitions: partitions.into_iter().map(partition).collect(),
-            ..Default::default()
-        };
-        let directory = |(id, topics): (Uuid, OrdMap<TopicId, Vec<i32>>)| DirectoryData {
+        let topic = |(topic_id, partitions)| TopicData { topic_id, partitions, ..Default::default() };
+        let directory = |(id, topics): (Uuid, OrdMap<TopicId, Vec<PartitionData>>)| DirectoryData {
             id,
             topics: topics.into_iter().map(topic).collect(),
             ..Default::default()

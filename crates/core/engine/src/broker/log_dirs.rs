@@ -8,7 +8,7 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 
-use crate::config::cordoned;
+use crate::config::{NodeConfig, cordoned};
 use crate::context::Context;
 use crate::interface::event::{Cause, EventKind};
 use crate::replica::{DiskFull, Replicas};
@@ -31,6 +31,7 @@ pub(super) struct LogDirs {
     /// Only a successful append of at least that size marks the directory as writable again. A smaller append can fit
     /// even if no space was freed.
     full: OrdMap<Uuid, u64>,
+    has_filled: bool,
 }
 
 impl LogDirs {
@@ -42,6 +43,21 @@ impl LogDirs {
 
     pub(super) const fn online(&self) -> &OrdSet<Uuid> {
         &self.online
+    }
+
+    /// Returns the path of a directory. One that is not in `log.dirs` is that of the metadata log.
+    pub(super) fn path<'a>(&self, id: Uuid, config: &'a NodeConfig) -> &'a str {
+        let found = self.ids.iter().zip(&config.log_dirs).find(|(it, _)| **it == id);
+        found.map_or(&config.metadata_log_dir, |(_, path)| path)
+    }
+
+    /// Returns whether a directory has filled up since the last call.
+    pub(super) fn take_has_filled(&mut self) -> bool {
+        core::mem::take(&mut self.has_filled)
+    }
+
+    pub(super) fn has_full(&self) -> bool {
+        !self.full.is_empty()
     }
 
     pub(super) fn full(&self) -> impl Iterator<Item = Uuid> {
@@ -100,6 +116,7 @@ impl LogDirs {
             return;
         }
         self.full.insert(log_dir, failed.size_bytes);
+        self.has_filled = true;
         let node = cx.config.node_id;
         cx.events.report(failed.cause, || EventKind::LogDirFull {
             node,

@@ -27,6 +27,7 @@ mod retention;
 mod router;
 mod scrubber;
 mod shared;
+mod stalls;
 #[cfg(test)]
 mod tests;
 mod tiered;

@@ -18,6 +18,8 @@ use crate::replica::{Replicas, RetentionBy};
 const SLICE_REPLICAS: usize = 500;
 /// The delay between two slices. A round visits 10,000 replicas per second.
 const SLICE_INTERVAL_MS: i64 = 50;
+/// The minimum time between two rounds that a full disk causes.
+const EARLY_ROUND_INTERVAL_MS: i64 = 5000;
 
 /// A round that has not visited every replica yet.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +31,9 @@ struct Round {
 #[derive(Debug, Default)]
 pub(super) struct Retention {
     round: Option<Round>,
+    /// When the next slice is due, once the checks have started.
+    due: Option<Mono>,
+    no_early_round_before: Mono,
 }
 
 impl Retention {
@@ -37,13 +42,29 @@ impl Retention {
         self.round.is_none()
     }
 
+    /// Schedules the next slice.
+    pub(super) fn schedule(&mut self, due: Mono, cx: &mut Context<'_>) {
+        self.due = Some(due);
+        cx.timers.set(due, Timer::Retention);
+    }
+
+    /// Starts the next round at once, because a disk has filled up.
+    pub(super) fn start_early(&mut self, replicas: &mut Replicas, log_dirs: &LogDirs, cx: &mut Context<'_>) {
+        let Some(due) = self.due else { return };
+        if self.is_between_rounds() && self.no_early_round_before <= cx.now.mono {
+            self.no_early_round_before = cx.now.mono.plus_ms(EARLY_ROUND_INTERVAL_MS);
+            cx.timers.cancel(due, Timer::Retention);
+            self.on_timer(replicas, log_dirs, cx);
+        }
+    }
+
     /// Applies retention to the next slice of replicas, and schedules the next slice or round.
     pub(super) fn on_timer(&mut self, replicas: &mut Replicas, log_dirs: &LogDirs, cx: &mut Context<'_>) {
         let round = self.round.take();
         let remaining = replicas.iter_after(round.map(|round| round.last_visited));
         let slice: Vec<LogId> = remaining.take(SLICE_REPLICAS).map(|replica| replica.log).collect();
         // A broker with a full disk may be unable to store the metadata that it needs to reach the leaders.
-        let by = if log_dirs.full().next().is_some() { RetentionBy::Replica } else { RetentionBy::Leader };
+        let by = if log_dirs.has_full() { RetentionBy::Replica } else { RetentionBy::Leader };
         for log in &slice {
             apply_as(*log, by, replicas, cx);
         }
@@ -55,7 +76,7 @@ impl Retention {
             }
             None => started_at.plus_ms(cx.config.log_retention_check_interval_ms).max(cx.now.mono.plus_ms(1)),
         };
-        cx.timers.set(due, Timer::Retention);
+        self.schedule(due, cx);
     }
 }
 
@@ -64,7 +85,8 @@ pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
     apply_as(log, RetentionBy::Leader, replicas, cx);
 }
 
-fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx: &mut Context<'_>) {
+/// Like [`apply_to`]. `by` says whose limits a follower applies.
+pub(super) fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx: &mut Context<'_>) {
     let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {

@@ -86,6 +86,10 @@ pub struct ReplicationConfig {
     pub listener: String,
     /// `replica.lag.time.max.ms`.
     pub lag_time_max_ms: i64,
+    /// `ottla.stall.timeout.ms`.
+    pub stall_timeout_ms: i64,
+    /// `ottla.stall.failover.enable`.
+    pub has_stall_failover: bool,
     /// `replica.fetch.max.bytes`: the limit per partition.
     pub fetch_max_bytes: i32,
     /// `replica.fetch.response.max.bytes`.
@@ -193,6 +197,8 @@ impl Reader<'_> {
         ReplicationConfig {
             listener,
             lag_time_max_ms: self.integer("replica.lag.time.max.ms"),
+            stall_timeout_ms: self.integer("ottla.stall.timeout.ms"),
+            has_stall_failover: self.boolean("ottla.stall.failover.enable"),
             fetch_max_bytes: int("replica.fetch.max.bytes"),
             fetch_response_max_bytes: int("replica.fetch.response.max.bytes"),
             fetch_min_bytes: int("replica.fetch.min.bytes"),

@@ -54,6 +54,8 @@ const RECONFIGURABLE: &[&str] = &[
     PURGE_REQUEST,
     "ottla.log.scrub.bytes.per.second",
     "ottla.log.scrub.interval.ms",
+    "ottla.stall.failover.enable",
+    "ottla.stall.timeout.ms",
     "producer.id.expiration.ms",
     "remote.fetch.max.wait.ms",
     "remote.list.offsets.request.timeout.ms",
@@ -91,6 +93,8 @@ impl NodeConfig {
         changed.log_scrub_interval_ms = reader.integer("ottla.log.scrub.interval.ms");
         changed.producer_id_expiration_ms = reader.integer("producer.id.expiration.ms");
         changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
+        changed.replication.has_stall_failover = reader.boolean("ottla.stall.failover.enable");
+        changed.replication.stall_timeout_ms = reader.integer("ottla.stall.timeout.ms");
         changed.replication.leader_throttled_rate = reader.integer("leader.replication.throttled.rate");
         changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
         changed.replication.log_dir_move_rate =

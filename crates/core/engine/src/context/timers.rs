@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     IsrCheck,
     /// Check whether replicas that withdrew from the ISR because of a full disk or a corrupt log can be restored.
     Withdrawals,
+    /// Sample the progress of disk jobs and followers.
+    Stalls,
     /// Resend the ISR proposals whose outcome is unknown.
     IsrRetry,
     /// Resend the log directory assignments that the controller has rejected.

@@ -4,20 +4,26 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::PartitionChangeRecord;
-use ottla_protocol::messages::assign_replicas_to_dirs_request::AssignReplicasToDirsRequest;
+use ottla_protocol::messages::assign_replicas_to_dirs_request::{
+    AssignReplicasToDirsRequest, PartitionData as RequestedPartition,
+};
 use ottla_protocol::messages::assign_replicas_to_dirs_response::{
     AssignReplicasToDirsResponse, DirectoryData, PartitionData, TopicData,
 };
 
 use super::Controller;
 use super::leadership::{RESERVED_DIRECTORY_IDS, UNASSIGNED_DIRECTORY, is_online};
+use crate::interface::peer::MIN_REMAINING_ISR_TAG;
 use crate::metadata::{LOST_DIRECTORY, node_ids_to_wire};
+use crate::primitives::time::Mono;
 
 impl Controller {
     pub(super) fn assign_replicas_to_dirs(
         &mut self,
         request: &AssignReplicasToDirsRequest,
+        now: Mono,
     ) -> AssignReplicasToDirsResponse {
         let node = match self.check_epoch(request.broker_id, request.broker_epoch) {
             Ok(node) => node,
@@ -27,13 +33,15 @@ impl Controller {
         for directory in &request.directories {
             let mut topics = Vec::with_capacity(directory.topics.len());
             for topic in &directory.topics {
-                let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
-                let assign = |partition_index| {
-                    let code = self.assign_replica(node, topic.topic_id, partition_index, directory.id);
+                let assign = |requested: &RequestedPartition| {
+                    let partition_index = requested.partition_index;
+                    let code = self
+                        .check_remaining_isr(node, topic.topic_id, requested, now)
+                        .and_then(|()| self.assign_replica(node, topic.topic_id, partition_index, directory.id));
                     let error_code = code.err().unwrap_or(ErrorCode::None).code();
                     PartitionData { partition_index, error_code, ..Default::default() }
                 };
-                let partitions = indexes.map(assign).collect();
+                let partitions = topic.partitions.iter().map(assign).collect();
                 topics.push(TopicData { topic_id: topic.topic_id, partitions, ..Default::default() });
             }
             directories.push(DirectoryData { id: directory.id, topics, ..Default::default() });
@@ -42,6 +50,28 @@ impl Controller {
         self.remove_from_isrs_in_log_dirs(node, |log_dir| !is_online(log_dir, &log_dirs));
         self.elect_missing_leaders(Some(node));
         AssignReplicasToDirsResponse { directories, ..Default::default() }
+    }
+
+    /// Checks the condition of a withdrawal, if it has one. The broker's view of the ISR may be outdated, and only the
+    /// controller knows which members still send heartbeats.
+    fn check_remaining_isr(
+        &self,
+        node: NodeId,
+        topic_id: TopicId,
+        requested: &RequestedPartition,
+        now: Mono,
+    ) -> Result<(), ErrorCode> {
+        let field = requested.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MIN_REMAINING_ISR_TAG);
+        let Some((_, field)) = field else { return Ok(()) };
+        let min_remaining = field.first_chunk().map(|it| u32::from_be_bytes(*it)).ok_or(ErrorCode::InvalidRequest)?;
+        let log = LogId { topic_id, partition: PartitionId::new(requested.partition_index) };
+        let Some(partition) = self.image.partition(log).filter(|it| it.isr.contains(&node)) else { return Ok(()) };
+        let max_silence_ms = self.config.lifecycle.session_timeout_ms / 2;
+        let is_live = |other: NodeId| {
+            other == self.node() || (self.is_running(other) && !self.sessions.is_silent(other, now, max_silence_ms))
+        };
+        let remaining = partition.isr.iter().filter(|other| **other != node && is_live(**other)).count();
+        if remaining < min_remaining as usize { Err(ErrorCode::EligibleLeadersNotAvailable) } else { Ok(()) }
     }
 
     fn assign_replica(

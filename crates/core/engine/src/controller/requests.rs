@@ -264,7 +264,7 @@ impl Controller {
             ControllerBody::ControllerRegistration(r) => self.register_controller(r).into(),
             ControllerBody::BrokerHeartbeat(r) => self.heartbeat(r, operation).into(),
             ControllerBody::AlterPartition(r) => self.alter_partitions(r).into(),
-            ControllerBody::AssignReplicasToDirs(r) => self.assign_replicas_to_dirs(r).into(),
+            ControllerBody::AssignReplicasToDirs(r) => self.assign_replicas_to_dirs(r, operation.now).into(),
             ControllerBody::AllocateProducerIds(r) => self.allocate_producer_ids(r).into(),
             ControllerBody::ElectLeaders(r) => self.elect_leaders(r, version).into(),
             ControllerBody::AlterPartitionReassignments(r) => self.alter_reassignments(r).into(),

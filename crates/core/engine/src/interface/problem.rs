@@ -5,7 +5,7 @@ use core::ops::Range;
 
 use ottla_protocol::ids::{Offset, Uuid};
 
-use crate::interface::event::PartitionName;
+use crate::interface::event::{PartitionName, Stall, StallKind};
 
 /// A condition of a node that needs attention, or that the node is recovering from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,6 +16,8 @@ pub enum Problem {
     VoterRecovering,
     /// A file of the node's metadata log is damaged, and has not been replaced yet.
     MetadataDamaged,
+    /// A disk, a link or a follower is alive, but holds writes back (ADR 0032).
+    Stall(Stall),
     /// The log directory with this id rejects writes for lack of space.
     LogDirFull(Uuid),
     /// The node leads this partition of an internal topic, but cannot load its groups or transactions.
@@ -97,6 +99,10 @@ impl Problem {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
             Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
             Self::RestoreUnfinished(_) => false,
+            // The partitions that could not be handed over still fail.
+            Self::Stall(stall) => {
+                stall.is_current && matches!(stall.kind, StallKind::HungLogDir | StallKind::Unreachable)
+            }
             // These concern one group. Taking the node out of service would only affect the others too.
             Self::DeadLettersFailing(_) | Self::ShareStateMissing(_) => false,
             // The store is the same for all nodes, so the others would not do better.

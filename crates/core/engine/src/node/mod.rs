@@ -33,6 +33,7 @@ mod standby;
 #[cfg(test)]
 mod tests;
 
+use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -213,9 +214,10 @@ impl Node {
             self.deliver_local_messages(io)?;
             self.route_between_roles(io)?;
         }
-        let (broker, mut cx) = self.broker(io);
-        broker.fetch_from_leaders(&mut cx);
         self.raft.flush(io.effects);
+        let metadata_jobs = self.raft.disk_progress();
+        let (broker, mut cx) = self.broker(io);
+        broker.finish_step(metadata_jobs, &mut cx);
         self.stop_when_idle(io)
     }
 
@@ -280,6 +282,9 @@ impl Node {
                 self.tick_controller(io);
                 let (broker, mut cx) = self.broker(io);
                 broker.tick(&mut cx);
+                if let Some(is_hung) = self.broker.take_metadata_log_verdict() {
+                    self.raft.set_stalled(is_hung && self.config.replication.has_stall_failover, io.now);
+                }
             }
             Input::Stop => {
                 let (broker, mut cx) = self.broker(io);
@@ -391,10 +396,17 @@ impl Node {
     }
 
     /// Completes a requested shutdown once all client requests and pending writes have finished. Unless the whole
-    /// cluster is stopping, a quorum leader first tries to hand over its leadership.
+    /// cluster is stopping, a quorum leader first tries to hand over its leadership. Fails if a disk keeps hanging.
     fn stop_when_idle(&mut self, io: &mut Io<'_>) -> Result<(), Fatal> {
-        let is_idle = self.broker.is_stopping()
-            && self.raft.is_idle()
+        if !self.broker.is_stopping() {
+            return Ok(());
+        }
+        if let Some((path, is_lasting)) = self.broker.hung_log_dir(&self.config) {
+            let reason =
+                format!("{path} hangs, so the shutdown is unclean; the logs will be recovered on the next start");
+            return if is_lasting { Err(Fatal(reason)) } else { Ok(()) };
+        }
+        let is_idle = self.raft.is_idle()
             && self.controller.as_ref().is_none_or(Controller::is_idle)
             && self.broker.is_idle()
             && self.requests.has_no_client_requests();

@@ -3,6 +3,7 @@
 pub(crate) mod api_error;
 pub mod coverage;
 pub(crate) mod deadlines;
+pub(crate) mod disk_progress;
 pub(crate) mod endpoint;
 pub(crate) mod id_map;
 pub(crate) mod random;

@@ -9,7 +9,7 @@ use ottla_protocol::log::LogId;
 use super::Replica;
 use super::progress::Advance;
 use super::state::acks::Completion;
-use super::state::leadership::{FollowerPosition, JoinCondition, Leadership};
+use super::state::leadership::{FollowerPosition, IsrRules, Leadership};
 use super::state::role::IsrOutcome;
 use crate::interface::effect::Effects;
 use crate::interface::event::{Cause, Events};
@@ -83,11 +83,12 @@ impl Replica {
         // Below `min.insync.replicas`, a follower must also catch up with the log end offset, because the high
         // watermark stalls while `acks=1` writes continue. If a follower joined at the high watermark, its node would
         // report ready without having those writes. Restarting the leader would then lose them.
-        let join = JoinCondition { min_end_offset, must_be_caught_up: !self.has_min_isr() };
+        let rules =
+            IsrRules { min_end_offset, must_be_caught_up: !self.has_min_isr(), min_kept_size: self.min_kept_isr() };
         let leader = (self.role.node(), broker_epoch);
         let offsets = self.log_start_offset()..self.log_end_offset();
         let lag_ms = self.role.lag_time_max_ms();
-        let isr = self.role.leadership_mut()?.propose(leader, offsets, join, now.mono, lag_ms)?;
+        let isr = self.role.leadership_mut()?.propose(leader, offsets, rules, now.mono, lag_ms)?;
         let log = self.log;
         let leader_epoch = self.leader_epoch();
         let partition_epoch = self.role.partition_epoch();
@@ -139,7 +140,7 @@ impl Replica {
     }
 
     /// Returns the ISR size that `acks=all` writes need.
-    pub(super) fn min_isr(&self) -> usize {
+    pub(crate) fn min_isr(&self) -> usize {
         (self.config.min_insync_replicas as usize).min(self.replica_count())
     }
 

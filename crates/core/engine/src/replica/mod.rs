@@ -45,6 +45,7 @@ mod remote;
 mod replicas;
 mod report;
 mod restore;
+mod stalls;
 mod state;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -70,6 +71,7 @@ pub(crate) use parked_reads::ParkedReads;
 pub(crate) use progress::{Advance, FetchIsolation};
 pub(crate) use replicas::Replicas;
 pub use report::{LeaderReport, ReplicaReport, ReplicationReport};
+pub(crate) use stalls::ReplicationProgress;
 pub(crate) use state::acks::{Acked, Acks, AppendError, Completion, MarkerSlot, ProduceSlot, Waiter};
 pub(crate) use state::bounds::{Proposer, RetentionBy};
 pub(crate) use state::leadership::{FollowerPosition, Followers, IdleFetch};

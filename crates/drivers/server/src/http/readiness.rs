@@ -2,12 +2,16 @@
 
 use std::sync::Arc;
 
+use ottla_engine::event::StallKind;
 use ottla_engine::node::{CatchUp, CatchUpStatus};
 use ottla_engine::problem::Problem;
 use ottla_protocol::ids::NodeId;
 use parking_lot::Mutex;
 
 use crate::driver::Driver;
+
+/// The problems of the quorum come first, and are at most three. Hung disks follow.
+const MAX_NODE_PROBLEMS: usize = 16;
 
 /// The state that the readiness probe keeps between requests.
 #[derive(Debug)]
@@ -18,8 +22,8 @@ impl Readiness {
         Self(Mutex::new(CatchUp::new(node)))
     }
 
-    /// Checks that the node serves clients, that it takes part in a working quorum, and that its replicas have rejoined
-    /// their ISRs.
+    /// Checks that the node serves clients, that it takes part in a working quorum, that no disk hangs, and that its
+    /// replicas have rejoined their ISRs.
     ///
     /// Damaged records and full disks are ignored. They can affect all nodes at once, and a load balancer would then
     /// cut clients off from the intact partitions too.
@@ -32,10 +36,14 @@ impl Readiness {
             self.0.lock().reset();
             return Err("fenced or shutting down");
         }
-        match driver.problems(1).first() {
-            Some(Problem::NoController) => return Err("no active controller"),
-            Some(Problem::VoterRecovering) => return Err("recovering the metadata log"),
-            Some(_) | None => {}
+        for problem in driver.problems(MAX_NODE_PROBLEMS) {
+            if problem == Problem::NoController {
+                return Err("no active controller");
+            } else if problem == Problem::VoterRecovering {
+                return Err("recovering the metadata log");
+            } else if matches!(problem, Problem::Stall(it) if it.kind == StallKind::HungLogDir && it.is_current) {
+                return Err("a disk hangs");
+            }
         }
         loop {
             let status = driver.with_image(|image| self.0.lock().advance(image));

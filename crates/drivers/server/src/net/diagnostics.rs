@@ -156,6 +156,10 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::NoController => ("no_controller", None, None),
         Problem::VoterRecovering => ("voter_recovering", None, None),
         Problem::MetadataDamaged => ("metadata_damaged", None, None),
+        Problem::Stall(stall) => {
+            let recovery = if stall.is_current { "" } else { "; it has recovered, and returns to service soon" };
+            (stall.kind.name(), None, Some(format!("{}{recovery}", stall.detail)))
+        }
         Problem::LogDirFull(id) => {
             ("log_dir_full", None, net.driver.storage().log_dir_path(*id).map(|path| path.display().to_string()))
         }

@@ -62,6 +62,8 @@ impl Component {
             | EventKind::ReplicaRestored { .. } => Self::Partition,
             EventKind::Metadata(_) => Self::Controller,
             EventKind::UnderMinIsr { .. }
+            | EventKind::StallBegan { .. }
+            | EventKind::StallEnded { .. }
             | EventKind::FetchedRecordsRejected { .. }
             | EventKind::HighWatermarkAdvanced { .. }
             | EventKind::LastStableOffsetAdvanced { .. }

@@ -6,6 +6,7 @@
 //! | idle | some logs still have a disk job pending after a grace period | sends Fetch without them ([`stalls`]) |
 //! | in flight | the leader responds | idle; logs are appended to or truncated |
 //! | in flight | the request fails | idle after a backoff |
+//! | idle | there is nothing to fetch, but the leader may doubt the link | sends a probe ([`probes`]) |
 //!
 //! | partition response | action |
 //! |---|---|
@@ -19,6 +20,7 @@
 //! new leader epoch until it has learned of that epoch itself.
 
 mod partitions;
+mod probes;
 mod responses;
 mod session;
 mod stalls;
@@ -43,6 +45,7 @@ use crate::replica::{FetchPosition, Replicas, Throttle};
 
 pub(super) use responses::LeaderProgress;
 
+use probes::Probes;
 use session::Session;
 use stalls::Stalls;
 
@@ -92,6 +95,7 @@ struct BoundQuery {
 enum InFlight {
     Fetch(CallId),
     ListOffsets(CallId, BoundQuery),
+    Probe(CallId),
 }
 
 /// Fetches a set of partitions from their leader.
@@ -110,6 +114,7 @@ struct Fetcher {
     in_flight: Option<InFlight>,
     backoff: Backoff,
     stalls: Stalls,
+    probes: Probes,
 }
 
 /// All replica fetchers.
@@ -228,7 +233,9 @@ impl Fetchers {
         let Self { by_id, throttle, last_call, .. } = self;
         let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
         while fetcher.queries.pop_if(|query| shared.replicas.get(query.log).is_none()).is_some() {}
-        if fetcher.partitions.is_empty() && fetcher.queries.is_empty() {
+        let may_probe = cx.config.replication.has_stall_failover;
+        let must_probe_link = may_probe && fetcher.probes.is_link_in_doubt() && cx.image.is_active(id.leader);
+        if fetcher.partitions.is_empty() && fetcher.queries.is_empty() && !must_probe_link {
             by_id.remove(&id);
             return;
         }
@@ -248,14 +255,23 @@ impl Fetchers {
             Some(query) => query.to_request(cx.config.node_id, &shared.replicas),
             None => fetcher.next_fetch(id, (cx.config.node_id, epoch), &mut shared.replicas, throttle, cx),
         };
-        let Some(body) = body else { return };
+        let call = CallId { link: Link::Replicas(id.index), number: *last_call + 1 };
+        let (in_flight, body, timeout_ms) = if let Some(body) = body {
+            let in_flight = match fetcher.queries.pop() {
+                Some(query) => InFlight::ListOffsets(call, query),
+                None => InFlight::Fetch(call),
+            };
+            (in_flight, body, cx.config.replication.socket_timeout_ms)
+        } else if (must_probe_link || (may_probe && fetcher.stalls.is_overdue(cx.now.mono)))
+            && fetcher.probes.is_due(id, cx)
+        {
+            (InFlight::Probe(call), probes::request(cx.config.node_id, epoch), cx.config.replication.stall_timeout_ms)
+        } else {
+            return;
+        };
         *last_call += 1;
-        let call = CallId { link: Link::Replicas(id.index), number: *last_call };
-        fetcher.in_flight = Some(match fetcher.queries.pop() {
-            Some(query) => InFlight::ListOffsets(call, query),
-            None => InFlight::Fetch(call),
-        });
-        let timeout_ms = cx.config.replication.socket_timeout_ms;
+        fetcher.in_flight = Some(in_flight);
+        fetcher.probes.on_sent(cx.now.mono);
         cx.effects.push(Effect::Call(Call { id: call, to: listener.to_peer(), timeout_ms, body }.into()));
     }
 }

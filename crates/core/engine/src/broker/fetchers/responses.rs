@@ -37,12 +37,15 @@ impl Fetchers {
         cx: &mut Context<'_>,
     ) -> Option<(FetcherId, FetchResponse)> {
         let matches_id = |in_flight: &InFlight| match in_flight {
-            InFlight::Fetch(sent) | InFlight::ListOffsets(sent, _) => *sent == call,
+            InFlight::Fetch(sent) | InFlight::ListOffsets(sent, _) | InFlight::Probe(sent) => *sent == call,
         };
         let (&id, fetcher) = self.by_id.iter_mut().find(|(_, it)| it.in_flight.as_ref().is_some_and(matches_id))?;
         cx.events.set_cause(Cause::Leader(id.leader));
         self.due.insert(id);
+        fetcher.probes.on_result(response.is_some(), cx);
         match (fetcher.in_flight.take(), response) {
+            // A probe is not part of the session.
+            (Some(InFlight::Probe(_)), _) => {}
             (Some(InFlight::Fetch(_)), Some(ResponseBody::Fetch(response))) => {
                 return fetcher.on_fetch_response(&response, cx).then_some((id, response));
             }

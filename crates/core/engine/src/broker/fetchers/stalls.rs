@@ -53,6 +53,11 @@ impl Stalls {
         !self.busy.is_empty() && now < *self.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS))
     }
 
+    /// Returns whether a pending job has outlasted the grace period.
+    pub(super) fn is_overdue(&self, now: Mono) -> bool {
+        !self.since.is_empty() || (!self.busy.is_empty() && self.grace_deadline.is_some_and(|at| at <= now))
+    }
+
     /// Returns the deadline of the timer to set for the end of the grace period, or `None` if an earlier timer is
     /// pending. Setting a timer for every fetch would wake the node thousands of times per second.
     pub(super) fn next_timer(&mut self, now: Mono) -> Option<Mono> {

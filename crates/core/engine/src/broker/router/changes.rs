@@ -9,13 +9,13 @@ use ottla_protocol::log::{DiskJob, LogId};
 
 use super::Broker;
 use crate::broker::shared::BrokerState;
-use crate::broker::tiered;
+use crate::broker::{retention, tiered};
 use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::interface::effect::{Effect, SecurityChange};
 use crate::interface::event::{Cause, EventKind};
 use crate::metadata::{Change, HostedPartition, TopicConfigs};
-use crate::replica::Advance;
+use crate::replica::{Advance, RetentionBy};
 
 impl Broker {
     /// Applies one metadata change. Changes to replicas are ignored until the broker is registered. Nothing is missed,
@@ -90,6 +90,9 @@ impl Broker {
         let log = hosted.log;
         let Some(replica) = self.shared.replicas.get(log) else { return self.open(slice::from_ref(hosted), cx) };
         let previous = (replica.leader(), replica.leader_epoch());
+        if let Some(leader) = replica.evicting_leader(hosted) {
+            self.stalls.on_evicted(log, leader);
+        }
         if hosted.leader.is_some_and(|leader| leader != cx.config.node_id) && self.logs.clear_log_dir_missing(log) {
             self.shared.replicas.remove(log);
             return self.open(slice::from_ref(hosted), cx);
@@ -140,6 +143,7 @@ impl Broker {
     /// Updates a follower's ISR eligibility after its broker was registered, fenced or unfenced, began a controlled
     /// shutdown, or reported a failed log directory.
     fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        self.stalls.on_broker_changed(node, cx);
         let led: Vec<LogId> = self.shared.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
         for log in led {
             self.with_replica_metadata(log, cx, |replica, done, cx| {
@@ -197,6 +201,10 @@ impl Broker {
                 self.reject_if_tiered(log, cx);
                 self.remote.touch(log);
                 self.cleaner.schedule(log, &self.shared.replicas, cx);
+                // An operator may have shortened the retention to free the disk.
+                if self.log_dirs.has_full() {
+                    retention::apply_as(log, RetentionBy::Replica, &mut self.shared.replicas, cx);
+                }
                 // A lower `min.insync.replicas` may let the high watermark advance.
                 self.maybe_advance_high_watermark(log, cx);
             }

@@ -8,6 +8,7 @@ mod remote;
 mod reports;
 mod requests;
 mod responses;
+mod stalls;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -37,6 +38,7 @@ use super::repairs::Repairs;
 use super::retention::Retention;
 use super::scrubber::Scrubber;
 use super::shared::Shared;
+use super::stalls::Stalls;
 use super::warning_limiter::WarningLimiter;
 use super::withdrawals::{WithdrawalHandle, Withdrawals};
 use crate::config::NodeConfig;
@@ -49,6 +51,7 @@ use crate::partitions::fetch::Fetches;
 use crate::partitions::produce::Produces;
 use crate::partitions::query::Queries;
 use crate::partitions::share::Shares;
+use crate::primitives::disk_progress::DiskProgress;
 use crate::primitives::time::Mono;
 use crate::replica::Replica;
 
@@ -74,6 +77,7 @@ pub(crate) struct Broker {
     // Replication.
     fetchers: Fetchers,
     isr: IsrProposals,
+    stalls: Stalls,
     withdrawals: Withdrawals,
     dir_assignments: DirAssignments,
     // Storage.
@@ -109,6 +113,7 @@ impl Broker {
             persister: Persister::default(),
             fetchers: Fetchers::default(),
             isr: IsrProposals::default(),
+            stalls: Stalls::default(),
             withdrawals: Withdrawals::default(),
             dir_assignments: DirAssignments::default(),
             logs: Logs::default(),
@@ -208,6 +213,7 @@ impl Broker {
                 Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
                 Timer::IsrCheck => self.maybe_shrink_isr(cx),
                 Timer::Withdrawals => self.withdrawals().check(cx),
+                Timer::Stalls => self.check_stalls(cx),
                 Timer::DirAssignmentRetry => {
                     self.dir_assignments.queue_unaccepted();
                     self.withdrawals().send_assignments(cx);
@@ -258,10 +264,18 @@ impl Broker {
         self.flush_remote(cx);
     }
 
-    /// Sends the next request of every fetcher that is ready. Called at the end of a step.
-    pub(crate) fn fetch_from_leaders(&mut self, cx: &mut Context<'_>) {
+    /// Sends the next request of every fetcher that is ready, and starts the checks that the step calls for.
+    /// `metadata_jobs` is the state of the metadata log's disk jobs.
+    pub(crate) fn finish_step(&mut self, metadata_jobs: Option<[DiskProgress; 2]>, cx: &mut Context<'_>) {
+        if self.log_dirs.take_has_filled() && !self.is_stopping() {
+            self.retention.start_early(&mut self.shared.replicas, &self.log_dirs, cx);
+        }
         self.propagate_replica_changes();
         self.fetchers.send_requests(&mut self.shared, cx);
+        if let Some(jobs) = metadata_jobs {
+            self.stalls.on_metadata_progress(jobs);
+        }
+        self.stalls.schedule(self.fetches.has_reads_in_flight(), cx);
     }
 
     fn maybe_shrink_isr(&mut self, cx: &mut Context<'_>) {

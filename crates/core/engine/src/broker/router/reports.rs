@@ -58,6 +58,7 @@ impl Broker {
             DiskReport::Appended(log, result) => self.on_appended(log, result, cx),
             DiskReport::Flushed(log, result) => self.on_flushed(log, result, cx),
             DiskReport::Read(ticket, results) => {
+                self.stalls.on_read_done(ticket);
                 errors = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
                 if self.shares.is_reading(ticket) {
                     self.shares.on_read_done(ticket, results, &self.shared.replicas, cx);
@@ -91,6 +92,7 @@ impl Broker {
             DiskReport::Repaired(_, result) => self.on_repaired(result, cx),
             DiskReport::Moved(log, result) => self.on_moved(log, &result, cx),
             DiskReport::Deleted(log, result) => {
+                self.stalls.on_log_deleted();
                 if let Some(abandoned) = self.logs.on_deleted(log, &self.shared.replicas, cx) {
                     self.finish_opening(abandoned, cx);
                 }

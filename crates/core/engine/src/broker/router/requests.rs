@@ -140,7 +140,10 @@ impl Broker {
     /// Serves a Fetch from a consumer or follower. A follower's fetch also updates its replication progress.
     fn fetch(&mut self, request: &Request, body: FetchRequest, cx: &mut Context<'_>) {
         self.propagate_replica_changes();
-        if let Some(id) = self.fetches.begin(request, body, cx) {
+        if let Some((id, follower)) = self.fetches.begin(request, body, cx) {
+            if let Some(follower) = follower {
+                self.stalls.on_follower_fetch(follower);
+            }
             self.serve_fetch(id, cx);
         }
     }

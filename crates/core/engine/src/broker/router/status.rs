@@ -96,9 +96,11 @@ impl Broker {
     pub(crate) fn problems(&self) -> impl Iterator<Item = Problem> {
         let offline =
             self.logs.offline().filter_map(|log| Some((log, self.shared.replicas.get(log)?.offline_reason()?)));
-        self.log_dirs
-            .full()
-            .map(Problem::LogDirFull)
+        self.stalls
+            .findings()
+            .cloned()
+            .map(Problem::Stall)
+            .chain(self.log_dirs.full().map(Problem::LogDirFull))
             .chain(self.describe(self.coordinators.failed_shards()).map(Problem::CoordinatorFailed))
             .chain(self.describe(offline).map(Problem::ReplicaOffline))
             .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))

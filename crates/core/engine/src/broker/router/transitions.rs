@@ -119,7 +119,7 @@ impl Broker {
             BrokerState::Serving => {
                 let now = cx.now.mono;
                 let first_at = |interval_ms: i64| now.plus_ms(interval_ms.min(INITIAL_TASK_DELAY_MS));
-                cx.timers.set(first_at(cx.config.log_retention_check_interval_ms), Timer::Retention);
+                self.retention.schedule(first_at(cx.config.log_retention_check_interval_ms), cx);
                 self.scrubber.start(first_at(cx.config.log_scrub_interval_ms), &self.shared, cx);
                 cx.effects.push(Effect::Ready);
             }

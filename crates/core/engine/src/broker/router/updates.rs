@@ -133,6 +133,7 @@ impl Broker {
             self.fetchers.on_replica_changed(log);
             self.isr.on_replica_changed(log, &self.shared.replicas);
             self.logs.on_replica_changed(log, &self.shared.replicas);
+            self.stalls.on_replica_changed(log, &self.shared);
         }
         while let Some(fetch) = self.fetches.pop_idle_fetch() {
             self.shared.replicas.record_idle_fetch(fetch);

@@ -57,12 +57,10 @@ fn withdrawn_follower_deletes_the_records_that_its_leader_has_deleted() {
 }
 
 #[test]
-fn in_sync_follower_with_a_full_disk_applies_retention_by_itself() {
-    let mut f = Fixture::unopened(&[2, 1], &[("log.retention.check.interval.ms", "1000")]);
-    f.opened();
+fn in_sync_follower_with_a_full_disk_applies_retention_by_itself_and_at_once() {
+    let mut f = Fixture::new(&[2, 1]);
     assert_eq!(f.cluster.node.alter_topic_config("orders", "min.insync.replicas", Some("2")), 0);
     fail_append(&mut f);
-    f.cluster.node.advance_with_ticks(1000);
     assert_eq!(f.cluster.state("orders", 0).1, [2, 1]);
     assert!(
         f.has_job(|job| matches!(job, DiskJob::ApplyRetention { limits, .. } if limits.log_start_offset.get() == 10))

@@ -1,4 +1,4 @@
-//! Withdraws a replica from its partition while its disk is full or its log is corrupt, and restores it afterwards.
+//! Withdraws a replica from its partition while it is unusable, and restores it afterwards.
 //!
 //! A leader cannot remove itself from the ISR with AlterPartition. Instead the broker assigns the replica to the `LOST`
 //! directory (AssignReplicasToDirs, KIP-858). The controller then removes the replica from the ISR and elects another
@@ -12,6 +12,8 @@
 //! | `AwaitingSpace` | the disk has free space, or the partition has no leader | `Restoring` |
 //! | none | a leader's repair takes long, and `min.insync.replicas` other replicas are in sync | `Repairing` |
 //! | `Repairing` | the repair ends, no replica can help, the request fails, or there is no leader | `Restoring` |
+//! | none | a leader hangs, is slow or is unreachable ([`stalls`](super::stalls)) | `Stalled` |
+//! | `Stalled` | the stall has ended, or the partition needs the replica | `Restoring` |
 //! | none | a replica goes offline because its log is corrupt or it has violated an invariant | `Corrupt` |
 //! | `Corrupt` | the controller has accepted, and another replica leads | `Replacing`; the log is kept as a stray |
 //! | `Replacing` | an empty log is open | `Refetching` |
@@ -30,6 +32,7 @@ use ottla_protocol::log::{LogId, Ticket};
 use super::dir_assignments::Assignment;
 use super::tiered;
 use crate::context::Context;
+use crate::interface::event::StallKind;
 use crate::metadata::LOST_DIRECTORY;
 use crate::replica::Replicas;
 
@@ -41,6 +44,7 @@ pub(super) enum Reason {
     DiskFull,
     Damaged,
     Corrupt,
+    Stalled,
 }
 
 impl Reason {
@@ -52,6 +56,10 @@ impl Reason {
             Self::Damaged => {
                 "The log is damaged, so another in-sync replica takes over. This replica rejoins when it has been \
                  repaired."
+            }
+            Self::Stalled => {
+                "This broker has a stall, so another in-sync replica takes over. This replica rejoins when the stall \
+                 has ended."
             }
             Self::Corrupt => {
                 "The log is corrupt. It is kept as a -stray directory and replicated again from the leader."
@@ -73,6 +81,12 @@ enum State {
         is_accepted: bool,
     },
     Corrupt {
+        is_accepted: bool,
+    },
+    /// The controller must reject the withdrawal unless `min_remaining` live in-sync replicas remain.
+    Stalled {
+        kind: StallKind,
+        min_remaining: usize,
         is_accepted: bool,
     },
     Replacing,
@@ -105,20 +119,28 @@ impl Withdrawals {
     /// replica if the metadata has a different one.
     fn assignment(&self, log: LogId, moved: Option<Uuid>, replicas: &Replicas, cx: &Context<'_>) -> Option<Assignment> {
         let replica = replicas.get(log);
+        if let Some(State::Stalled { min_remaining, .. }) = self.states.get(&log) {
+            return Some(Assignment {
+                directory: LOST_DIRECTORY,
+                is_retried: true,
+                min_remaining: Some(*min_remaining),
+            });
+        }
         let is_withdrawn = self.is_withdrawn(log);
         if is_withdrawn || replica.is_some_and(|replica| tiered::must_withdraw(replica, cx)) {
             // The periodic check decides whether to retry a withdrawal.
-            return Some(Assignment { directory: LOST_DIRECTORY, is_retried: !is_withdrawn || moved.is_some() });
+            let is_retried = !is_withdrawn || moved.is_some();
+            return Some(Assignment { directory: LOST_DIRECTORY, is_retried, min_remaining: None });
         }
         if let Some(directory) = moved {
-            return Some(Assignment { directory, is_retried: true });
+            return Some(Assignment::to(directory));
         }
         let directory = replica.filter(|replica| replica.is_online())?.log_dir()?;
         let known = cx.image.partition(log)?.directory_of(cx.config.node_id);
         // Report a restored replica regardless of the local metadata, which is stale if the metadata log is on the same
         // full disk.
         let is_restoring = self.states.get(&log) == Some(&State::Restoring);
-        (known != Some(directory) || is_restoring).then_some(Assignment { directory, is_retried: true })
+        (known != Some(directory) || is_restoring).then_some(Assignment::to(directory))
     }
 
     /// Returns whether the replica is waiting for disk space. Such a replica does not fetch. Otherwise it could rejoin
@@ -133,9 +155,16 @@ impl Withdrawals {
             State::HandingOver { .. } | State::AwaitingSpace { .. } => Some((*log, "the disk is full")),
             State::Corrupt { .. } => Some((*log, "the log is corrupt, and is replaced once another replica leads")),
             State::Repairing { .. } => Some((*log, "damaged records are being repaired")),
+            State::Stalled { .. } => Some((*log, "the broker has a stall")),
             State::Replacing | State::Refetching => Some((*log, "the log is being replicated again")),
             State::Restoring => None,
         })
+    }
+
+    /// Returns the replicas that are withdrawn because of a stall.
+    pub(super) fn stalled(&self) -> impl Iterator<Item = (LogId, StallKind)> {
+        let kind_of = |state: &State| if let State::Stalled { kind, .. } = state { Some(*kind) } else { None };
+        self.states.iter().filter_map(move |(log, state)| Some((*log, kind_of(state)?)))
     }
 
     pub(super) fn requested(&self, ticket: Ticket) -> bool {

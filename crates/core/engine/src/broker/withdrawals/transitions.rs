@@ -15,7 +15,7 @@ use crate::broker::repairs::Repairs;
 use crate::broker::shared::Shared;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
-use crate::interface::event::{Cause, EventKind};
+use crate::interface::event::{Cause, EventKind, StallKind};
 use crate::metadata::LOST_DIRECTORY;
 use crate::replica::Replica;
 
@@ -56,6 +56,21 @@ impl WithdrawalHandle<'_> {
         {
             self.enter(log, State::Repairing { is_accepted: false }, cx);
             self.report_directory(log, cx);
+        }
+    }
+
+    /// Makes a leader give up its leadership because of a stall, if `min_remaining` other replicas are in sync. The
+    /// caller must then call [`Self::send_assignments`].
+    pub(in crate::broker) fn hand_over_stalled_replica(
+        &mut self,
+        log: LogId,
+        kind: StallKind,
+        min_remaining: usize,
+        cx: &mut Context<'_>,
+    ) {
+        if !self.withdrawals.states.contains_key(&log) {
+            self.enter(log, State::Stalled { kind, min_remaining, is_accepted: false }, cx);
+            self.assignments.queue(log);
         }
     }
 
@@ -118,6 +133,9 @@ impl WithdrawalHandle<'_> {
                 (State::Repairing { is_accepted: true }, Reason::Damaged)
             }
             (State::Corrupt { is_accepted: false }, true) => (State::Corrupt { is_accepted: true }, Reason::Corrupt),
+            (State::Stalled { kind, min_remaining, is_accepted: false }, true) => {
+                (State::Stalled { kind, min_remaining, is_accepted: true }, Reason::Stalled)
+            }
             (State::Restoring, false) => {
                 self.withdrawals.forget(log);
                 return None;
@@ -156,6 +174,7 @@ impl WithdrawalHandle<'_> {
                 State::Repairing { .. } | State::Corrupt { .. } => self.advance(log, cx),
                 State::HandingOver { .. }
                 | State::AwaitingSpace { .. }
+                | State::Stalled { .. }
                 | State::Replacing
                 | State::Refetching
                 | State::Restoring => {}
@@ -224,11 +243,17 @@ impl WithdrawalHandle<'_> {
         self.enter(log, State::Replacing, cx);
     }
 
-    fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
+    /// Puts a replica back into service.
+    pub(in crate::broker) fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
         let previous = self.withdrawals.states.get(&log).copied();
         self.enter(log, State::Restoring, cx);
         if let (
-            Some(State::AwaitingSpace { .. } | State::Repairing { is_accepted: true } | State::Refetching),
+            Some(
+                State::AwaitingSpace { .. }
+                | State::Repairing { is_accepted: true }
+                | State::Stalled { is_accepted: true, .. }
+                | State::Refetching,
+            ),
             Some(replica),
         ) = (previous, self.shared.replicas.get(log))
         {

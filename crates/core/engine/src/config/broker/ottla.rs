@@ -240,6 +240,26 @@ pub(super) const KEYS: &[Row] = &[
          wait for memory before they read more requests.",
     ),
     key(
+        "ottla.stall.failover.enable",
+        Boolean,
+        Some("true"),
+        Any,
+        ClusterWide,
+        Supported,
+        "Whether a node that hangs, is slow or cannot be reached gives up its leaderships, and whether leaders remove \
+         such followers from the ISR before replica.lag.time.max.ms. With false, stalls are only reported.",
+    ),
+    key(
+        "ottla.stall.timeout.ms",
+        Int,
+        Some("5000"),
+        AtLeast(100),
+        ClusterWide,
+        Supported,
+        "How long a disk or a follower may make no progress before it counts as stalled. A follower counts as slow if \
+         it is often more than a tenth of this time behind, and the other followers are not.",
+    ),
+    key(
         "ottla.unclean.recovery.timeout.ms",
         Long,
         Some("30000"),

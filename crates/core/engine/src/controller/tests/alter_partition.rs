@@ -13,6 +13,7 @@ use ottla_protocol::messages::{
 };
 
 use super::cluster::{Cluster, log_dir};
+use crate::interface::peer::MIN_REMAINING_ISR_TAG;
 use crate::metadata::LOST_DIRECTORY;
 
 /// Builds a valid ISR proposal for partition 0.
@@ -114,6 +115,16 @@ fn invalid_proposal_fails_with_the_error_of_the_first_failed_check() {
 /// Assigns a broker's replica to a log directory and returns the partition's error code.
 fn assign(cluster: &mut Cluster, broker: i32, topic_id: TopicId, log_dir: Uuid, partition_index: i32) -> i16 {
     let partition = assign_replicas_to_dirs_request::PartitionData { partition_index, ..Default::default() };
+    send_assignment(cluster, broker, topic_id, log_dir, partition)
+}
+
+fn send_assignment(
+    cluster: &mut Cluster,
+    broker: i32,
+    topic_id: TopicId,
+    log_dir: Uuid,
+    partition: assign_replicas_to_dirs_request::PartitionData,
+) -> i16 {
     let topic =
         assign_replicas_to_dirs_request::TopicData { topic_id, partitions: vec![partition], ..Default::default() };
     let request = AssignReplicasToDirsRequest {
@@ -156,6 +167,27 @@ fn replica_assigned_to_lost_directory_stays_out_of_isr_until_assigned_to_a_real_
     assert_eq!(expand(&mut cluster), ErrorCode::IneligibleReplica.code());
     assert_eq!(assign(&mut cluster, 2, id, log_dir(2), 0), 0);
     assert_eq!(expand(&mut cluster), 0);
+}
+
+#[test]
+fn conditional_withdrawal_counts_only_the_replicas_that_send_heartbeats() {
+    let mut cluster = Cluster::new(&[2, 3, 4]);
+    let id = cluster.create("orders", &[&[2, 3, 4]]);
+    let withdraw = |cluster: &mut Cluster, min_remaining: &[u8]| {
+        let mut partition = assign_replicas_to_dirs_request::PartitionData::default();
+        partition.unknown_tagged_fields.push(MIN_REMAINING_ISR_TAG, min_remaining.to_vec().into());
+        send_assignment(cluster, 2, id, LOST_DIRECTORY, partition)
+    };
+    let too_few = ErrorCode::EligibleLeadersNotAvailable.code();
+    assert_eq!(withdraw(&mut cluster, &[2]), ErrorCode::InvalidRequest.code());
+    assert_eq!(withdraw(&mut cluster, &3_i32.to_be_bytes()), too_few);
+    cluster.node.advance_with_ticks(6000);
+    cluster.send_heartbeat(3);
+    assert_eq!(withdraw(&mut cluster, &2_i32.to_be_bytes()), too_few);
+    assert_eq!(cluster.state("orders", 0).1, [2, 3, 4]);
+    cluster.send_heartbeat(4);
+    assert_eq!(withdraw(&mut cluster, &2_i32.to_be_bytes()), 0);
+    assert_eq!(cluster.state("orders", 0), (Some(3), vec![3, 4], vec![]));
 }
 
 /// Restarts broker 2, the only ELR member, with `log_dirs`. Its replica was in directory 20, and is now in directory

@@ -109,6 +109,8 @@ impl EventKind {
             Self::LastStableOffsetAdvanced { .. } => "lso.advanced",
             Self::PartitionOnline { .. } => "part.online",
             Self::PartitionOffline { .. } => "part.offline",
+            Self::StallBegan { .. } => "stall.began",
+            Self::StallEnded { .. } => "stall.ended",
             Self::ReplicaWithdrawn { .. } => "replica.withdrawn",
             Self::ReplicaRestored { .. } => "replica.restored",
             Self::LogDirFull { .. } => "logdir.full",
@@ -167,6 +169,7 @@ impl EventKind {
             | Self::LossDetected { .. }
             | Self::LogUncleanable { .. }
             | Self::LogDirFull { .. }
+            | Self::StallBegan { .. }
             | Self::ReplicaWithdrawn { .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::PatternFailed { .. }), .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::InitializationFailed { .. }), .. }
@@ -194,6 +197,7 @@ impl EventKind {
             | Self::BrokerRegistrationPending { .. }
             | Self::LogTruncated { .. }
             | Self::LogDirWritable { .. }
+            | Self::StallEnded { .. }
             | Self::ReplicaRestored { .. }
             | Self::GroupMemoryAvailable { .. } => Level::Notice,
             Self::Metadata(_)
@@ -224,6 +228,8 @@ impl EventKind {
             | Self::ControlledShutdownFailed { node }
             | Self::BrokerRegistrationPending { node, .. }
             | Self::LogsScrubbed { node, .. }
+            | Self::StallBegan { node, .. }
+            | Self::StallEnded { node, .. }
             | Self::GroupMemoryExhausted { node, .. }
             | Self::Remote { part: None, node, .. }
             | Self::GroupMemoryAvailable { node } => {
@@ -329,6 +335,15 @@ impl EventKind {
             Self::LogsScrubbed { bytes, .. } => visit("bytes", Integer(i64::try_from(*bytes).unwrap_or(i64::MAX))),
             Self::ReplicaWithdrawn { reason, .. } => visit("reason", Text(reason)),
             Self::ReplicaRestored { .. } => {}
+            Self::StallBegan { stall, has_failover, .. } => {
+                visit("kind", Text(stall.kind.name()));
+                visit("reason", Text(&stall.detail));
+                visit("action", Text(stall.kind.action(*has_failover)));
+            }
+            Self::StallEnded { stall, .. } => {
+                visit("kind", Text(stall.kind.name()));
+                visit("was", Text(&stall.detail));
+            }
             Self::ProducerAcked { base_offset, latency_us, is_duplicate, .. } => {
                 visit("base_offset", Integer(base_offset.get()));
                 visit("latency_us", unsigned(*latency_us));

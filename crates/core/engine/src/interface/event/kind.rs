@@ -12,6 +12,7 @@ use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
 use super::moves::MoveChange;
 use super::remote::RemoteChange;
+use super::stall::Stall;
 use super::transaction::TransactionChange;
 use super::{classic_group, modern_group};
 
@@ -305,8 +306,24 @@ pub enum EventKind {
         /// An explanation for the operator.
         reason: String,
     },
-    /// A broker has withdrawn its replica because the disk is full or the log is corrupt. The replica has left the ISR
-    /// and cannot be elected until the broker restores it (`replica.withdrawn`).
+    /// A disk, a link or a follower makes no progress, or too little (`stall.began`).
+    StallBegan {
+        /// The node that has detected it.
+        node: NodeId,
+        /// What has stalled.
+        stall: Stall,
+        /// Whether the node acts on it.
+        has_failover: bool,
+    },
+    /// What had stalled has worked for a while (`stall.ended`).
+    StallEnded {
+        /// The node that had detected it.
+        node: NodeId,
+        /// What had stalled.
+        stall: Stall,
+    },
+    /// A broker has withdrawn its replica because of a full disk, a corrupt log or a stall. The replica has left the
+    /// ISR and cannot be elected until the broker restores it (`replica.withdrawn`).
     ReplicaWithdrawn {
         /// The partition.
         part: PartitionName,

@@ -16,6 +16,7 @@ pub mod modern_group;
 mod moves;
 mod remote;
 mod share;
+mod stall;
 mod transaction;
 
 use alloc::format;
@@ -41,6 +42,7 @@ pub use loggers::{LogLevel, Logger, Loggers};
 pub use moves::MoveChange;
 pub use remote::RemoteChange;
 pub use share::ShareChange;
+pub use stall::{Stall, StallKind};
 pub use transaction::TransactionChange;
 
 /// One state change.

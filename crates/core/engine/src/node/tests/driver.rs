@@ -173,6 +173,12 @@ impl TestNode {
         self.micros = self.micros.max(until);
     }
 
+    /// Returns the next deadline, once the stall detection has seen that the disk jobs have completed.
+    pub(super) fn idle_deadline(&mut self) -> Option<Mono> {
+        self.advance(501);
+        self.node.next_deadline()
+    }
+
     /// Advances time by `ms` without firing timers, as a pause of the process does.
     pub(super) const fn pause(&mut self, ms: u64) {
         self.micros += ms * 1000;

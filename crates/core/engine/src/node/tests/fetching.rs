@@ -185,7 +185,7 @@ fn corrupt_read_returns_error_and_keeps_partition_online() {
 #[test]
 fn disconnect_cancels_parked_fetch() {
     let mut m = with_records(1, &[]);
-    let idle = m.node.next_deadline();
+    let idle = m.idle_deadline();
     let id = m.send_on(ConnectionId(9), 12, fetch(500, 1, "orders", &[(0, 0)]));
     assert_ne!(m.node.next_deadline(), idle);
     m.step(Input::Disconnected(vec![id]));

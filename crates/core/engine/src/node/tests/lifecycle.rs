@@ -30,7 +30,7 @@ fn idle_node_has_only_housekeeping_timers() {
     m.create_topic("orders", 1, &[]);
     m.request(9, produce(1, "orders", vec![(0, batch(&["a"], None))]));
     m.request(12, fetch(500, 1, "orders", &[(0, 0)]));
-    let deadline = m.node.next_deadline().unwrap();
+    let deadline = m.idle_deadline().unwrap();
     assert!(deadline.as_micros() > 29_000_000, "{deadline}");
 }
 

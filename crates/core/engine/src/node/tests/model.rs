@@ -220,7 +220,7 @@ proptest! {
     ) {
         let mut m = TestNode::new();
         m.create_topic("orders", PARTITIONS, &[("flush.messages", flush_messages)]);
-        let idle = m.node.next_deadline();
+        let idle = m.idle_deadline();
         let mut clients = Clients::default();
         for op in &ops {
             clients.apply(&mut m, op);
@@ -228,7 +228,7 @@ proptest! {
         m.run();
         // Advance past every fetch's `max_wait_ms`, but not as far as the next retention check.
         m.advance(2_100);
-        prop_assert_eq!(m.node.next_deadline(), idle, "no request timer is left");
+        prop_assert_eq!(m.idle_deadline(), idle, "no request timer is left");
         let broken = m.events.iter().find(|event| matches!(event.kind, EventKind::InvariantViolated { .. }));
         prop_assert!(broken.is_none(), "{:?}", broken);
         if flush_messages == "1" {

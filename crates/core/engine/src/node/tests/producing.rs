@@ -210,12 +210,12 @@ fn flush_messages_counts_records() {
 fn flush_ms_flushes_once_and_leaves_no_timer() {
     let mut m = TestNode::new();
     m.create_topic("orders", 1, &[("flush.ms", "500")]);
-    let idle = m.node.next_deadline();
+    let idle = m.idle_deadline();
     m.request(9, produce(1, "orders", vec![(0, batch(&["a"], None))]));
     assert_eq!(m.log("orders", 0).flushed, Offset::ZERO, "the acknowledgement does not wait for the flush");
     m.advance(600);
     assert_eq!(m.log("orders", 0).flushed, Offset::new(1));
-    assert_eq!(m.node.next_deadline(), idle, "no flush timer is left");
+    assert_eq!(m.idle_deadline(), idle, "no flush timer is left");
 }
 
 #[test]

@@ -23,6 +23,7 @@ mod requester;
 mod response;
 mod session;
 mod session_cache;
+mod stalled_reads;
 #[cfg(test)]
 mod tests;
 
@@ -30,6 +31,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
@@ -41,6 +43,7 @@ use crate::primitives::time::Mono;
 use crate::replica::{Advance, ParkedReads, Replicas, Throttle};
 
 pub(crate) use plan::View;
+pub(crate) use stalled_reads::ReadInFlight;
 
 use partition::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use readers::{Reader, Readers};
@@ -83,14 +86,14 @@ impl Fetches {
         }
     }
 
-    /// Registers a request, which the caller then passes to [`Self::serve`]. Returns `None` if the request was rejected
-    /// with a fetch session error.
+    /// Registers a request, which the caller then passes to [`Self::serve`]. Returns its id and the follower that has
+    /// sent it, or `None` if the request was rejected with a fetch session error.
     pub(crate) fn begin(
         &mut self,
         request: &Request,
         mut body: FetchRequest,
         cx: &mut Context<'_>,
-    ) -> Option<RequestId> {
+    ) -> Option<(RequestId, Option<NodeId>)> {
         let requester = FetchRequester::of(request, &mut body, cx);
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(u64::from(cx.config.fetch_max_bytes));
         let min_bytes = u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes);
@@ -103,6 +106,7 @@ impl Fetches {
                 return None;
             }
         };
+        let follower = requester.follower.map(|it| it.node);
         let mut fetch = Fetch {
             requester,
             reader: Reader { client_id: request.client_id.clone(), peer: request.origin.peer.clone() },
@@ -117,7 +121,7 @@ impl Fetches {
         };
         fetch.add_partitions(partitions, cx);
         self.pending.insert(request.id, Box::new(fetch));
-        Some(request.id)
+        Some((request.id, follower))
     }
 
     /// Starts serving a registered request.
@@ -146,7 +150,7 @@ impl Fetches {
         let is_final = (reads.has_remote && self.remote.poll(fetch, is_final, replicas, cx)) || is_final;
         if !reads.jobs.is_empty() {
             let ticket = cx.tickets.next();
-            fetch.read = Some(Read { slots: reads.slots, is_final });
+            fetch.read = Some(Read { ticket, slots: reads.slots, is_final });
             self.by_ticket.insert(ticket, id);
             let job = if fetch.requester.is_local() { DiskJob::Load } else { DiskJob::Read };
             cx.effects.push(Effect::Disk(job(ticket, reads.jobs, fetch.max_bytes)));
@@ -167,7 +171,7 @@ impl Fetches {
     ) {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let Read { slots, is_final } = fetch.read.take().expect("a request has one read in flight per ticket");
+        let Read { slots, is_final, .. } = fetch.read.take().expect("a request has one read in flight per ticket");
         let mut failed = false;
         for (index, result) in slots.into_iter().zip(results) {
             let slot = &mut fetch.slots[index];

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::log::Ticket;
 
 use super::partition::{PartitionRequest, Slot};
 use super::readers::Reader;
@@ -15,6 +16,7 @@ use crate::replica::Replicas;
 /// A read job in flight.
 #[derive(Debug)]
 pub(super) struct Read {
+    pub(super) ticket: Ticket,
     /// The index of the slot for each partition of the job.
     pub(super) slots: Vec<usize>,
     /// Whether to respond after this read even if it returns less than `min_bytes`.

@@ -145,6 +145,12 @@ pub fn complete_batches(bytes: &Bytes) -> Bytes {
     bytes.clone()
 }
 
+/// Returns the leading batches that end at or below `limit`.
+pub(super) fn batches_below(bytes: &Bytes, limit: Offset) -> Bytes {
+    let below = batches(bytes).map_while(Result::ok).take_while(|batch| batch.header().next_offset() <= limit);
+    bytes.slice(..below.map(|batch| batch.bytes().len()).sum::<usize>())
+}
+
 /// Decodes a sequence of complete batches.
 ///
 /// # Errors

@@ -87,6 +87,7 @@ impl Raft {
         if epoch > self.leader_and_epoch.epoch {
             self.leader_and_epoch = LeaderAndEpoch { epoch, leader: None, endpoint: None };
             self.voted = None;
+            self.speed.leaderless_epochs = self.speed.leaderless_epochs.saturating_add(1);
         }
     }
 
@@ -143,7 +144,7 @@ impl Raft {
 
     /// Returns whether this member may start a pre-vote.
     pub(super) fn can_be_candidate(&self) -> bool {
-        (self.is_in_voter_set() || self.has_uncommitted_removal()) && !self.is_shutting_down
+        (self.is_in_voter_set() || self.has_uncommitted_removal()) && !self.is_shutting_down && !self.disk.is_stalled
     }
 
     /// Returns whether the latest voter change removes this controller as one of two, and is not known to be committed.
@@ -177,9 +178,10 @@ impl Raft {
 
     /// Returns the deadline for an election that starts now. It is randomized to avoid repeated split votes.
     pub(super) fn random_election_deadline(&mut self, now: Now) -> Mono {
-        let spread = u64::try_from(self.setup.timeouts.election_ms.max(1)).unwrap_or(1);
+        let timeout_ms = self.election_timeout_ms();
+        let spread = u64::try_from(timeout_ms.max(1)).unwrap_or(1);
         let jitter_ms = i64::try_from(self.random.next_u64() % spread).unwrap_or(0);
-        now.mono.plus_ms(self.setup.timeouts.election_ms + jitter_ms)
+        now.mono.plus_ms(timeout_ms + jitter_ms)
     }
 
     /// Returns a node's endpoint from the current voter set.

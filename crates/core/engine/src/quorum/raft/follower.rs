@@ -115,16 +115,15 @@ impl Raft {
         if !self.has_founded_with(leader) {
             self.recover_if_empty(effects);
         }
-        let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+        let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms + self.backoff_ms());
         let role = match self.leader_and_epoch.endpoint.clone() {
             Some(endpoint) => {
                 if self.must_flush() {
                     self.log.flush(effects);
                 }
                 let end_offset = self.log.end_offset();
-                let is_persisted = self.is_persisted(end_offset);
                 let fetch_state =
-                    if is_persisted { FetchState::Due(now.mono) } else { FetchState::Writing(end_offset) };
+                    if self.may_fetch() { FetchState::Due(now.mono) } else { FetchState::Writing(end_offset) };
                 let voter_request = self.initial_voter_request(now);
                 let has_fetched = false;
                 let keep_alive = None;
@@ -143,7 +142,7 @@ impl Raft {
         self.maybe_send_voter_request(now);
         let Role::Follower(it) = &self.role else { unreachable!("a voter request keeps the role") };
         match &it.fetch_state {
-            FetchState::Due(at) if *at <= now.mono => self.send_fetch(),
+            FetchState::Due(at) if *at <= now.mono => self.send_fetch(effects),
             FetchState::Snapshot(_) => self.send_fetch_snapshot(now),
             FetchState::Writing(_) => self.maybe_send_keep_alive(now),
             FetchState::Due(_) | FetchState::Sent(_) | FetchState::PersistingSnapshot(..) => {}
@@ -183,7 +182,7 @@ impl Raft {
         let shortest_ms = self.setup.timeouts.fetch_ms.min(self.setup.timeouts.request_ms);
         let max_wait_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
         FetchPosition {
-            replica: self.is_trusted_in(self.epoch()).then_some(self.me()),
+            replica: (self.is_trusted_in(self.epoch()) && !self.disk.is_stalled).then_some(self.me()),
             epoch: self.leader_and_epoch.epoch,
             log_end: self.log.end(),
             high_watermark: (self.high_watermark > Offset::ZERO).then_some(self.high_watermark),
@@ -191,15 +190,12 @@ impl Raft {
         }
     }
 
-    fn send_fetch(&mut self) {
-        let position = self.fetch_position();
-        let end_offset = self.log.end_offset();
-        let is_stable = self.log.is_stable();
-        let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
-        if !is_stable {
-            it.fetch_state = FetchState::Writing(end_offset);
-            return;
+    fn send_fetch(&mut self, effects: &mut Effects) {
+        if !self.may_fetch() {
+            return self.await_log_writes(effects);
         }
+        let position = self.fetch_position();
+        let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
         let id = self.calls.send(&it.endpoint, messages::build_fetch_request(&self.setup.cluster_id, position));
         it.fetch_state = FetchState::Sent(id);
         it.keep_alive = None;
@@ -240,8 +236,16 @@ impl Raft {
         it.deadline = deadline;
         it.has_fetched = true;
         it.fetch_state = FetchState::Due(now.mono);
+        self.speed.leaderless_epochs = 0;
         match result {
-            FetchResult::Records(records) => {
+            FetchResult::Records(mut records) => {
+                if let Some(limit) = self.append_limit(leader_high_watermark)
+                    && let Some(bytes) = records.in_memory().filter(|bytes| !bytes.is_empty())
+                {
+                    records = Records::Memory(batches::batches_below(bytes, limit));
+                    // The leader would return the uncommitted records again at once.
+                    self.schedule_fetch(retry_at);
+                }
                 self.append_fetched(now, &records, effects)?;
                 self.catching_up_to = self.catching_up_to.or(leader_high_watermark);
                 // Advance the high watermark only here, where the local log is known to be a prefix of the leader's.
@@ -250,6 +254,7 @@ impl Raft {
                 self.high_watermark = self.high_watermark.max(leader_high_watermark.min(self.log.end_offset()));
                 self.deliver_committed(effects);
             }
+            FetchResult::Diverging(..) if !self.log.knows_all_epochs() => self.schedule_fetch(retry_at),
             FetchResult::Diverging(epoch, end_offset) => self.truncate_diverging(epoch, end_offset, effects)?,
             FetchResult::Snapshot(id) => {
                 let download = SnapshotDownload { id, bytes: BytesMut::new(), request: RequestState::Due(now.mono) };
@@ -312,19 +317,26 @@ impl Raft {
         if let Some(from) = self.log.undo_appends(effects) {
             self.voters.truncate(from);
             self.committed.truncate(from);
-            if let Role::Follower(it) = &mut self.role {
-                it.fetch_state = FetchState::Due(now.mono.plus_ms(NO_SPACE_BACKOFF_MS));
-            }
+            self.schedule_fetch(now.mono.plus_ms(NO_SPACE_BACKOFF_MS));
         }
     }
 
-    /// Pauses fetching until the pending log writes complete, and requests a flush if one is required.
+    fn schedule_fetch(&mut self, at: Mono) {
+        if let Role::Follower(it) = &mut self.role {
+            it.fetch_state = FetchState::Due(at);
+        }
+    }
+
+    /// Pauses fetching until the pending log writes complete, unless the disk hangs. Requests a flush if one is
+    /// required.
     pub(super) fn await_log_writes(&mut self, effects: &mut Effects) {
         if self.must_flush() {
             self.log.flush(effects);
         }
         let end_offset = self.log.end_offset();
-        if let Role::Follower(it) = &mut self.role {
+        if self.follows_in_memory() {
+            self.schedule_fetch(Mono::default());
+        } else if let Role::Follower(it) = &mut self.role {
             it.fetch_state = FetchState::Writing(end_offset);
         }
     }

@@ -42,6 +42,8 @@ pub(super) struct Leader {
     pub(super) static_voters: OrdMap<NodeId, voters_record::Voter>,
     /// How long the leader may go without fetches from a majority before it resigns.
     check_quorum_timeout_ms: i64,
+    /// Until when the voters may take to start fetching, if the election was slow.
+    pub(super) no_quorum_check_before: Mono,
 }
 
 /// A replica's replication progress.
@@ -98,7 +100,8 @@ impl Leader {
             .map(|replica| replica.last_contact)
             .collect();
         seen.sort_unstable_by(|a, b| b.cmp(a));
-        seen.get(needed.checked_sub(1)?).map(|at| at.plus_ms(self.check_quorum_timeout_ms))
+        let majority_seen_at = seen.get(needed.checked_sub(1)?)?;
+        Some(majority_seen_at.plus_ms(self.check_quorum_timeout_ms).max(self.no_quorum_check_before))
     }
 }
 
@@ -121,6 +124,7 @@ impl Raft {
             static_voters: OrdMap::new(),
             // As in Kafka, the check-quorum timeout is 1.5 times the fetch timeout.
             check_quorum_timeout_ms: self.setup.timeouts.fetch_ms * 3 / 2,
+            no_quorum_check_before: now.mono.plus_ms(self.backoff_ms()),
         };
         self.transition_to(Role::Leader(leader), effects);
         let mut controls = Vec::from([voters::leader_change(self.setup.node, &current, granting)]);
@@ -156,11 +160,12 @@ impl Raft {
         self.must_resign() || self.must_update_endpoint()
     }
 
-    /// Returns whether this leader must resign. It must resign if its log has failed, or if its removal from the voter
-    /// set is committed. In both cases, it resigns only if another voter can take over.
+    /// Returns whether this leader must resign. It must resign if its log has failed or hangs, or if its removal from
+    /// the voter set is committed. In each case, it resigns only if another voter can take over.
     fn must_resign(&self) -> bool {
         let is_removed = !self.is_voter() && self.high_watermark > self.voters.changed_at();
-        (self.log.is_offline() || is_removed) && self.majority() > usize::from(self.is_voter())
+        let has_successor = self.majority() > usize::from(self.is_voter());
+        ((self.log.is_offline() || is_removed) && has_successor) || self.must_resign_for_stall()
     }
 
     /// Returns the number of other voters that this leader needs for a majority.
@@ -340,6 +345,7 @@ impl Raft {
         let reached = ends.get(majority - 1).copied().unwrap_or(Offset::ZERO);
         if reached > self.high_watermark && (reached > leader.epoch_start || self.is_own_majority()) {
             self.high_watermark = reached;
+            self.speed.leaderless_epochs = 0;
         }
         self.complete_fetches(effects);
         self.deliver_committed(effects);

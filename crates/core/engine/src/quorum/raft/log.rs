@@ -204,6 +204,23 @@ impl MetadataLog {
         self.pending_truncations.is_empty()
     }
 
+    /// Returns whether an append, a truncation or a read is in flight.
+    pub(super) fn has_queued_jobs(&self) -> bool {
+        self.written_offset < self.end_offset || !self.is_stable() || !self.loads.is_empty()
+    }
+
+    pub(super) const fn is_flushing(&self) -> bool {
+        self.flush_limit.is_some()
+    }
+
+    /// Returns whether the leader epoch cache describes this log, which a truncation needs. It lacks the epochs that
+    /// start among the unwritten records.
+    pub(super) fn knows_all_epochs(&self) -> bool {
+        let latest = self.derived.with_epochs(|epochs| epochs.latest());
+        self.is_stable()
+            && (self.written_offset == self.end_offset || latest == Some(LeaderEpoch::new(self.last_epoch)))
+    }
+
     /// Checks that the log accepts appends.
     pub(super) fn check_appends(&self) -> Result<(), AppendError> {
         if self.is_offline {
@@ -456,6 +473,8 @@ impl MetadataLog {
         let known = self.pending_truncations.pop_front();
         let found = state.log_end_offset;
         let known = known.unwrap_or(self.end_offset);
+        // Appends from before the truncation may have been reported after those that replace them were requested.
+        self.written_offset = self.written_offset.min(found);
         if found == known {
             return Ok(());
         }

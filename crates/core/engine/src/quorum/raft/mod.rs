@@ -19,7 +19,7 @@
 //! The member notifies the rest of the node through [`RaftEvent`]s. It delivers committed batches in order and exactly
 //! once, skipping those that a loaded snapshot covers. A batch comes from memory if it is still buffered, and otherwise
 //! from disk ([`committed`]). Outgoing requests and responses are held back until pending writes of `quorum-state`
-//! complete.
+//! complete, unless the disk hangs ([`stalled`]).
 
 mod ballot;
 pub mod batches;
@@ -45,9 +45,11 @@ mod requests;
 mod resigned;
 mod salvage;
 mod setup;
+mod slow_elections;
 mod snapshot_download;
 pub mod snapshot_file;
 mod snapshots;
+mod stalled;
 mod startup;
 mod startup_damage;
 pub mod state_file;
@@ -94,7 +96,9 @@ use recovery::Recovery;
 use repair::Repair;
 use resigned::Resigned;
 use salvage::Salvage;
+use slow_elections::ElectionSpeed;
 use snapshots::Snapshots;
+use stalled::DiskState;
 use state_file::QuorumState;
 use unattached::Unattached;
 use voter_changes::VoterChangeError;
@@ -186,6 +190,8 @@ pub struct Raft {
     persisted_file: Bytes,
     /// The number of `quorum-state` writes in flight. Outgoing messages wait until it is zero.
     pending_state_writes: u32,
+    speed: ElectionSpeed,
+    disk: DiskState,
     voters: VoterHistory,
     log: MetadataLog,
     committed: Committed,
@@ -244,6 +250,8 @@ impl Raft {
             persisted_state: None,
             persisted_file: Bytes::new(),
             pending_state_writes: 0,
+            speed: ElectionSpeed::default(),
+            disk: DiskState::default(),
             committed: Committed::default(),
             high_watermark: Offset::ZERO,
             leader_high_watermark: Offset::ZERO,
@@ -301,12 +309,19 @@ impl Raft {
     /// Fails if the metadata log has an I/O error or cannot be decoded.
     #[expect(clippy::wildcard_enum_match_arm, reason = "`owns` filters out the other reports")]
     pub fn step(&mut self, now: Now, report: DiskReport, effects: &mut Effects) -> Result<(), Fatal> {
+        if matches!(report, DiskReport::Flushed(..)) {
+            self.disk.completed_flushes += 1;
+        } else {
+            self.disk.completed_jobs += 1;
+        }
         match report {
             DiskReport::Opened(_, report) => self.on_opened(now, report.map_err(storage_error)?, effects)?,
             DiskReport::RecordsLoaded(_, report) => self.on_loaded(now, report, effects)?,
             DiskReport::QuorumStateWritten(report) => {
                 report.map_err(storage_error)?;
                 self.pending_state_writes -= 1;
+                self.disk.is_stalled = false;
+                self.on_state_written(now);
                 self.on_repaired(MetadataFile::QuorumState);
                 self.open_log(effects);
                 self.advance_high_watermark(effects);
@@ -373,11 +388,13 @@ impl Raft {
         }
         self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
+        self.time_state_write(now);
         Ok(())
     }
 
     /// Runs the timers that are due. Call this at [`Self::next_deadline`].
     pub fn tick(&mut self, now: Now, effects: &mut Effects) {
+        self.suspend_timeouts(now);
         match &self.role {
             Role::Starting => {}
             Role::Unattached(_) => self.tick_unattached(now, effects),
@@ -389,6 +406,7 @@ impl Raft {
         self.tick_salvage(now, effects);
         self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
+        self.time_state_write(now);
     }
 
     /// Returns when [`Self::tick`] is next due, or `None` if no timer is set.
@@ -413,13 +431,19 @@ impl Raft {
 
     /// Takes the requests to send to other members. The caller passes each outcome to [`Self::on_response`].
     pub fn take_calls(&mut self) -> Vec<Call> {
-        if self.pending_state_writes == 0 { core::mem::take(&mut self.calls.outgoing) } else { Vec::new() }
+        let mut calls = core::mem::take(&mut self.calls.outgoing);
+        if self.pending_state_writes > 0 {
+            self.calls.outgoing = calls.extract_if(.., |call| !self.may_send_early(&call.body)).collect();
+        }
+        calls
     }
 
     /// Takes the responses that are ready to send to other members.
     pub fn take_responses(&mut self) -> Vec<(RequestId, ResponseBody)> {
-        let mut responses =
-            if self.pending_state_writes == 0 { core::mem::take(&mut self.responses) } else { Vec::new() };
+        let mut responses = core::mem::take(&mut self.responses);
+        if self.pending_state_writes > 0 {
+            self.responses = responses.extract_if(.., |(_, response)| !self.may_respond_early(response)).collect();
+        }
         responses.iter_mut().for_each(|(request, response)| self.translate_endpoints(*request, response));
         responses
     }

@@ -60,6 +60,7 @@ impl Raft {
                 QuorumBody::FetchSnapshot(body) => self.on_fetch_snapshot_request(now, request, body, effects),
             }
         }
+        self.time_state_write(now);
         self.check_epoch()
     }
 

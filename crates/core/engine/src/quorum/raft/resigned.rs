@@ -1,5 +1,5 @@
 //! The resigned role: a former leader that is stepping down. A leader resigns when it shuts down, loses contact with
-//! the majority, is removed from the voter set, has a full or failed log directory, or restarts.
+//! the majority, is removed from the voter set, has a full, failed or hung log directory, or restarts.
 //!
 //! The member sends EndQuorumEpoch so that the other voters need not wait for their fetch timeout. It never leads again
 //! in the same epoch.

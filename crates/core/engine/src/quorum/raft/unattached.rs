@@ -51,11 +51,11 @@ impl Raft {
         }
         // Persist the log first. The target may be the leader, and the leader counts the fetch offset toward the high
         // watermark.
-        let is_persisted = self.is_persisted(self.log.end_offset());
-        if !is_persisted && self.must_flush() {
+        let may_fetch = self.may_fetch();
+        if !may_fetch && self.must_flush() {
             self.log.flush(effects);
         }
-        let endpoint = if is_persisted { self.next_discovery_endpoint() } else { None };
+        let endpoint = if may_fetch { self.next_discovery_endpoint() } else { None };
         let request = match endpoint {
             Some(endpoint) => {
                 let position = self.fetch_position();

@@ -2,7 +2,7 @@
 //!
 //! The leader proposes ISR changes to the controller:
 //!
-//! - Shrink, if a member has not caught up for `replica.lag.time.max.ms`.
+//! - Shrink, if a member has not caught up for `replica.lag.time.max.ms`, or is excluded because of a stall (ADR 0032).
 //! - Expand, if an eligible follower outside the ISR has caught up. The follower must have fetched up to both the high
 //!   watermark and the start of the leader epoch. Its log start offset must also have reached the leader's log start
 //!   offset. Below `min.insync.replicas`, it must have caught up with the log end offset too.
@@ -56,13 +56,24 @@ pub(crate) enum Followers {
     Live,
 }
 
-/// What a follower needs to join the ISR.
+/// The conditions for ISR changes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct JoinCondition {
-    /// The minimum log end offset of the follower.
+pub(crate) struct IsrRules {
+    /// The log end offset that a follower needs to join.
     pub(crate) min_end_offset: Offset,
-    /// Whether the follower must also be caught up, by the same rule that keeps a member in the ISR.
+    /// Whether a follower must also be caught up to join, by the same rule that keeps a member in the ISR.
     pub(crate) must_be_caught_up: bool,
+    /// The size below which no excluded member is removed.
+    pub(crate) min_kept_size: usize,
+}
+
+/// How far a follower has replicated the leader's log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FollowerProgress {
+    pub(crate) node: NodeId,
+    /// `None` until the follower fetches in this leader epoch.
+    pub(crate) log_end_offset: Option<Offset>,
+    pub(crate) is_in_sync: bool,
 }
 
 /// The leader's state for one follower.
@@ -77,9 +88,15 @@ struct Follower {
     last_fetch: Option<(Mono, Offset)>,
     broker_epoch: Option<BrokerEpoch>,
     is_eligible: bool,
+    /// Whether the leader keeps the follower out of the ISR, because it has stalled or is slow.
+    is_excluded: bool,
 }
 
 impl Follower {
+    const fn may_join(&self) -> bool {
+        self.is_eligible && !self.is_excluded
+    }
+
     fn is_caught_up(&self, leader_end: Offset, now: Mono, lag_max_ms: i64) -> bool {
         self.log_end_offset.is_some_and(|end| end >= leader_end)
             || self.caught_up_at.is_some_and(|at| now <= at.plus_ms(lag_max_ms))
@@ -134,6 +151,26 @@ impl Leadership {
     /// omitted.
     pub(crate) fn caught_up(&self) -> impl Iterator<Item = (NodeId, Mono)> {
         self.followers.iter().filter_map(|(node, follower)| Some((*node, follower.caught_up_at?)))
+    }
+
+    pub(crate) fn progress(&self) -> impl Iterator<Item = FollowerProgress> {
+        self.followers.iter().map(|(node, follower)| FollowerProgress {
+            node: *node,
+            log_end_offset: follower.log_end_offset,
+            is_in_sync: self.isr.contains(node),
+        })
+    }
+
+    /// Returns the followers that are kept out of the ISR, in order.
+    pub(crate) fn excluded(&self) -> impl Iterator<Item = NodeId> {
+        self.followers.iter().filter(|(_, follower)| follower.is_excluded).map(|(node, _)| *node)
+    }
+
+    /// Keeps exactly these followers out of the ISR.
+    pub(crate) fn exclude(&mut self, nodes: &[NodeId]) {
+        for (node, follower) in &mut self.followers {
+            follower.is_excluded = nodes.contains(node);
+        }
     }
 
     /// Records a follower's fetch. Returns whether its log end offset or its eligibility has changed.
@@ -220,7 +257,7 @@ impl Leadership {
             match follower.log_end_offset {
                 Some(offset) if is_member => end = end.min(offset),
                 None if is_member => return None,
-                Some(offset) if follower.is_eligible && follower.is_caught_up(leader_end, now, lag_max_ms) => {
+                Some(offset) if follower.may_join() && follower.is_caught_up(leader_end, now, lag_max_ms) => {
                     end = end.min(offset);
                 }
                 Some(_) | None => {}
@@ -232,13 +269,13 @@ impl Leadership {
     /// Returns a new ISR, with each member's broker epoch, if the committed ISR should change and no proposal is in
     /// flight.
     ///
-    /// To join, a follower must meet `join`, and its log start offset must have reached the leader's. A follower with
+    /// To join, a follower must meet `rules`, and its log start offset must have reached the leader's. A follower with
     /// a lower log start offset would serve deleted records if it were elected.
     pub(crate) fn propose(
         &mut self,
         leader: (NodeId, BrokerEpoch),
         leader_log: Range<Offset>,
-        join: JoinCondition,
+        rules: IsrRules,
         now: Mono,
         lag_max_ms: i64,
     ) -> Option<Vec<(NodeId, Option<BrokerEpoch>)>> {
@@ -250,15 +287,20 @@ impl Leadership {
             None => *node == leader.0,
         };
         let mut isr: Vec<NodeId> = self.isr.iter().copied().filter(stays).collect();
+        for excluded in self.excluded() {
+            if isr.len() > rules.min_kept_size {
+                isr.retain(|node| *node != excluded);
+            }
+        }
         if isr.len() == self.isr.len() {
             let can_join = |(node, follower): &(&NodeId, &Follower)| {
                 // Require a recent fetch. While the ISR is smaller than `min.insync.replicas`, the high watermark does
                 // not advance, so a stalled follower could still satisfy `min_end_offset`.
                 let fetches = follower.last_fetch.is_some_and(|(at, _)| now <= at.plus_ms(lag_max_ms));
-                let has_enough = follower.log_end_offset.is_some_and(|end| end >= join.min_end_offset)
-                    && (!join.must_be_caught_up || stays(node));
+                let has_enough = follower.log_end_offset.is_some_and(|end| end >= rules.min_end_offset)
+                    && (!rules.must_be_caught_up || stays(node));
                 let has_deleted = follower.log_start_offset >= leader_log.start;
-                !self.isr.contains(node) && follower.is_eligible && fetches && has_enough && has_deleted
+                !self.isr.contains(node) && follower.may_join() && fetches && has_enough && has_deleted
             };
             let joining = self.followers.iter().find(can_join).map(|(node, _)| *node)?;
             isr.push(joining);
@@ -275,7 +317,7 @@ impl Leadership {
     /// Returns the lowest log start offset among these followers, if there are any.
     pub(crate) fn lowest_log_start(&self, among: Followers) -> Option<Offset> {
         let counts = |(node, follower): &(&NodeId, &Follower)| {
-            self.is_in_maximal_isr(**node) || (among == Followers::Live && follower.is_eligible)
+            self.is_in_maximal_isr(**node) || (among == Followers::Live && follower.may_join())
         };
         self.followers.iter().filter(counts).map(|(_, follower)| follower.log_start_offset).min()
     }

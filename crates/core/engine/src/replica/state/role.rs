@@ -28,6 +28,8 @@ pub(crate) struct Role {
     epoch_start: Offset,
     /// Whether this replica has given up leadership in this epoch, without waiting for the metadata to show that.
     has_resigned: bool,
+    /// Whether the latest metadata lists this replica in the ISR.
+    is_in_sync: bool,
     partition_epoch: PartitionEpoch,
     replica_count: usize,
     leadership: Option<Leadership>,
@@ -45,6 +47,7 @@ impl Role {
             leader_epoch: hosted.leader_epoch,
             epoch_start: Offset::ZERO,
             has_resigned: false,
+            is_in_sync: hosted.isr.contains(&node),
             partition_epoch: hosted.partition_epoch,
             replica_count: hosted.replicas.len(),
             leadership: leads.then(|| Leadership::begin(node, &hosted.replicas, &hosted.isr, now)),
@@ -65,6 +68,7 @@ impl Role {
         self.has_resigned &= !is_new_epoch;
         self.leader = if self.has_resigned { None } else { hosted.leader };
         self.replica_count = hosted.replicas.len();
+        self.is_in_sync = hosted.isr.contains(&self.node);
         match &mut self.leadership {
             _ if self.leader != Some(self.node) => self.leadership = None,
             Some(leadership) if !is_new_epoch => {
@@ -139,6 +143,10 @@ impl Role {
     /// Returns a leader's log end offset at the start of its epoch.
     pub(crate) const fn epoch_start(&self) -> Offset {
         self.epoch_start
+    }
+
+    pub(crate) const fn is_in_sync(&self) -> bool {
+        self.is_in_sync
     }
 
     pub(crate) const fn has_resigned(&self) -> bool {

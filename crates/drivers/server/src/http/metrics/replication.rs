@@ -1,5 +1,6 @@
 //! The metrics of the replicas on this node, without labels.
 
+use ottla_engine::event::StallKind;
 use ottla_engine::problem::Problem;
 
 use super::definition::{Metric, counter, gauge};
@@ -56,9 +57,20 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=ReplicaManager,name=OfflineReplicaCount"),
     gauge(
         "ottla_replicas_withdrawn",
-        "Replicas on this node withdrawn from their partition because the disk is full or the log is corrupt",
+        "Replicas on this node withdrawn from their partition because of a full disk, a corrupt log or a stall",
         |s, out| out.value(s.replication.withdrawn),
     ),
+    gauge(
+        "ottla_stalls",
+        "Disks, links and followers that this node has found to hang or to be slow, until they have recovered; the \
+         kinds are hung_disk, slow_broker, unreachable_broker and stalled_follower",
+        |s, out| {
+            for kind in StallKind::ALL {
+                out.labeled(&[&kind.name()], s.count(|it| matches!(it, Problem::Stall(stall) if stall.kind == kind)));
+            }
+        },
+    )
+    .labels(&["kind"]),
     gauge(
         "ottla_coordinator_partitions_failed",
         "Partitions of the coordinators' topics that this node leads but cannot load",

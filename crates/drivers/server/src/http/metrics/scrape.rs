@@ -104,7 +104,7 @@ impl Scrape {
     }
 
     /// Counts the node's problems of one kind.
-    pub(super) fn count(&self, is_of_kind: fn(&Problem) -> bool) -> usize {
+    pub(super) fn count(&self, is_of_kind: impl Fn(&Problem) -> bool) -> usize {
         self.problems.iter().filter(|problem| is_of_kind(problem)).count()
     }
 

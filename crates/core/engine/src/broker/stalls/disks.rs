@@ -1,0 +1,233 @@
+//! Finds the log directories that hang, from the disk jobs that have not been reported.
+//!
+//! A saturated disk makes single jobs wait for a long time, but keeps completing others. So a job that has waited for
+//! the stall timeout counts only if no similar job has completed in its log directory either.
+
+use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::{LogId, Ticket};
+
+use super::hold_down::HoldDown;
+use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
+use crate::partitions::fetch::ReadInFlight;
+use crate::primitives::disk_progress::{DiskProgress, PendingJob};
+
+/// A job that has waited for this many samples may turn out to hang.
+const SUSPECT_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;
+
+/// The jobs that compete for a disk in the same way. Reads from the page cache, for example, say nothing about writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum JobClass {
+    Writes,
+    Opens,
+    Reads,
+}
+
+/// When a job counts as hung, in stall timeouts.
+struct Limits {
+    class: JobClass,
+    /// Applies if no job of the class has completed during that time.
+    without_progress: u64,
+    /// Applies in any case, because only one file or one kind of system call may hang.
+    absolute: Option<u64>,
+}
+
+const fn limits_of(job: PendingJob) -> Limits {
+    let (class, without_progress, absolute) = match job {
+        PendingJob::Write => (JobClass::Writes, 1, Some(2)),
+        // Neither clients nor the quorum wait for one node's flush, and it is the slowest job on a saturated disk.
+        PendingJob::MetadataFlush => (JobClass::Writes, 1, Some(6)),
+        // A truncation may read a whole segment.
+        PendingJob::Truncation => (JobClass::Writes, 6, Some(6)),
+        // Thousands of new logs wait for each other.
+        PendingJob::Open => (JobClass::Opens, 1, None),
+        PendingJob::FollowerRead => (JobClass::Reads, 1, None),
+        // A consumer may request 50 MiB of old records, and writes do not wait for it.
+        PendingJob::ConsumerRead => (JobClass::Reads, 6, None),
+    };
+    Limits { class, without_progress, absolute }
+}
+
+/// The progress of a log's jobs, and the number of the sample that has first seen it.
+#[derive(Debug, Clone, Copy)]
+struct Watch {
+    progress: DiskProgress,
+    since: u64,
+}
+
+/// A read that a sample has found in flight.
+#[derive(Debug)]
+struct PendingRead {
+    job: PendingJob,
+    /// The logs that it reads, each with its log directory.
+    logs: Vec<(LogId, Uuid)>,
+    since: u64,
+}
+
+/// A log directory that hangs, or has hung.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Hang {
+    /// The kind of job that has hung last.
+    pub(super) job: PendingJob,
+    /// For how many samples the directory has counted as hung, or 0 if it works again.
+    pub(super) samples: u64,
+    pub(super) hold_down: HoldDown,
+}
+
+/// The disk jobs that are being watched.
+#[derive(Debug, Default)]
+pub(super) struct Disks {
+    /// The partition logs that had a pending job during the last interval.
+    logs: OrdMap<LogId, Watch>,
+    /// The queue of the metadata log, and its flush.
+    metadata: [Option<Watch>; 2],
+    reads: OrdMap<Ticket, PendingRead>,
+    /// The last sample that has seen a job of a class complete in a log directory.
+    completed_at: OrdMap<(Uuid, JobClass), u64>,
+    /// The last sample before a log was deleted. Deletions share their threads with opens.
+    deleted_at: u64,
+    hangs: OrdMap<Uuid, Hang>,
+}
+
+impl Disks {
+    pub(super) fn is_idle(&self) -> bool {
+        self.logs.is_empty() && self.reads.is_empty() && self.metadata.iter().all(Option::is_none)
+    }
+
+    pub(super) fn is_watching(&self, log: LogId) -> bool {
+        self.logs.contains_key(&log)
+    }
+
+    /// Starts to watch a log if it has a pending job. `next` is the number of the next sample.
+    pub(super) fn watch(&mut self, log: LogId, progress: DiskProgress, next: u64) {
+        if progress.pending.is_some() {
+            self.logs.insert(log, Watch { progress, since: next });
+        }
+    }
+
+    /// Updates the state of the metadata log's jobs.
+    pub(super) fn watch_metadata(&mut self, jobs: [DiskProgress; 2], next: u64) {
+        for (watch, progress) in self.metadata.iter_mut().zip(jobs) {
+            if watch.is_some_and(|it| it.progress == progress) {
+                continue;
+            }
+            if watch.is_some() {
+                self.completed_at.insert((progress.log_dir, JobClass::Writes), next);
+            }
+            *watch = progress.pending.map(|_| Watch { progress, since: next });
+        }
+    }
+
+    pub(super) fn on_read_done(&mut self, ticket: Ticket, next: u64) {
+        for (_, log_dir) in self.reads.remove(&ticket).map(|read| read.logs).unwrap_or_default() {
+            self.completed_at.insert((log_dir, JobClass::Reads), next);
+        }
+    }
+
+    pub(super) const fn on_log_deleted(&mut self, next: u64) {
+        self.deleted_at = next;
+    }
+
+    /// Compares the jobs with those of the previous sample, and decides which log directories hang.
+    pub(super) fn sample(
+        &mut self,
+        sample: Sample,
+        progress_of: impl Fn(LogId) -> Option<DiskProgress>,
+        reads: Vec<ReadInFlight>,
+    ) {
+        self.logs.retain(|log, watch| {
+            let Some(progress) = progress_of(*log) else { return false };
+            if let Some(job) = watch.progress.pending
+                && progress != watch.progress
+            {
+                self.completed_at.insert((progress.log_dir, limits_of(job).class), sample.number);
+                *watch = Watch { progress, since: sample.number };
+            }
+            progress.pending.is_some()
+        });
+        for read in reads {
+            let job = if read.is_for_follower { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
+            let logs = read.logs.into_iter().filter_map(|log| Some((log, progress_of(log)?.log_dir))).collect();
+            self.reads.entry(read.ticket).or_insert(PendingRead { job, logs, since: sample.number });
+        }
+        let hung = self.find_hung(sample.number);
+        for (log_dir, hang) in &mut self.hangs {
+            if !hung.contains_key(log_dir) {
+                hang.samples = 0;
+            }
+        }
+        for (log_dir, job) in hung {
+            let hang = self.hangs.entry(log_dir).or_insert(Hang { job, samples: 0, hold_down: HoldDown::default() });
+            hang.job = job;
+            hang.samples += 1;
+            hang.hold_down.restart(sample.now, sample.timeout_ms);
+        }
+    }
+
+    /// Returns the log directories that hang, each with a job that is overdue.
+    fn find_hung(&self, now: u64) -> OrdMap<Uuid, PendingJob> {
+        let mut hung = OrdMap::new();
+        let mut waiting_dirs = Vec::new();
+        for Watch { progress, since } in self.logs.values().chain(self.metadata.iter().flatten()) {
+            let Some(job) = progress.pending else { continue };
+            if self.is_overdue(job, progress.log_dir, *since, now) {
+                hung.insert(progress.log_dir, job);
+            }
+            if now - since >= SUSPECT_SAMPLES && !waiting_dirs.contains(&progress.log_dir) {
+                waiting_dirs.push(progress.log_dir);
+            }
+        }
+        for read in self.reads.values() {
+            // One job reads from several log directories. If the writes to one of them wait too, it is the cause.
+            let is_explained = read.logs.iter().any(|(_, log_dir)| waiting_dirs.contains(log_dir));
+            for (_, log_dir) in &read.logs {
+                let is_suspect = !is_explained || waiting_dirs.contains(log_dir);
+                if is_suspect && self.is_overdue(read.job, *log_dir, read.since, now) {
+                    hung.entry(*log_dir).or_insert(read.job);
+                }
+            }
+        }
+        hung
+    }
+
+    fn is_overdue(&self, job: PendingJob, log_dir: Uuid, since: u64, now: u64) -> bool {
+        let Limits { class, without_progress, absolute } = limits_of(job);
+        let mut completed_at = self.completed_at.get(&(log_dir, class)).copied().unwrap_or(0);
+        if class == JobClass::Opens {
+            completed_at = completed_at.max(self.deleted_at);
+        }
+        // Disks can fail together, and a follower reads from the second only after the first has been handed over.
+        let has_other_hung = self.hangs.iter().any(|(other, hang)| *other != log_dir && hang.samples > 0);
+        let timeout_samples = if has_other_hung { SAMPLES_PER_TIMEOUT / 2 } else { SAMPLES_PER_TIMEOUT };
+        now - since.max(completed_at) >= without_progress * timeout_samples
+            || absolute.is_some_and(|timeouts| now - since >= timeouts * SAMPLES_PER_TIMEOUT)
+    }
+
+    /// Returns the log directories that have ever hung.
+    pub(super) const fn hangs(&self) -> &OrdMap<Uuid, Hang> {
+        &self.hangs
+    }
+
+    pub(super) fn is_hung(&self, log_dir: Uuid) -> bool {
+        self.hangs.get(&log_dir).is_some_and(|hang| hang.samples > 0)
+    }
+
+    /// Returns whether a log's job has waited for most of the stall timeout.
+    pub(super) fn may_hang(&self, log: LogId, now: u64) -> bool {
+        self.logs.get(&log).is_some_and(|watch| now - watch.since >= SUSPECT_SAMPLES)
+    }
+
+    /// Returns whether the metadata log's directory hangs, and one of its jobs has waited for a whole interval.
+    pub(super) fn is_metadata_log_hung(&self, now: u64) -> bool {
+        self.metadata.iter().flatten().any(|watch| watch.since < now && self.is_hung(watch.progress.log_dir))
+    }
+
+    /// Returns the reads that wait for a log in a hung directory, and for which `has_moved` is true.
+    pub(super) fn obsolete_reads(&self, now: u64, has_moved: impl Fn(LogId) -> bool) -> Vec<Ticket> {
+        let is_obsolete = |(log, log_dir): &(LogId, Uuid)| self.is_hung(*log_dir) && has_moved(*log);
+        let reads = self.reads.iter().filter(|(_, read)| read.since < now && read.logs.iter().any(is_obsolete));
+        reads.map(|(ticket, _)| *ticket).collect()
+    }
+}

@@ -1,0 +1,218 @@
+//! Finds the followers that hold a leader's writes back, and the brokers that cannot reach it.
+//!
+//! A follower is *late* in a sample if it lacks records that the leader had at the previous sample. It is *stalled* if
+//! it has not advanced either. The leader *excludes* a follower that has been stalled for the stall timeout, or that
+//! is often late while the others are not. An excluded follower keeps fetching, so the leader sees it recover.
+
+use alloc::vec::Vec;
+
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::log::LogId;
+
+use super::hold_down::HoldDown;
+use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
+use crate::replica::ReplicationProgress;
+
+/// What a late sample adds to a follower's lateness. Every other sample subtracts 1, so the lateness grows if more
+/// than a fifth of the samples are late.
+const LATE_PENALTY: u64 = 4;
+/// The lateness of a slow follower. A follower that is always late reaches it after two stall timeouts.
+const SLOW_LATENESS: u64 = 2 * SAMPLES_PER_TIMEOUT * LATE_PENALTY;
+/// Limits how long a recovered follower still counts as slow.
+const MAX_LATENESS: u64 = SLOW_LATENESS + 2 * SAMPLES_PER_TIMEOUT;
+/// A follower is slow only in comparison with one whose lateness is at most this. If all are slow, none is excluded.
+const NORMAL_LATENESS: u64 = SLOW_LATENESS / 4;
+/// After this many samples, a broker assumes that it is reachable again. Apache Kafka's brokers send no probes.
+const MAX_SILENT_SAMPLES: u64 = 720 * SAMPLES_PER_TIMEOUT;
+
+/// Why a follower is excluded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Symptom {
+    /// It sends no requests.
+    #[default]
+    Silent,
+    /// It sends requests, but its log does not grow.
+    Stalled,
+    Slow,
+}
+
+#[derive(Debug, Default)]
+struct Follower {
+    log_end_offset: Option<Offset>,
+    /// The number of consecutive samples in which it was stalled.
+    stalled_samples: u64,
+    lateness: u64,
+    symptom: Symptom,
+    hold_down: HoldDown,
+}
+
+impl Follower {
+    const fn is_working(&self) -> bool {
+        self.stalled_samples < SAMPLES_PER_TIMEOUT / 2
+    }
+}
+
+/// A partition that this broker leads.
+#[derive(Debug, Default)]
+struct Partition {
+    /// The leader's log end offset at the previous sample.
+    previous_end: Offset,
+    /// The followers that are in the ISR, or have recently been excluded from it.
+    followers: OrdMap<NodeId, Follower>,
+}
+
+/// The followers of the partitions that have recently had writes or exclusions.
+#[derive(Debug, Default)]
+pub(super) struct Followers {
+    partitions: OrdMap<LogId, Partition>,
+    /// The brokers with a stalled replica that have sent no Fetch request since this sample.
+    silent_since: OrdMap<NodeId, u64>,
+    /// The brokers that cannot reach this one. It is empty unless there are at least two: the link to a single broker
+    /// may as well have failed at that broker.
+    disconnected: Vec<NodeId>,
+}
+
+impl Followers {
+    pub(super) fn is_idle(&self) -> bool {
+        self.partitions.is_empty() && self.silent_since.is_empty()
+    }
+
+    pub(super) fn is_watching(&self, log: LogId) -> bool {
+        self.partitions.contains_key(&log)
+    }
+
+    pub(super) fn watch(&mut self, log: LogId) {
+        self.partitions.insert(log, Partition::default());
+    }
+
+    pub(super) fn end_silence(&mut self, node: NodeId) {
+        self.silent_since.remove(&node);
+    }
+
+    pub(super) fn end_all_silence(&mut self) {
+        self.silent_since.clear();
+    }
+
+    /// Forgets what was observed of a broker.
+    pub(super) fn forget(&mut self, node: NodeId) {
+        self.silent_since.remove(&node);
+        for partition in self.partitions.values_mut() {
+            if let Some(follower) = partition.followers.get_mut(&node) {
+                *follower = Follower::default();
+            }
+        }
+    }
+
+    /// Returns the followers to exclude in each watched partition. `progress_of` returns `None` unless this broker
+    /// leads the partition, and otherwise also whether its own disk works. A broker counts as unable to reach this one
+    /// after `silence_limit` samples.
+    pub(super) fn sample(
+        &mut self,
+        sample: Sample,
+        progress_of: impl Fn(LogId) -> Option<(ReplicationProgress, bool)>,
+        silence_limit: u64,
+    ) -> Vec<(LogId, Vec<NodeId>)> {
+        let mut exclusions = Vec::new();
+        let mut stalled = OrdSet::new();
+        self.partitions.retain(|log, partition| {
+            let Some((progress, is_leader_working)) = progress_of(*log) else { return false };
+            partition.measure(&progress, sample);
+            partition.judge(&progress, &self.silent_since, sample);
+            exclusions.push((*log, partition.excluded(&progress, is_leader_working, sample)));
+            stalled.extend(partition.followers.iter().filter(|(_, it)| it.stalled_samples > 0).map(|(node, _)| *node));
+            let is_remembered =
+                |it: &Follower| it.lateness > 0 || !it.hold_down.is_forgotten(sample.now, sample.timeout_ms);
+            progress.high_watermark < progress.log_end_offset || partition.followers.values().any(is_remembered)
+        });
+        for node in &stalled {
+            self.silent_since.entry(*node).or_insert(sample.number);
+        }
+        let is_disconnected = |since: u64| (silence_limit..MAX_SILENT_SAMPLES).contains(&(sample.number - since));
+        self.disconnected =
+            self.silent_since.iter().filter(|(_, since)| is_disconnected(**since)).map(|(it, _)| *it).collect();
+        if self.disconnected.len() < 2 {
+            self.disconnected.clear();
+        }
+        // After a handover, no partition waits for the disconnected brokers.
+        self.silent_since.retain(|node, since| {
+            self.disconnected.contains(node) || (stalled.contains(node) && sample.number - *since < MAX_SILENT_SAMPLES)
+        });
+        exclusions
+    }
+
+    /// Returns the brokers that cannot reach this one, if there are several.
+    pub(super) fn disconnected(&self) -> &[NodeId] {
+        &self.disconnected
+    }
+
+    /// Returns the brokers with a replica that is held down, each with a symptom.
+    pub(super) fn held_down(&self, sample: Sample) -> OrdMap<NodeId, Symptom> {
+        let followers = self.partitions.values().flat_map(|partition| &partition.followers);
+        followers.filter(|(_, it)| it.hold_down.is_running(sample.now)).map(|(node, it)| (*node, it.symptom)).collect()
+    }
+}
+
+impl Partition {
+    /// Records which followers are late or stalled.
+    fn measure(&mut self, progress: &ReplicationProgress, sample: Sample) {
+        let target = core::mem::replace(&mut self.previous_end, progress.log_end_offset).min(progress.log_end_offset);
+        let mut previous = core::mem::take(&mut self.followers);
+        for it in &progress.followers {
+            let mut follower = previous.remove(&it.node).unwrap_or_default();
+            if it.is_in_sync || follower.hold_down.is_running(sample.now) {
+                // A follower that has not fetched in this leader epoch has at least the committed records.
+                let is_late = it.log_end_offset.unwrap_or(progress.high_watermark) < target;
+                let is_stalled = is_late && it.log_end_offset == follower.log_end_offset;
+                follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
+                follower.lateness = if is_late {
+                    MAX_LATENESS.min(follower.lateness + LATE_PENALTY)
+                } else {
+                    follower.lateness.saturating_sub(1)
+                };
+            } else {
+                follower.stalled_samples = 0;
+                follower.lateness = 0;
+            }
+            follower.log_end_offset = it.log_end_offset;
+            self.followers.insert(it.node, follower);
+        }
+    }
+
+    /// Starts or extends the hold-down of each follower that is at fault.
+    fn judge(&mut self, progress: &ReplicationProgress, silent_since: &OrdMap<NodeId, u64>, sample: Sample) {
+        for it in &progress.followers {
+            let others = || progress.in_sync().filter(|node| *node != it.node).map(|node| &self.followers[&node]);
+            let follower = &self.followers[&it.node];
+            let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT;
+            let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|it| it.lateness <= NORMAL_LATENESS);
+            // If the other followers are stalled too, the cause is more likely at the leader.
+            let is_dispensable = 1 + others().filter(|it| it.is_working()).count() >= progress.min_kept_isr;
+            let is_held = follower.hold_down.is_running(sample.now);
+            if !(is_stalled || is_slow) || !(is_held || is_dispensable) {
+                continue;
+            }
+            // A follower whose disk hangs sends a probe every half stall timeout.
+            let silent_samples = silent_since.get(&it.node).map_or(0, |since| sample.number - since);
+            let follower = self.followers.get_mut(&it.node).expect("every follower has been measured");
+            if is_stalled && silent_samples > SAMPLES_PER_TIMEOUT * 3 / 4 {
+                follower.symptom = Symptom::Silent;
+            } else if is_stalled {
+                follower.symptom = Symptom::Stalled;
+            } else if !is_held {
+                follower.symptom = Symptom::Slow;
+            }
+            follower.hold_down.restart(sample.now, sample.timeout_ms);
+        }
+    }
+
+    /// Returns the followers that are held down, except for those that work and are needed.
+    fn excluded(&self, progress: &ReplicationProgress, is_leader_working: bool, sample: Sample) -> Vec<NodeId> {
+        let is_held = |it: &Follower| it.hold_down.is_running(sample.now);
+        let reliable =
+            progress.in_sync().map(|node| &self.followers[&node]).filter(|it| it.is_working() && !is_held(it));
+        let has_enough = usize::from(is_leader_working) + reliable.count() >= progress.min_kept_isr;
+        let excluded = self.followers.iter().filter(|(_, it)| is_held(it) && (has_enough || !it.is_working()));
+        excluded.map(|(node, _)| *node).collect()
+    }
+}

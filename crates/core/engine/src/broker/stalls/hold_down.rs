@@ -1,0 +1,66 @@
+//! Keeps a faulty disk, link or follower out of service until it has worked for a while.
+
+use crate::primitives::time::Mono;
+
+/// The first hold-down time, in stall timeouts.
+const FIRST_HOLD_TIMEOUTS: i64 = 2;
+/// How often the hold-down time doubles at most.
+const MAX_DOUBLINGS: u32 = 6;
+/// A fault no longer counts as a recurrence this many stall timeouts after the previous hold-down has ended.
+const MEMORY_TIMEOUTS: i64 = 120;
+
+/// A hold-down timer. Its time doubles whenever the fault recurs, so that an intermittent fault does not make
+/// leadership flap.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct HoldDown {
+    until: Option<Mono>,
+    doublings: u32,
+}
+
+impl HoldDown {
+    /// Records that the fault is present. `timeout_ms` is the stall timeout.
+    pub(super) fn restart(&mut self, now: Mono, timeout_ms: i64) {
+        if self.is_forgotten(now, timeout_ms) {
+            self.doublings = 0;
+        } else if !self.is_running(now) {
+            self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
+        }
+        self.until = Some(now.plus_ms((FIRST_HOLD_TIMEOUTS * timeout_ms) << self.doublings));
+    }
+
+    pub(super) fn is_running(&self, now: Mono) -> bool {
+        self.until.is_some_and(|until| now < until)
+    }
+
+    /// Returns whether a fault would count as the first one.
+    pub(super) fn is_forgotten(&self, now: Mono, timeout_ms: i64) -> bool {
+        self.until.is_none_or(|until| until.plus_ms(MEMORY_TIMEOUTS * timeout_ms) <= now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIMEOUT_MS: i64 = 5000;
+
+    /// Lets a fault last for a minute from `now`, and advances `now` to the end of the hold-down. Returns its length.
+    fn hold_seconds(hold: &mut HoldDown, now: &mut Mono) -> i64 {
+        for _ in 0..60 {
+            *now = now.plus_ms(1000);
+            hold.restart(*now, TIMEOUT_MS);
+        }
+        let seconds = (0..).find(|seconds| !hold.is_running(now.plus_ms(seconds * 1000))).unwrap();
+        *now = now.plus_ms(seconds * 1000);
+        seconds
+    }
+
+    #[test]
+    fn the_time_doubles_with_each_recurrence_and_starts_over_after_a_quiet_period() {
+        let mut hold = HoldDown::default();
+        let mut now = Mono::default();
+        assert_eq!([(); 8].map(|()| hold_seconds(&mut hold, &mut now)), [10, 20, 40, 80, 160, 320, 640, 640]);
+        now = now.plus_ms(600_000);
+        assert_eq!(hold_seconds(&mut hold, &mut now), 10);
+    }
+}

@@ -1,0 +1,272 @@
+//! Detects the parts of a cluster that are alive but make no progress (ADR 0032).
+//!
+//! While work is in flight, the node samples it ten times per `ottla.stall.timeout.ms`. An idle node takes no samples.
+//!
+//! | finding | evidence | action |
+//! |---|---|---|
+//! | a log directory hangs | its jobs are not reported ([`disks`]) | its leaders withdraw |
+//! | this broker is slow | two leaders have removed it from ISRs ([`evictions`]) | its leaders withdraw |
+//! | this broker is unreachable | two followers send no requests ([`followers`]) | their leaders withdraw |
+//! | a follower is stalled or slow | it falls behind the others ([`followers`]) | the leader removes it from the ISR |
+//!
+//! Only a partition's leader acts, so two brokers cannot both take a replica out of the same ISR. Each action lasts
+//! until a [`hold_down`] timer has expired.
+
+mod disks;
+mod evictions;
+mod findings;
+mod followers;
+mod hold_down;
+mod sample;
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_protocol::log::{LogId, Ticket};
+
+use super::log_dirs::LogDirs;
+use super::shared::{BrokerState, Shared};
+use crate::config::NodeConfig;
+use crate::context::{Context, Timer};
+use crate::interface::event::{Stall, StallKind};
+use crate::partitions::fetch::ReadInFlight;
+use crate::primitives::disk_progress::{DiskProgress, PendingJob};
+use crate::primitives::time::Mono;
+use crate::replica::Replica;
+
+use disks::Disks;
+use evictions::Evictions;
+use findings::{Findings, Subject};
+use followers::Followers;
+use hold_down::HoldDown;
+use sample::{SAMPLES_PER_TIMEOUT, Sample};
+
+/// What a sample calls for.
+#[derive(Debug)]
+pub(super) struct Verdict {
+    /// The followers that a leader keeps out of its ISR, for every partition that is being watched.
+    pub(super) exclusions: Vec<(LogId, Vec<NodeId>)>,
+    /// The reads that hang on a partition that another broker has taken over.
+    pub(super) obsolete_reads: Vec<Ticket>,
+}
+
+/// The stall detection of one node. A node without the broker role uses it for its metadata log.
+#[derive(Debug, Default)]
+pub(super) struct Stalls {
+    /// The number of the next sample.
+    next: u64,
+    is_scheduled: bool,
+    disks: Disks,
+    followers: Followers,
+    evictions: Evictions,
+    /// The brokers that could not reach this one when it was last unreachable, and the hold-down since then.
+    unreachable: (Vec<NodeId>, HoldDown),
+    findings: Findings,
+    /// Whether the metadata log has hung in the latest sample, until the node takes that result.
+    is_metadata_log_hung: Option<bool>,
+}
+
+impl Stalls {
+    /// Starts to watch a replica that has work in flight.
+    pub(super) fn on_replica_changed(&mut self, log: LogId, shared: &Shared) {
+        let Some(replica) = shared.replicas.get(log) else { return };
+        if !self.disks.is_watching(log)
+            && let Some(progress) = disk_progress(replica, shared)
+        {
+            self.disks.watch(log, progress, self.next);
+        }
+        if replica.has_followers()
+            && replica.high_watermark() < replica.log_end_offset()
+            && !self.followers.is_watching(log)
+        {
+            self.followers.watch(log);
+        }
+    }
+
+    /// Updates the state of the metadata log's queue and of its flush.
+    pub(super) fn on_metadata_progress(&mut self, jobs: [DiskProgress; 2]) {
+        self.disks.watch_metadata(jobs, self.next);
+    }
+
+    pub(super) fn on_read_done(&mut self, ticket: Ticket) {
+        self.disks.on_read_done(ticket, self.next);
+    }
+
+    pub(super) const fn on_log_deleted(&mut self) {
+        self.disks.on_log_deleted(self.next);
+    }
+
+    pub(super) fn on_follower_fetch(&mut self, from: NodeId) {
+        self.followers.end_silence(from);
+    }
+
+    /// Records that `leader` has removed this broker's replica from the ISR.
+    pub(super) fn on_evicted(&mut self, log: LogId, leader: NodeId) {
+        self.evictions.add(log, leader);
+    }
+
+    /// Handles a change of a broker's registration. Fencing explains both a silent follower and this broker's removal
+    /// from ISRs. Followers do not probe a fenced broker, so it must not wait for that.
+    pub(super) fn on_broker_changed(&mut self, node: NodeId, cx: &Context<'_>) {
+        if node == cx.config.node_id {
+            self.evictions.clear();
+            self.followers.end_all_silence();
+        } else if cx.image.is_active(node) {
+            // It may have restarted, and then sends no more probes.
+            self.followers.end_silence(node);
+        } else {
+            self.followers.forget(node);
+        }
+    }
+
+    /// Schedules the next sample if there is anything to watch. `has_reads` tells whether a fetch waits for the disk.
+    pub(super) fn schedule(&mut self, has_reads: bool, cx: &mut Context<'_>) {
+        if self.is_scheduled {
+            return;
+        }
+        let is_idle = self.disks.is_idle() && self.followers.is_idle() && self.evictions.is_idle();
+        if has_reads || !is_idle || !self.findings.is_empty() {
+            self.is_scheduled = true;
+            let interval_ms = sample::interval_ms(cx.config.replication.stall_timeout_ms);
+            cx.timers.set(cx.now.mono.plus_ms(interval_ms), Timer::Stalls);
+        }
+    }
+
+    /// Takes a sample, and reports the stalls that have begun or ended.
+    pub(super) fn sample(
+        &mut self,
+        reads: Vec<ReadInFlight>,
+        shared: &Shared,
+        log_dirs: &LogDirs,
+        cx: &mut Context<'_>,
+    ) -> Verdict {
+        let timeout_ms = cx.config.replication.stall_timeout_ms;
+        let sample = Sample { number: self.next, now: cx.now.mono, timeout_ms };
+        self.next += 1;
+        self.is_scheduled = false;
+        // A truncation that has failed on a full disk stays pending between its retries.
+        let awaits_space = |it: &DiskProgress| it.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
+        let progress_of = |log| disk_progress(shared.replicas.get(log)?, shared).filter(|it| !awaits_space(it));
+        self.disks.sample(sample, progress_of, reads);
+        self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
+        let exclusions = self.sample_followers(sample, shared, cx.config);
+        self.sample_evictions(sample, shared, cx);
+        let found = self.find_stalls(sample);
+        self.findings.update(found, log_dirs, cx);
+        let has_moved = |log| !shared.replicas.get(log).is_some_and(Replica::is_leader);
+        Verdict { exclusions, obsolete_reads: self.disks.obsolete_reads(sample.number, has_moved) }
+    }
+
+    fn sample_followers(&mut self, sample: Sample, shared: &Shared, config: &NodeConfig) -> Vec<(LogId, Vec<NodeId>)> {
+        let progress_of = |log| {
+            let replica = shared.replicas.get(log)?;
+            let is_hung = replica.log_dir().is_some_and(|log_dir| self.disks.is_hung(log_dir));
+            Some((replica.replication_progress()?, !is_hung))
+        };
+        let exclusions = self.followers.sample(sample, progress_of, silence_limit(config));
+        if !self.followers.disconnected().is_empty() {
+            self.unreachable.0 = self.followers.disconnected().to_vec();
+            self.unreachable.1.restart(sample.now, sample.timeout_ms);
+        }
+        exclusions
+    }
+
+    fn sample_evictions(&mut self, sample: Sample, shared: &Shared, cx: &Context<'_>) {
+        let node = cx.config.node_id;
+        let log_dir_of = |log| {
+            let partition = cx.image.partition(log)?;
+            let replica = shared.replicas.get(log).filter(|replica| replica.is_online())?;
+            let log_dir = replica.log_dir()?;
+            let has_hung = self.disks.hangs().get(&log_dir).is_some_and(|it| it.hold_down.is_running(sample.now));
+            let is_behind = partition.leader.is_some() && !partition.isr.contains(&node) && !partition.is_lost(node);
+            (is_behind && !has_hung && cx.image.is_active(node)).then_some(log_dir)
+        };
+        self.evictions.sample(sample, log_dir_of, |log| self.disks.may_hang(log, sample.number));
+    }
+
+    /// Lists everything that is held down.
+    fn find_stalls(&self, sample: Sample) -> Vec<Subject> {
+        let mut found = Vec::new();
+        for (log_dir, hang) in self.disks.hangs().iter().filter(|(_, it)| it.hold_down.is_running(sample.now)) {
+            found.push(Subject::HungLogDir { log_dir: *log_dir, job: hang.job, is_current: hang.samples > 0 });
+        }
+        if self.evictions.hold_down.is_running(sample.now) {
+            found.push(Subject::Slow { evidence: self.evictions.evidence.clone(), is_current: self.evictions.is_slow });
+        }
+        let (disconnected, hold_down) = &self.unreachable;
+        if hold_down.is_running(sample.now) {
+            let is_current = !self.followers.disconnected().is_empty();
+            found.push(Subject::Unreachable { from: disconnected.clone(), is_current });
+        }
+        found.extend(self.followers.held_down(sample).into_iter().map(|(node, it)| Subject::Follower(node, it)));
+        found
+    }
+
+    /// Returns whether this node has a stall of its own, so that some of its leaders may have to hand over.
+    pub(super) fn is_stalled(&self) -> bool {
+        self.findings.iter().any(|stall| stall.is_current && stall.kind != StallKind::Follower)
+    }
+
+    /// Returns why a leader should hand its partition over, if it should.
+    pub(super) fn reason_to_hand_over(&self, leader: &Replica, node: NodeId) -> Option<StallKind> {
+        let log_dir = leader.log_dir()?;
+        let disconnected = self.followers.disconnected();
+        if self.disks.is_hung(log_dir) {
+            Some(StallKind::HungLogDir)
+        } else if !disconnected.is_empty() && leader.isr().iter().all(|it| *it == node || disconnected.contains(it)) {
+            Some(StallKind::Unreachable)
+        } else if self.evictions.is_slow {
+            Some(StallKind::Slow)
+        } else {
+            None
+        }
+    }
+
+    /// Returns whether a replica in `log_dir` that has withdrawn because of `kind` should stay withdrawn.
+    pub(super) fn is_held_down(&self, kind: StallKind, log_dir: Uuid, now: Mono) -> bool {
+        let hold_down = match kind {
+            StallKind::HungLogDir => self.disks.hangs().get(&log_dir).map(|it| it.hold_down),
+            StallKind::Slow => Some(self.evictions.hold_down),
+            StallKind::Unreachable => Some(self.unreachable.1),
+            StallKind::Follower => None,
+        };
+        hold_down.is_some_and(|it| it.is_running(now))
+    }
+
+    pub(super) fn is_hung(&self, log_dir: Uuid) -> bool {
+        self.disks.is_hung(log_dir)
+    }
+
+    /// Returns a log directory that hangs, and whether that has been known for a whole stall timeout.
+    pub(super) fn longest_hang(&self) -> Option<(Uuid, bool)> {
+        let (log_dir, hang) = self.disks.hangs().iter().max_by_key(|(_, hang)| hang.samples)?;
+        (hang.samples > 0).then_some((*log_dir, hang.samples > SAMPLES_PER_TIMEOUT))
+    }
+
+    /// Returns whether the metadata log hangs, if a sample was taken since the last call.
+    pub(super) const fn take_metadata_log_verdict(&mut self) -> Option<bool> {
+        self.is_metadata_log_hung.take()
+    }
+
+    /// Returns the stalls as of the latest sample.
+    pub(super) fn findings(&self) -> impl Iterator<Item = &Stall> {
+        self.findings.iter()
+    }
+}
+
+/// Returns the progress of a replica's disk jobs. Recovering the logs at startup may take any time.
+fn disk_progress(replica: &Replica, shared: &Shared) -> Option<DiskProgress> {
+    let progress = replica.disk_progress()?;
+    (progress.pending != Some(PendingJob::Open) || shared.state == BrokerState::Serving).then_some(progress)
+}
+
+/// Returns after how many samples a silent follower counts as unable to reach this broker.
+///
+/// A dead follower is fenced within the session timeout, and must not be handed a partition. But the handover has to
+/// come before `replica.lag.time.max.ms` removes the followers from the ISR.
+fn silence_limit(config: &NodeConfig) -> u64 {
+    let samples = |ms: i64| (ms / sample::interval_ms(config.replication.stall_timeout_ms)).unsigned_abs();
+    let after_fencing = samples(config.lifecycle.session_timeout_ms) + 1;
+    let before_shrinking = samples(config.replication.lag_time_max_ms).saturating_sub(4);
+    after_fencing.min(before_shrinking).max(SAMPLES_PER_TIMEOUT)
+}
