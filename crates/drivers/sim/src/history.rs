@@ -360,8 +360,8 @@ pub enum MachineFault {
     DiskFailed,
     /// Files of partition logs were damaged.
     Damaged,
-    /// Flushes of partition logs had to wait.
-    FlushesStalled,
+    /// Disk jobs were slow or hung.
+    DiskStalled,
     /// The node was down or shutting down.
     Down,
     /// The node was paused, or its network links were partitioned or slow. Requests may have been held back.

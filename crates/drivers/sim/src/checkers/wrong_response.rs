@@ -102,7 +102,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
             MachineFault::MissingLog(log) => op.kind.tp().is_some_and(|tp| tp.may_be(log)),
             MachineFault::RemoteReadFailed(log) => reads && op.kind.tp().is_some_and(|tp| tp.may_be(log)),
             MachineFault::Down
-            | MachineFault::FlushesStalled
+            | MachineFault::DiskStalled
             | MachineFault::Isolated
             | MachineFault::DeposedLeader(_)
             | MachineFault::DeposedCoordinator

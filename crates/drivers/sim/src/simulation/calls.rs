@@ -59,8 +59,15 @@ impl Simulation {
             }
         };
         let link = (from, to, listener, sender);
+        let way_back = (Host::Machine(to), Host::Machine(from));
         let id = match self.connections.links.get(&link) {
             Some(id) => *id,
+            // TCP's handshake needs both directions. The promised availability relies on that, but safety must not.
+            None if self.plan.checks_liveness && self.network_faults.is_blocked(way_back, self.now) => {
+                let healed = self.network_faults.arrival(way_back, self.now, self.now + delay, true) - self.now;
+                let waited = healed.min(timeout_ms.unsigned_abs() * 1000);
+                return self.fail_call(from, Task::FailCall(sender, number, false), waited);
+            }
             None => {
                 let incarnation = self.machines.get(to).map_or(0, |machine| machine.incarnation());
                 let id = self.connections.open(Caller::Node(from), to, incarnation, listener);

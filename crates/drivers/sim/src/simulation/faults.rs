@@ -4,6 +4,7 @@ use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::{CrashKind, Operation};
 
+use super::machine::{Calls, DiskStall};
 use super::plan::{DEAD_LETTER_TOPIC, IsolationFaults};
 use super::{CLOSED_WITHIN_US, Machine, SPACE_SEEN_WITHIN_US, ScheduledEvent, Simulation};
 use crate::client::ClientEvent;
@@ -11,6 +12,8 @@ use crate::history::{FaultWindow, MachineFault};
 
 /// Time allowed for delayed requests to arrive after an isolation ends.
 const CATCH_UP_WITHIN_US: u64 = 3_000_000;
+/// The longest time for which a disk is slow or hangs in the work phase, in µs.
+const DISK_STALL_MAX_US: u64 = 6_000_000;
 
 impl Simulation {
     pub(super) fn schedule_fault(&mut self, end: u64) {
@@ -27,6 +30,7 @@ impl Simulation {
         let at = self.random_machine();
         if !self.maybe_swap_or_damage(at)
             && !self.maybe_target_coordinator()
+            && !self.maybe_stall_disk(at)
             && !self.maybe_isolate(at)
             && !self.maybe_lose_power(at)
         {
@@ -34,6 +38,31 @@ impl Simulation {
         }
         let end = self.now + self.plan.work_us;
         self.schedule_fault(end);
+    }
+
+    /// Makes a disk slow or lets it hang, if the plan allows it. Returns whether a fault was injected.
+    fn maybe_stall_disk(&mut self, at: usize) -> bool {
+        if !self.plan.stalls_disks || !self.faults.chance(1, 3) {
+            return false;
+        }
+        let until = self.now + self.faults.between(100_000, DISK_STALL_MAX_US);
+        let period_us = self.faults.chance(1, 3).then(|| self.faults.between(50_000, 700_000));
+        let stall = DiskStall { period_us, ..self.random_hang(until) };
+        self.machines[at].stall_disk(self.now, stall);
+        self.history.fault_windows.push(FaultWindow {
+            machine: at,
+            kind: MachineFault::DiskStalled,
+            from: self.now,
+            until,
+        });
+        true
+    }
+
+    /// Picks a kind of system call and a log directory that hang.
+    pub(super) fn random_hang(&mut self, until: u64) -> DiskStall {
+        let calls = *self.faults.pick(&[Calls::All, Calls::WritesAndFlushes, Calls::Flushes, Calls::Reads]);
+        let log_dirs: Vec<Option<usize>> = (0..self.plan.log_dirs.len()).map(Some).chain([None]).collect();
+        DiskStall { calls, log_dir: *self.faults.pick(&log_dirs), period_us: None, until }
     }
 
     /// Pauses a machine or disrupts its network at random, if the plan allows it. Returns whether a fault was injected.

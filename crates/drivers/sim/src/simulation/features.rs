@@ -22,6 +22,8 @@ pub enum Feature {
     IoErrors,
     /// Disks are full for a while.
     FullDisks,
+    /// Disks are slow or hang for a while.
+    DiskStalls,
     /// Connections close just before or after a node applies a request.
     LostRequests,
     /// Nodes are paused.
@@ -84,6 +86,8 @@ pub enum Feature {
     StreamsGroup,
     /// Topics are tiered or backed up.
     Tiering,
+    /// After the drain phase, one node gets a lasting fault, and the cluster must stay available.
+    SickNode,
 }
 
 /// The features in the order in which they are drawn. Each has its mean probability in percent, which applies if the
@@ -95,6 +99,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::UnflushedLosses, 75),
     (Feature::IoErrors, 30),
     (Feature::FullDisks, 30),
+    (Feature::DiskStalls, 35),
     (Feature::LostRequests, 25),
     (Feature::Pauses, 45),
     (Feature::NetworkPartitions, 45),
@@ -126,6 +131,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::ShareGroup, 33),
     (Feature::StreamsGroup, 25),
     (Feature::Tiering, 25),
+    (Feature::SickNode, 25),
 ];
 
 /// The features that are never combined.
@@ -140,6 +146,7 @@ const CONFLICTS: &[(Feature, Feature)] = &[
     (Feature::DroppedFsyncs, Feature::Reassignments),
     (Feature::DroppedFsyncs, Feature::SwappedDisks),
     (Feature::DroppedFsyncs, Feature::Tiering),
+    (Feature::DroppedFsyncs, Feature::SickNode),
     // These faults strike only while other nodes have intact copies, which presumes that those nodes keep them.
     (Feature::Reassignments, Feature::DamagedLogs),
     (Feature::VoterChanges, Feature::DamagedMetadata),
@@ -176,7 +183,7 @@ impl Feature {
             | Self::NoElr
             | Self::DamagedMetadata => Some(1),
             Self::UnflushedLosses | Self::Reassignments => Some(2),
-            Self::DamagedLogs | Self::SwappedDisks => Some(3),
+            Self::DamagedLogs | Self::SwappedDisks | Self::SickNode => Some(3),
             _ => None,
         }
     }
@@ -187,6 +194,7 @@ impl Feature {
             Self::Crashes
                 | Self::IoErrors
                 | Self::FullDisks
+                | Self::DiskStalls
                 | Self::LostRequests
                 | Self::Pauses
                 | Self::NetworkPartitions

@@ -77,7 +77,6 @@ impl MetadataTracker {
     }
 
     /// Returns the machine that most recently led the quorum.
-    #[cfg(test)]
     pub(super) fn controller(&self) -> Option<usize> {
         self.controllers.last_key_value().map(|(_, at)| *at)
     }

@@ -6,6 +6,7 @@
 //! | setup | none; topics are created | none |
 //! | work | all active | crashes, graceful shutdowns, disk and network faults |
 //! | drain | finish pending work and read to the end | none |
+//! | liveness, in some seeds | none; the simulation writes | one node has a lasting fault |
 
 mod access;
 mod administration;
@@ -56,6 +57,7 @@ mod setup;
 mod share_bugs;
 mod share_group;
 mod share_requests;
+mod sick_node;
 mod streams_group;
 #[cfg(test)]
 mod tests;
@@ -100,6 +102,7 @@ use self::queue::Queue;
 use self::reassignments::Move;
 use self::schemas::Schemas;
 use self::share_requests::ShareRequests;
+use self::sick_node::Liveness;
 use self::tiering::Tiering;
 pub use self::traffic::SentFrame;
 use crate::checkers::Anomaly;
@@ -159,6 +162,8 @@ enum ScheduledEvent {
     Tiering,
     /// The simulation sends its own requests.
     Probe,
+    /// A write of the liveness phase reaches the leader of the partition with this index.
+    LivenessWrite { machine: usize, index: usize },
     /// The simulation asks for the share group's offsets.
     DescribeShareGroup,
     /// A delayed transactional request reaches its machine.
@@ -214,6 +219,7 @@ pub struct Simulation {
     probe_random: Random,
     administration: Administration,
     schemas: Schemas,
+    liveness: Liveness,
     share_requests: ShareRequests,
     /// The topics, if the share group had finished them all at the latest check after the last write.
     drained_share_topics: Vec<TopicId>,
@@ -281,6 +287,7 @@ impl Simulation {
             probe_random: Random::stream(seed, "probes"),
             administration: Administration::default(),
             schemas: Schemas::default(),
+            liveness: Liveness::default(),
             share_requests: ShareRequests::default(),
             drained_share_topics: Vec::new(),
             undone_move: None,
@@ -324,6 +331,9 @@ impl Simulation {
                     if self.plan.tiering().is_some() {
                         self.await_remote_storage();
                     }
+                    if self.plan.checks_liveness && self.anomalies.is_empty() {
+                        self.check_liveness();
+                    }
                     break;
                 }
                 if let Some(hanging) = self.find_hanging_transaction() {
@@ -351,6 +361,12 @@ impl Simulation {
         self.now = self.now.max(at);
         self.handle(event);
         true
+    }
+
+    /// Runs for `us` µs of simulation time.
+    fn run_for(&mut self, us: u64) {
+        let until = self.now + us;
+        while self.now < until && self.step() {}
     }
 
     fn wall(&self) -> i64 {
@@ -419,6 +435,7 @@ impl Simulation {
             ScheduledEvent::Damage => self.on_damage_timer(),
             ScheduledEvent::Tiering => self.on_tiering_timer(),
             ScheduledEvent::Probe => self.on_probe_timer(),
+            ScheduledEvent::LivenessWrite { machine, index } => self.write_for_liveness(machine, index),
             ScheduledEvent::DescribeShareGroup => self.describe_share_group(),
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
             ScheduledEvent::Dispute(dispute) => self.settle(dispute),

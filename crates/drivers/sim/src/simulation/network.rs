@@ -9,8 +9,9 @@
 
 use ottla_collections::{OrdMap, OrdSet};
 
-use super::connections::{Connection, Packet};
+use super::connections::{Caller, Connection, Packet};
 use super::host::Host;
+use super::machine::CLIENTS;
 use super::{ConnectionId, ScheduledEvent, Simulation};
 use crate::random::Random;
 
@@ -31,21 +32,39 @@ pub(super) enum Fault {
 #[derive(Debug)]
 pub(super) struct Network {
     faults: OrdMap<(Host, Host), (Fault, u64)>,
+    /// A machine whose broker listener gets no packets from other nodes, and when that ends.
+    blocked_listener: Option<(usize, u64)>,
     random: Random,
 }
 
 impl Network {
     pub(super) fn new(seed: u64) -> Self {
-        Self { faults: OrdMap::new(), random: Random::stream(seed, "network faults") }
+        Self { faults: OrdMap::new(), blocked_listener: None, random: Random::stream(seed, "network faults") }
     }
 
     /// Returns the arrival time of a packet that would arrive at `at` on a healthy link. An urgent packet (a reset or a
     /// connection refusal) is not delayed on a slow link, and overtakes the packets held on a blocked link.
     pub(super) fn arrival(&mut self, link: (Host, Host), now: u64, at: u64, is_urgent: bool) -> u64 {
-        match self.faults.get(&link).filter(|(_, until)| *until > now) {
+        self.arrival_under(self.faults.get(&link).copied(), now, at, is_urgent)
+    }
+
+    /// Returns the fault that a packet of this connection meets on `link`, and when that fault ends.
+    fn fault_of(&self, connection: &Connection, link: (Host, Host), now: u64) -> Option<(Fault, u64)> {
+        let is_between_brokers = matches!(connection.caller, Caller::Node(_)) && connection.listener == CLIENTS;
+        let fault = match self.blocked_listener {
+            Some((at, until)) if at == connection.machine && is_between_brokers && until > now => {
+                Some((Fault::Blocked, until))
+            }
+            _ => self.faults.get(&link).copied(),
+        };
+        fault.filter(|(_, until)| *until > now)
+    }
+
+    fn arrival_under(&mut self, fault: Option<(Fault, u64)>, now: u64, at: u64, is_urgent: bool) -> u64 {
+        match fault.filter(|(_, until)| *until > now) {
             None => at,
             Some((Fault::Slow(_), _)) if is_urgent => at,
-            Some((Fault::Slow(max_us), _)) => at + self.random.below(*max_us),
+            Some((Fault::Slow(max_us), _)) => at + self.random.below(max_us),
             Some((Fault::Blocked, until)) if is_urgent => until + (at - now),
             Some((Fault::Blocked, until)) => until + (at - now) + self.random.between(3_000, RETRANSMIT_MAX_US),
         }
@@ -118,12 +137,13 @@ impl Simulation {
         let Some(connection) = self.connections.get_mut(id) else { return };
         let link = connection.link_of(&packet);
         let is_urgent = matches!(packet, Packet::Reset);
-        let at =
-            self.network_faults.arrival(link, self.now, self.now + delay + self.link_faults.delay_us(link), is_urgent);
+        let fault = self.network_faults.fault_of(connection, link, self.now);
+        let healthy_arrival = self.now + delay + self.link_faults.delay_us(link);
+        let at = self.network_faults.arrival_under(fault, self.now, healthy_arrival, is_urgent);
         let at = connection.arrival(&packet, at);
         let awaits = matches!(packet, Packet::Request(_) | Packet::Response { .. });
         if awaits
-            && self.network_faults.is_blocked(link, self.now)
+            && matches!(fault, Some((Fault::Blocked, _)))
             && !std::mem::replace(&mut connection.has_partition_timeout, true)
         {
             let timeout_us = self.network_faults.random.between(100_000, PARTITION_MAX_US);
@@ -151,6 +171,12 @@ impl Simulation {
             if is_blocked { Fault::Blocked } else { Fault::Slow(self.network_faults.random.between(5_000, 1_000_000)) };
         let until = self.now + self.network_faults.random.between(20_000, PARTITION_MAX_US);
         self.apply_network_fault(at, &links, fault, until);
+    }
+
+    /// Drops the packets between other nodes and a machine's broker listener, as a firewall would.
+    pub(super) fn block_broker_listener(&mut self, at: usize, until: u64) {
+        self.network_faults.blocked_listener = Some((at, until));
+        self.record_isolation(at, until);
     }
 
     /// Applies one fault to the given links, each of which leads to or from machine `at`.

@@ -27,6 +27,10 @@ impl Simulation {
     /// Pauses a machine for a random duration.
     pub(super) fn pause(&mut self, at: usize) {
         let us = self.faults.between(10_000, PAUSE_MAX_US);
+        self.pause_for(at, us);
+    }
+
+    pub(super) fn pause_for(&mut self, at: usize, us: u64) {
         let Some(machine) = self.machines.get_mut(at) else { return };
         machine.log_fault(self.now, format_args!("paused for {us} us"));
         let incarnation = machine.incarnation();
@@ -65,7 +69,7 @@ impl Simulation {
             Caller::Client(_) | Caller::External(_) => None,
         };
         match event {
-            ScheduledEvent::Machine { machine, .. } => Some(*machine),
+            ScheduledEvent::Machine { machine, .. } | ScheduledEvent::LivenessWrite { machine, .. } => Some(*machine),
             ScheduledEvent::Arrival { connection, packet: Packet::Request(_) | Packet::Close }
             | ScheduledEvent::ReadyForRequest { connection } => ends(*connection).map(|(_, machine)| machine),
             ScheduledEvent::Arrival { connection, packet: Packet::Response { .. } | Packet::Reset }

@@ -84,6 +84,10 @@ pub struct Plan {
     pub journal: JournalConfig,
     /// Whether faults include a temporarily full disk.
     pub fills_up: bool,
+    /// Whether faults include disks that are slow or hang for a few seconds.
+    pub stalls_disks: bool,
+    /// Whether one node gets a lasting fault after the drain phase, while the cluster has to keep accepting writes.
+    pub checks_liveness: bool,
     /// Whether faults include connections that close just before or after a node applies a request.
     pub loses_requests: bool,
     /// Whether faults include skew and steps of the wall clocks.
@@ -159,6 +163,8 @@ impl Plan {
             log_dirs: &["/data"],
             journal: journal_of(seed),
             fills_up: false,
+            stalls_disks: false,
+            checks_liveness: false,
             loses_requests: false,
             has_wrong_clocks: false,
             isolation: IsolationFaults::default(),

@@ -54,6 +54,8 @@ pub(super) enum Purpose {
     ShareOffsets { sent_at: u64, is_final: bool },
     /// The operator has sent this request.
     Administration(AdminRequest),
+    /// The liveness phase has written to the partition with this index.
+    Liveness { index: usize },
     /// A disaster or a test takes the response from [`Probes::responses`].
     Script,
 }
@@ -102,6 +104,7 @@ impl Simulation {
             }
             (Purpose::ShareOffsets { sent_at, is_final }, Some(body)) => self.on_share_offsets(sent_at, is_final, body),
             (Purpose::Administration(request), Some(body)) => self.on_admin_response(at, request, body),
+            (Purpose::Liveness { index }, Some(body)) => self.on_liveness_response(index, body),
             (Purpose::Script, Some(body)) => self.probes.responses.push(body.clone()),
         }
         true

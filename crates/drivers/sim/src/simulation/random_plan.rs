@@ -15,7 +15,8 @@ const SEVERAL_LOG_DIRS: &[&[&str]] = &[&["/data", "/more"], &["/data", "/more", 
 
 /// The costly features, each with the percentage of the work phase that it leaves. This keeps the cost of a simulation
 /// about the same.
-const SHORTER_WORK: [(Feature, u64); 4] = [
+const SHORTER_WORK: [(Feature, u64); 5] = [
+    (Feature::SickNode, 50),
     (Feature::ShareGroup, 60),
     (Feature::Tiering, 80),
     (Feature::FiveBrokers, 75),
@@ -115,6 +116,8 @@ impl Plan {
             drops_fsyncs: has(Feature::DroppedFsyncs),
             has_disk_errors: has(Feature::IoErrors),
             fills_up: has(Feature::FullDisks),
+            stalls_disks: has(Feature::DiskStalls),
+            checks_liveness: has(Feature::SickNode),
             damages_logs: has(Feature::DamagedLogs),
             damages_metadata: has(Feature::DamagedMetadata),
             swaps_disks: has(Feature::SwappedDisks),

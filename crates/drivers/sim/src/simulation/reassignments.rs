@@ -58,7 +58,7 @@ impl Simulation {
             self.machines[machine].stall_flushes(self.now, until);
             self.history.fault_windows.push(FaultWindow {
                 machine,
-                kind: MachineFault::FlushesStalled,
+                kind: MachineFault::DiskStalled,
                 from: self.now,
                 until,
             });

@@ -21,6 +21,8 @@ use super::{Anomaly, Simulation, compaction};
 
 /// Time allowed for followers to catch up, in µs.
 const IN_SYNC_WITHIN_US: u64 = 20_000_000;
+/// How much longer a replica may stay out of the ISR after a stall, with the default stall timeout, in µs.
+const HOLD_DOWN_US: u64 = 30_000_000;
 /// Interval between comparisons, in µs.
 const CHECK_INTERVAL_US: u64 = 250_000;
 
@@ -32,14 +34,13 @@ impl Simulation {
 
     /// Runs until `find` returns no anomaly, and reports the anomaly if it persists.
     pub(super) fn await_absence(&mut self, find: fn(&Self) -> Option<Anomaly>) {
-        let deadline = self.now + IN_SYNC_WITHIN_US;
+        let deadline = self.now + IN_SYNC_WITHIN_US + if self.plan.checks_liveness { HOLD_DOWN_US } else { 0 };
         while let Some(difference) = find(self) {
             if self.now >= deadline {
                 self.anomalies.push(difference);
                 return;
             }
-            let next = self.now + CHECK_INTERVAL_US;
-            while self.now < next && self.step() {}
+            self.run_for(CHECK_INTERVAL_US);
         }
     }
 

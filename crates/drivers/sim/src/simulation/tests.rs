@@ -5,6 +5,7 @@ mod lost_data;
 mod remote_reads;
 mod remote_replay;
 mod scenarios;
+mod sick_node;
 mod tiering;
 mod transactions;
 
@@ -39,12 +40,6 @@ impl Simulation {
             assert_eq!(self.anomalies, [], "{description}");
         }
         self.now - started_at
-    }
-
-    /// Runs for `us` µs of simulation time.
-    fn run_for(&mut self, us: u64) {
-        let until = self.now + us;
-        while self.now < until && self.step() {}
     }
 
     fn boot_in(&mut self, at: usize, us: u64) {

@@ -185,10 +185,16 @@ impl Machine {
             set("ottla.metadata.log.verify.interval.ms", &VERIFY_METADATA_MS.to_string());
         }
         if self.plan.is_cluster() {
+            set("offsets.topic.replication.factor", &self.plan.replication_factor().to_string());
+        }
+        // The bound of the liveness check is the one that is promised for the defaults.
+        if !self.plan.checks_liveness {
+            set("ottla.stall.timeout.ms", "800");
+        }
+        if self.plan.is_cluster() && !self.plan.checks_liveness {
             set("broker.heartbeat.interval.ms", "300");
             set("broker.session.timeout.ms", "1500");
             set("replica.lag.time.max.ms", "1500");
-            set("offsets.topic.replication.factor", &self.plan.replication_factor().to_string());
         }
     }
 

@@ -16,6 +16,7 @@ mod remote;
 #[cfg(test)]
 mod scripted_faults;
 mod sessions;
+mod slow_disk;
 mod steps;
 mod uncommitted;
 
@@ -50,6 +51,7 @@ use self::registry::Registry;
 use self::remote::{RemoteHistory, RemoteJobs};
 pub(super) use self::sessions::OutgoingResponse;
 use self::sessions::Session;
+pub(super) use self::slow_disk::{Calls, DiskStall};
 pub(super) use self::steps::Dispute;
 use self::uncommitted::UncommittedBatches;
 use super::plan::Plan;
@@ -193,6 +195,7 @@ pub(crate) struct Machine {
     calls: Vec<OutgoingCall>,
     registry_responses: Vec<(u64, ottla_registry::Response)>,
     flushes_stalled_until: u64,
+    disk_stall: Option<DiskStall>,
     became_ready: bool,
     became_stopped: bool,
     events: Vec<String>,
@@ -245,6 +248,7 @@ impl Machine {
             calls: Vec::new(),
             registry_responses: Vec::new(),
             flushes_stalled_until: 0,
+            disk_stall: None,
             became_ready: false,
             became_stopped: false,
             events: Vec::new(),
@@ -376,6 +380,7 @@ impl Machine {
 
     /// Clears all disk faults.
     pub(crate) fn heal_disk(&mut self) {
+        self.disk_stall = None;
         self.disk_faults = FaultPlan::default();
         self.disk.set_faults(self.disk_faults.clone());
     }
@@ -451,6 +456,9 @@ impl Machine {
     }
 
     pub(crate) fn run_task(&mut self, now: u64, epoch_ms: i64, task: Task) {
+        let Some(task) = (if self.plan.has_workload() { self.hold_if_stalled(now, task) } else { Some(task) }) else {
+            return;
+        };
         match task {
             Task::Job(job) => self.execute(*job).into_iter().for_each(|it| self.schedule_report(now, Input::Disk(it))),
             Task::Queue(owner) => self.run_queue(now, epoch_ms, owner),

@@ -25,6 +25,12 @@ pub(crate) struct QueueOwner {
     reports: Vec<Input>,
 }
 
+impl QueueOwner {
+    pub(super) fn next_job(&self) -> Option<&DiskJob> {
+        self.jobs.front()
+    }
+}
+
 impl Machine {
     pub(super) fn queue_job(&mut self, now: u64, job: DiskJob) {
         let Some(process) = &mut self.process else { return };
@@ -40,7 +46,12 @@ impl Machine {
 
     /// Runs the next job of a log.
     pub(super) fn run_queue(&mut self, now: u64, epoch_ms: i64, mut owner: Box<QueueOwner>) {
-        while let Some(process) = &mut self.process {
+        while self.process.is_some() {
+            if self.disk_stall.is_some() {
+                let Some(Task::Queue(free)) = self.hold_if_stalled(now, Task::Queue(owner)) else { return };
+                owner = free;
+            }
+            let Some(process) = &mut self.process else { return };
             match owner.jobs.pop_front() {
                 Some(DiskJob::Flush(log, up_to)) => {
                     let group = FlushGroup::of(log, |log| process.manager.journal_of(log));

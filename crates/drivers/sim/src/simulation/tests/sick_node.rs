@@ -1,0 +1,191 @@
+//! Faults that last, with the default timeouts (ADR 0032). [`Simulation::endure`] checks the outage and the diagnosis.
+
+use ottla_engine::event::StallKind;
+use ottla_engine::metadata::ConfigResource;
+use ottla_engine::problem::Problem;
+use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::messages::IncrementalAlterConfigsRequest;
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+
+use super::scenarios::SECOND_US;
+use super::{Plan, Simulation};
+use crate::simulation::machine::{Calls, DiskStall};
+use crate::simulation::sick_node::Sickness;
+
+const HANG: DiskStall = DiskStall { calls: Calls::All, log_dir: None, period_us: None, until: u64::MAX };
+
+impl Simulation {
+    /// Returns a cluster of three voters whose clients have finished.
+    fn quiet() -> Self {
+        let mut sim = Self::under_plan(0, Plan { checks_liveness: true, ..Self::loaded_plan(0, 3, 3) });
+        sim.drain();
+        sim.run_for(3 * SECOND_US);
+        sim
+    }
+
+    /// Returns the active controller and another machine.
+    fn controller_and_other(&self) -> [usize; 2] {
+        let controller = self.metadata.controller().unwrap();
+        [controller, (controller + 1) % 3]
+    }
+
+    fn leader_epochs(&self) -> Vec<LeaderEpoch> {
+        self.metadata.partitions().map(|(.., partition)| partition.leader_epoch).collect()
+    }
+
+    fn reports(&self, at: usize, kind: StallKind) -> bool {
+        self.machines[at].node().unwrap().problems().any(|it| matches!(it, Problem::Stall(it) if it.kind == kind))
+    }
+
+    fn set_config(&mut self, at: usize, resource: ConfigResource, name: &str, value: &str) {
+        let config = AlterableConfig { name: name.to_owned(), value: Some(value.to_owned()), ..Default::default() };
+        let resource = AlterConfigsResource {
+            resource_type: resource.kind.code(),
+            resource_name: resource.name,
+            configs: vec![config],
+            ..Default::default()
+        };
+        self.send_to(at, 1, IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() }.into());
+    }
+}
+
+/// Applies the fault to the active controller and, in another cluster, to another node.
+fn survives(sickness: impl Fn(usize) -> Sickness) {
+    for choice in 0..2 {
+        let mut sim = Simulation::quiet();
+        let at = sim.controller_and_other()[choice];
+        sim.endure(at, sickness(at));
+        assert_eq!(sim.anomalies, []);
+        let mut others = (0..3).filter(|other| *other != at);
+        assert!(others.all(|other| !sim.reports(other, StallKind::Slow)), "a broker that was fenced is not slow");
+    }
+}
+
+#[test]
+fn writes_resume_while_any_kind_of_call_hangs() {
+    for calls in [Calls::All, Calls::WritesAndFlushes, Calls::Flushes, Calls::Reads] {
+        survives(|_| Sickness::Disk(DiskStall { calls, ..HANG }));
+    }
+}
+
+#[test]
+fn writes_resume_while_followers_cannot_reach_a_leader() {
+    survives(|_| Sickness::UnreachableListener);
+}
+
+#[test]
+fn writes_resume_while_the_link_between_two_brokers_is_blocked() {
+    survives(|at| Sickness::BlockedLinks { peer: Some((at + 1) % 3), outgoing: true, incoming: true });
+}
+
+#[test]
+fn writes_stop_waiting_for_a_slow_node() {
+    survives(|_| Sickness::Starved);
+    survives(|_| Sickness::Disk(DiskStall { period_us: Some(1_500_000), ..HANG }));
+}
+
+#[test]
+fn a_broker_keeps_leading_on_its_other_disk() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [_, at] = sim.controller_and_other();
+    let led = |sim: &Simulation| {
+        let logs = sim.liveness_logs().into_iter();
+        logs.filter(|log| sim.leader_of(log.topic_id, log.partition.get()) == Some(at)).collect::<Vec<_>>()
+    };
+    let directory = |log| sim.metadata.partition(log).unwrap().directory_of(sim.machines[at].node_id());
+    let [first, second] = led(&sim)[..] else { panic!("each broker leads two partitions") };
+    assert_ne!(directory(first), directory(second));
+    sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
+    sim.keep_writing(30 * SECOND_US);
+    assert_eq!(led(&sim).len(), 1);
+}
+
+#[test]
+fn a_hung_follower_stays_excluded_when_its_registration_changes() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [_, at] = sim.controller_and_other();
+    let node = sim.machines[at].node_id();
+    sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
+    sim.keep_writing(14 * SECOND_US);
+    sim.set_config(at, ConfigResource::broker(node), "cordoned.log.dirs", "*");
+    for _ in 0..4 {
+        sim.keep_writing(2 * SECOND_US);
+        assert_eq!(sim.find_unavailability(SECOND_US), None);
+    }
+    let cordoned = &sim.machines[at].node().unwrap().image().brokers[&node].cordoned_log_dirs;
+    assert!(cordoned.as_ref().is_some_and(|dirs| !dirs.is_empty()));
+}
+
+#[test]
+fn nothing_moves_if_all_disks_are_slow() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let before = sim.leader_epochs();
+    for (machine, period_us) in sim.machines.iter_mut().zip([900_000, 1_000_000, 1_100_000]) {
+        machine.stall_disk(sim.now, DiskStall { period_us: Some(period_us), ..HANG });
+    }
+    sim.keep_writing(90 * SECOND_US);
+    assert_eq!(sim.leader_epochs(), before);
+    assert!(sim.metadata.partitions().all(|(.., partition)| partition.isr.len() == 3));
+}
+
+#[test]
+fn the_last_replicas_stay_in_the_isr_although_they_hang() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [controller, at] = sim.controller_and_other();
+    sim.crash(3 - controller - at);
+    sim.keep_writing(12 * SECOND_US);
+    sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
+    sim.keep_writing(20 * SECOND_US);
+    assert!(sim.reports(at, StallKind::HungLogDir));
+    assert!(sim.liveness_logs().iter().all(|log| sim.metadata.partition(*log).unwrap().isr.len() == 2));
+}
+
+#[test]
+fn a_disk_that_hangs_again_and_again_leads_less_and_less_often() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [_, at] = sim.controller_and_other();
+    let mut returns = 0;
+    for _ in 0..8 {
+        sim.machines[at].stall_disk(sim.now, DiskStall { until: sim.now + 8 * SECOND_US, ..HANG });
+        sim.keep_writing(24 * SECOND_US);
+        let node = sim.machines[at].node_id();
+        let logs = sim.liveness_logs();
+        returns += usize::from(logs.iter().all(|log| sim.metadata.partition(*log).unwrap().isr.contains(&node)));
+    }
+    assert_eq!(returns, 1);
+}
+
+#[test]
+fn without_failover_a_hung_disk_is_only_reported() {
+    let mut sim = Simulation::quiet();
+    let [_, at] = sim.controller_and_other();
+    sim.set_config(at, ConfigResource::cluster(), "ottla.stall.failover.enable", "false");
+    sim.run_for(SECOND_US);
+    sim.endure(at, Sickness::Disk(HANG));
+    assert_eq!(sim.anomalies.iter().map(|it| it.name).collect::<Vec<_>>(), ["unavailable"]);
+    assert!(sim.reports(at, StallKind::HungLogDir));
+}
+
+#[test]
+fn an_election_ends_although_every_flush_is_slow() {
+    for flush_us in [250_000, 2 * SECOND_US] {
+        let mut sim = Simulation::quiet();
+        let [controller, _] = sim.controller_and_other();
+        // With equal periods, all flushes of an election would complete together.
+        for (machine, percent) in sim.machines.iter_mut().zip([100, 113, 129]) {
+            let period_us = Some(flush_us * percent / 100);
+            machine.stall_disk(sim.now, DiskStall { calls: Calls::Flushes, period_us, ..HANG });
+        }
+        sim.crash(controller);
+        sim.run_for(40 * SECOND_US);
+        let epoch = sim.metadata.controller_epoch();
+        assert!(sim.metadata.controller().is_some_and(|it| it != controller), "{flush_us} us per flush");
+        sim.run_for(20 * SECOND_US);
+        assert_eq!(sim.metadata.controller_epoch(), epoch, "{flush_us} us per flush");
+    }
+}
