@@ -123,6 +123,8 @@ tests:
     input_series:
       - {series: 'ottla_log_dir_online{instance="bad"}', values: 1x39 0}
       - {series: 'ottla_log_dir_online{instance="ok"}', values: 1x40}
+      - {series: 'ottla_stalls{instance="bad"}', values: 1x40}
+      - {series: 'ottla_stalls{instance="ok"}', values: 0x39 1}
       - {series: 'ottla_log_dirs_full{instance="bad"}', values: 1x40}
       - {series: 'ottla_log_dirs_full{instance="ok"}', values: 0+0x40}
       - {series: 'ottla_log_dir_free_bytes{instance="bad"}', values: 9x40}
@@ -146,6 +148,7 @@ tests:
         eval_time: 40m
         exp_samples:
           - {labels: '{alertname="OttlaLogDirFailed", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaStall", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaLogDirFull", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaDiskSpaceLow", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaReplicasWithdrawn", instance="bad"}', value: 1}

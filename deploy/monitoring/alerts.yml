@@ -125,6 +125,13 @@ groups:
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} has failed"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlalogdirfailed
+      - alert: OttlaStall
+        expr: ottla_stalls > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports a stall of the kind {{ $labels.kind }}"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlastall
       - alert: OttlaLogDirFull
         expr: ottla_log_dirs_full > 0
         for: 1m
