@@ -40,6 +40,9 @@ const NO_SPACE_BACKOFF_MS: i64 = 1000;
 /// slightly longer than an election takes on a local network.
 const ELECTION_STAGGER_MS: i64 = 50;
 
+/// How long an observer lets the voters elect a successor to a leader that has resigned, before it asks them, in ms.
+const SUCCESSION_MS: i64 = 200;
+
 /// The state of the follower role.
 #[derive(Debug)]
 pub(super) struct Follower {
@@ -166,6 +169,16 @@ impl Raft {
         }
     }
 
+    /// Makes an observer look for the successor soon. Only voters get EndQuorumEpoch, and a leader that was removed
+    /// from the voter set is not told who has succeeded it.
+    fn on_leader_resigned(&mut self, now: Now) {
+        if !self.is_in_voter_set()
+            && let Role::Follower(it) = &mut self.role
+        {
+            it.deadline = it.deadline.min(now.mono.plus_ms(SUCCESSION_MS));
+        }
+    }
+
     /// Starts a pre-vote, or becomes unattached if this member cannot be a candidate now.
     pub(super) fn on_fetch_timeout(&mut self, now: Now, effects: &mut Effects) {
         if self.can_be_candidate() && self.no_election_before <= now.mono {
@@ -230,6 +243,9 @@ impl Raft {
                      the cluster id that the log directories were formatted with",
                     self.setup.cluster_id
                 )));
+            }
+            if code == ErrorCode::NotLeaderOrFollower {
+                self.on_leader_resigned(now);
             }
             return Ok(());
         }

@@ -101,3 +101,16 @@ fn no_leader_is_elected_without_a_majority() {
     let end = cluster.members.values().map(|member| member.end).max().unwrap();
     assert!(end > Offset::ZERO);
 }
+
+#[test]
+fn an_observer_finds_the_successor_of_a_resigned_leader_before_its_fetch_timeout() {
+    for seed in 0..30 {
+        let (mut cluster, old) = cluster_with_leader(seed, 1);
+        // The old leader does not learn of its successor, as if it had been removed from the voter set.
+        cluster.blocked_links.extend((1..=3).map(|voter| (voter, old)));
+        cluster.begin_shutdown(old);
+        cluster.run_until(10_000, |cluster| cluster.leader().is_some_and(|leader| leader != old));
+        let offset = cluster.append(cluster.leader().unwrap());
+        cluster.run_until(1000, |cluster| cluster.members[&4].end > offset);
+    }
+}
