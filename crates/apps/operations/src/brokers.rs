@@ -10,6 +10,9 @@ use serde::Serialize;
 
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
+/// Free space that is enough on any volume. Other programs often fill most of a large one, as on a workstation.
+const AMPLE_BYTES: u64 = 10 << 30;
+
 /// A broker that is registered or has replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct BrokerSummary {
@@ -31,7 +34,7 @@ pub struct BrokerSummary {
     pub free_bytes: Option<u64>,
     /// The paths of its log directories that have failed.
     pub offline_log_dirs: Vec<String>,
-    /// The paths of its log directories whose volume has less than a tenth free.
+    /// The paths of its log directories whose volume has less than a tenth free, and less than 10 GiB.
     #[serde(skip)]
     pub nearly_full_log_dirs: Vec<String>,
 }
@@ -93,9 +96,8 @@ fn unmeasured(admin: &Admin, metadata: &Metadata) -> Results<NodeId, Vec<LogDir>
     rejected.chain(avoided).collect()
 }
 
-/// Uses the same limit as the alert `OttlaDiskSpaceLow`.
 fn is_nearly_full(dir: &LogDir) -> bool {
-    dir.usable_bytes.zip(dir.total_bytes).is_some_and(|(usable, total)| usable < total / 10)
+    dir.usable_bytes.zip(dir.total_bytes).is_some_and(|(usable, total)| usable < AMPLE_BYTES.min(total / 10))
 }
 
 fn summarize(
