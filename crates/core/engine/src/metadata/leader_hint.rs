@@ -2,6 +2,8 @@
 
 use alloc::string::String;
 
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
 
 use super::Image;
@@ -28,5 +30,11 @@ impl LeaderHint {
             leader_epoch: partition.leader_epoch.get(),
             endpoint,
         })
+    }
+
+    /// Returns whether `node` would name itself as the leader while it denies being one. librdkafka would take that
+    /// for current metadata, and not ask another broker.
+    pub(crate) fn contradicts(&self, code: ErrorCode, node: NodeId) -> bool {
+        code == ErrorCode::NotLeaderOrFollower && self.leader_id == node.get()
     }
 }

@@ -1,6 +1,9 @@
 //! How far the disk jobs of a log have come, for the detection of stalls.
 
+use alloc::vec::Vec;
+
 use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::{LogId, Ticket};
 
 /// The kind of disk job that something waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -12,6 +15,24 @@ pub(crate) enum PendingJob {
     Open,
     FollowerRead,
     ConsumerRead,
+    /// A read that a coordinator needs to load its state.
+    Load,
+}
+
+/// Identifies a read job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ReadId {
+    Fetch(Ticket),
+    /// A coordinator has at most one read of a log in flight.
+    Load(LogId),
+}
+
+/// A read job that has not been reported.
+#[derive(Debug)]
+pub(crate) struct ReadInFlight {
+    pub(crate) id: ReadId,
+    pub(crate) job: PendingJob,
+    pub(crate) logs: Vec<LogId>,
 }
 
 /// The state of a sequence of disk jobs. It differs from an earlier state if the disk has made progress since.

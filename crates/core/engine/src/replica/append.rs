@@ -118,6 +118,10 @@ impl Replica {
         if self.tail.oldest().is_some_and(|oldest| oldest.is_fetched) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+        // Clients refresh their metadata after this error. Not all of them do after a timeout.
+        if acks == Acks::All && self.is_isolated() {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
         if acks == Acks::All && !self.has_min_isr() {
             return Err(ErrorCode::NotEnoughReplicas);
         }

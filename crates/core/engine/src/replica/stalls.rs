@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use super::Replica;
@@ -92,6 +93,22 @@ impl Replica {
             leadership.exclude(nodes);
         }
         self.maybe_advance_high_watermark(now, done, effects, events)
+    }
+
+    /// Records whether this leader [is isolated](Self::is_isolated). If so, fails the producers that wait for it.
+    pub(crate) fn set_isolated(&mut self, is_isolated: bool, done: &mut impl Extend<Completion>) {
+        if let Some(leadership) = self.role.leadership_mut() {
+            leadership.is_isolated = is_isolated;
+        }
+        if self.is_isolated() {
+            self.waiters.fail_replicating_producers(ErrorCode::NotLeaderOrFollower, done);
+        }
+    }
+
+    /// Returns whether this leader can neither commit a record nor shrink its ISR. It then probably has a successor,
+    /// which only the other brokers know.
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.role.leadership().is_some_and(|it| it.is_isolated)
     }
 
     /// Returns the leader if the new state `hosted` only removes this follower from that leader's ISR.

@@ -14,7 +14,7 @@ use ottla_protocol::log::LogId;
 use ottla_storage::CrashKind;
 
 use super::connections::{Caller, Packet};
-use super::machine::{CLIENTS, Machine, host};
+use super::machine::{CLIENTS, Calls, DiskStall, Machine, host};
 use super::{Host, LinkFault, Observation, Plan, ScheduledEvent, SentFrame, Simulation};
 
 /// A simulation that advances only when stepped. Times are in µs since its start.
@@ -159,8 +159,15 @@ impl ManualSimulation {
         self.sim.pauses.begin(machine);
     }
 
-    /// Resumes a paused node.
+    /// Makes all disk jobs of a node hang, until [`Self::thaw`] or a restart.
+    pub fn hang_disk(&mut self, machine: usize) {
+        let stall = DiskStall { calls: Calls::All, log_dir: None, period_us: None, until: u64::MAX };
+        self.sim.machines[machine].stall_disk(self.sim.now, stall);
+    }
+
+    /// Resumes a paused node and its disk.
     pub fn thaw(&mut self, machine: usize) {
+        self.sim.machines[machine].heal_disk();
         self.sim.resume(machine);
     }
 

@@ -1,7 +1,8 @@
 //! The liveness phase: one node gets a fault that lasts, and the checks hold while it does (ADR 0032).
 //!
 //! The phase starts with a healthy cluster whose clients have finished. The simulation then keeps writing to every
-//! partition of a new topic with `acks=all`, always at the current leader.
+//! partition of a new topic with `acks=all`. Like librdkafka, it looks for another leader only after an error other
+//! than a timeout, or if the former leader does not respond at all.
 //!
 //! - `unavailable`: no partition goes without an acknowledgement for 15 s, and none has fewer than two in-sync
 //!   replicas. A minute after a node has become slow, no write waits for it.
@@ -10,6 +11,7 @@
 
 use ottla_engine::event::StallKind;
 use ottla_engine::problem::Problem;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{CreateTopicsRequest, RequestBody, ResponseBody};
@@ -64,6 +66,8 @@ impl Sickness {
 pub(super) struct Liveness {
     /// For each partition, when a write was last acknowledged.
     acknowledged_at: Vec<u64>,
+    /// For each partition, the machine that the writes go to.
+    leaders: Vec<Option<usize>>,
 }
 
 impl Simulation {
@@ -142,13 +146,14 @@ impl Simulation {
         });
         self.await_convergence();
         self.liveness.acknowledged_at = vec![self.now; self.liveness_logs().len()];
+        self.liveness.leaders = vec![None; self.liveness_logs().len()];
     }
 
     pub(super) fn liveness_logs(&self) -> Vec<LogId> {
         self.metadata.partitions().filter(|(_, topic, _)| *topic == TOPIC).map(|(log, ..)| log).collect()
     }
 
-    fn inject(&mut self, at: usize, sickness: Sickness, until: u64) {
+    pub(super) fn inject(&mut self, at: usize, sickness: Sickness, until: u64) {
         self.machines[at].log_fault(self.now, format_args!("{sickness:?} until {until}"));
         match sickness {
             Sickness::Disk(stall) => {
@@ -174,7 +179,11 @@ impl Simulation {
     pub(super) fn keep_writing(&mut self, us: u64) {
         for _ in 0..us / WRITE_INTERVAL_US {
             for (index, log) in self.liveness_logs().into_iter().enumerate() {
-                if let Some(machine) = self.leader_of(log.topic_id, log.partition.get()) {
+                let is_responsive = |at: usize| self.machines[at].is_running() && !self.pauses.is_paused(at);
+                if !self.liveness.leaders[index].is_some_and(is_responsive) {
+                    self.liveness.leaders[index] = self.leader_of(log.topic_id, log.partition.get());
+                }
+                if let Some(machine) = self.liveness.leaders[index] {
                     self.queue.push(self.now, ScheduledEvent::LivenessWrite { machine, index });
                 }
             }
@@ -194,8 +203,16 @@ impl Simulation {
 
     pub(super) fn on_liveness_response(&mut self, index: usize, body: &ResponseBody) {
         let ResponseBody::Produce(response) = body else { unreachable!("the probe is a Produce request") };
-        if response.responses[0].partition_responses[0].error_code == 0 {
+        let code = response.responses[0].partition_responses[0].error_code;
+        if code == ErrorCode::None.code() {
             self.liveness.acknowledged_at[index] = self.now;
+        } else if code != ErrorCode::RequestTimedOut.code() {
+            let log = self.liveness_logs()[index];
+            let leader = self.leader_of(log.topic_id, log.partition.get());
+            let former = std::mem::replace(&mut self.liveness.leaders[index], leader);
+            if let Some(machine) = leader.filter(|it| Some(*it) != former) {
+                self.queue.push(self.now, ScheduledEvent::LivenessWrite { machine, index });
+            }
         }
     }
 

@@ -115,6 +115,14 @@ impl Coordinators {
         each!(self, |it| it.continue_loading(log, replicas, cx));
     }
 
+    /// Returns the logs for which a coordinator waits for a read.
+    pub(super) fn logs_being_read(&self) -> impl Iterator<Item = LogId> {
+        self.groups
+            .logs_being_read()
+            .chain(self.transactions.logs_being_read())
+            .chain(self.share_state.logs_being_read())
+    }
+
     pub(super) fn on_records_loaded(
         &mut self,
         log: LogId,

@@ -275,7 +275,8 @@ impl Broker {
         if let Some(jobs) = metadata_jobs {
             self.stalls.on_metadata_progress(jobs);
         }
-        self.stalls.schedule(self.fetches.has_reads_in_flight(), cx);
+        let has_reads = self.fetches.has_reads_in_flight() || self.coordinators.logs_being_read().next().is_some();
+        self.stalls.schedule(has_reads, cx);
     }
 
     fn maybe_shrink_isr(&mut self, cx: &mut Context<'_>) {

@@ -15,6 +15,7 @@ use crate::broker::retention;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::metadata::{HostedPartition, topic_config};
+use crate::primitives::disk_progress::ReadId;
 use crate::replica::{Advance, Replica};
 
 /// The backoff before retrying to open a log on a full disk.
@@ -58,7 +59,7 @@ impl Broker {
             DiskReport::Appended(log, result) => self.on_appended(log, result, cx),
             DiskReport::Flushed(log, result) => self.on_flushed(log, result, cx),
             DiskReport::Read(ticket, results) => {
-                self.stalls.on_read_done(ticket);
+                self.stalls.on_read_done(ReadId::Fetch(ticket));
                 errors = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
                 if self.shares.is_reading(ticket) {
                     self.shares.on_read_done(ticket, results, &self.shared.replicas, cx);
@@ -104,6 +105,7 @@ impl Broker {
             }
             DiskReport::LogDirsDescribed(ticket, dirs) => self.on_log_dirs_described(ticket, dirs, cx),
             DiskReport::RecordsLoaded(log, result) => {
+                self.stalls.on_read_done(ReadId::Load(log));
                 errors.extend(result.as_ref().err().cloned());
                 self.coordinators.on_records_loaded(log, &result, &self.shared.replicas, cx);
             }

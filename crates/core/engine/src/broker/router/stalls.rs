@@ -1,5 +1,6 @@
 //! Acts on the [`stalls`](crate::broker::stalls) that a sample has found.
 
+use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
@@ -9,7 +10,8 @@ use super::Broker;
 use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::interface::event::StallKind;
-use crate::replica::Replica;
+use crate::primitives::disk_progress::{PendingJob, ReadId, ReadInFlight};
+use crate::replica::{Advance, Replica};
 
 impl Broker {
     /// Returns whether the metadata log hangs, if that has been checked since the last call.
@@ -25,37 +27,67 @@ impl Broker {
 
     pub(super) fn check_stalls(&mut self, cx: &mut Context<'_>) {
         self.propagate_replica_changes();
-        let verdict = self.stalls.sample(self.fetches.reads_in_flight(), &self.shared, &self.log_dirs, cx);
+        let mut reads = self.fetches.reads_in_flight();
+        for log in self.coordinators.logs_being_read() {
+            reads.push(ReadInFlight { id: ReadId::Load(log), job: PendingJob::Load, logs: vec![log] });
+        }
+        let verdict = self.stalls.sample(reads, &self.shared, &self.log_dirs, cx);
         // The response would otherwise keep a follower or a consumer from its other partitions.
         for ticket in verdict.obsolete_reads {
             self.fetches.abandon_read(ticket, &self.shared.replicas, cx);
+        }
+        if let Some(followers) = verdict.lost_followers {
+            self.update_isolation(&followers, cx);
         }
         if self.is_stopping() {
             return;
         }
         let has_failover = cx.config.replication.has_stall_failover;
         for (log, followers) in verdict.exclusions {
-            self.exclude_followers(log, if has_failover { &followers } else { &[] }, cx);
+            self.exclude_followers(log, if has_failover { followers } else { Vec::new() }, cx);
         }
         self.restore_recovered_replicas(cx);
-        // Without a controller, the requests would take effect at some later time, when the stall may be over.
+        // Without a controller, a handover would take effect at some later time, when the stall may be over.
         if has_failover && self.stalls.is_stalled() && !cx.may_be_fenced {
             self.hand_over_stalled_leaders(cx);
         }
         self.withdrawals().send_assignments(cx);
     }
 
-    fn exclude_followers(&mut self, log: LogId, followers: &[NodeId], cx: &mut Context<'_>) {
+    fn exclude_followers(&mut self, log: LogId, mut followers: Vec<NodeId>, cx: &mut Context<'_>) {
         let Some(replica) = self.shared.replicas.get(log) else { return };
+        // A leader without a controller is itself the suspect. Its request could still arrive, and remove a replica
+        // that the partition needs once this broker has been fenced.
+        if cx.may_be_fenced {
+            followers.retain(|node| !replica.isr().contains(node));
+        }
         let has_member_to_remove = followers.iter().any(|node| replica.isr().contains(node));
         if !replica.excluded_followers().eq(followers.iter().copied()) {
             self.with_replica(log, cx, |replica, done, cx| {
-                (replica.exclude_followers(followers, cx.now, done, cx.effects, &mut cx.events), None)
+                (replica.exclude_followers(&followers, cx.now, done, cx.effects, &mut cx.events), None)
             });
             self.check_low_watermark(log, cx);
         }
         if has_member_to_remove {
             self.isr.maybe_propose(log, &mut self.shared, cx);
+        }
+    }
+
+    /// Makes the leaders that depend on these followers send their clients away. A broker that cannot reach the
+    /// controller does not learn that it has been fenced, so a silent follower is the only sign of a successor.
+    fn update_isolation(&mut self, lost_followers: &[NodeId], cx: &mut Context<'_>) {
+        let mut changes = Vec::new();
+        for replica in self.shared.replicas.iter() {
+            let is_isolated = replica.isr().iter().any(|node| lost_followers.contains(node));
+            if is_isolated != replica.is_isolated() {
+                changes.push((replica.log, is_isolated));
+            }
+        }
+        for (log, is_isolated) in changes {
+            self.with_replica(log, cx, |replica, done, _| {
+                replica.set_isolated(is_isolated, done);
+                (Advance::default(), None)
+            });
         }
     }
 

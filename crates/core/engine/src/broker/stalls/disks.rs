@@ -11,8 +11,7 @@ use ottla_protocol::log::{LogId, Ticket};
 
 use super::hold_down::HoldDown;
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
-use crate::partitions::fetch::ReadInFlight;
-use crate::primitives::disk_progress::{DiskProgress, PendingJob};
+use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInFlight};
 
 /// A job that has waited for this many samples may turn out to hang.
 const SUSPECT_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;
@@ -46,6 +45,8 @@ const fn limits_of(job: PendingJob) -> Limits {
         PendingJob::FollowerRead => (JobClass::Reads, 1, None),
         // A consumer may request 50 MiB of old records, and writes do not wait for it.
         PendingJob::ConsumerRead => (JobClass::Reads, 6, None),
+        // It reads old records, so it may hang while the page cache serves all other reads.
+        PendingJob::Load => (JobClass::Reads, 1, Some(6)),
     };
     Limits { class, without_progress, absolute }
 }
@@ -83,7 +84,7 @@ pub(super) struct Disks {
     logs: OrdMap<LogId, Watch>,
     /// The queue of the metadata log, and its flush.
     metadata: [Option<Watch>; 2],
-    reads: OrdMap<Ticket, PendingRead>,
+    reads: OrdMap<ReadId, PendingRead>,
     /// The last sample that has seen a job of a class complete in a log directory.
     completed_at: OrdMap<(Uuid, JobClass), u64>,
     /// The last sample before a log was deleted. Deletions share their threads with opens.
@@ -120,8 +121,8 @@ impl Disks {
         }
     }
 
-    pub(super) fn on_read_done(&mut self, ticket: Ticket, next: u64) {
-        for (_, log_dir) in self.reads.remove(&ticket).map(|read| read.logs).unwrap_or_default() {
+    pub(super) fn on_read_done(&mut self, id: ReadId, next: u64) {
+        for (_, log_dir) in self.reads.remove(&id).map(|read| read.logs).unwrap_or_default() {
             self.completed_at.insert((log_dir, JobClass::Reads), next);
         }
     }
@@ -147,10 +148,9 @@ impl Disks {
             }
             progress.pending.is_some()
         });
-        for read in reads {
-            let job = if read.is_for_follower { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
-            let logs = read.logs.into_iter().filter_map(|log| Some((log, progress_of(log)?.log_dir))).collect();
-            self.reads.entry(read.ticket).or_insert(PendingRead { job, logs, since: sample.number });
+        for ReadInFlight { id, job, logs } in reads {
+            let logs = logs.into_iter().filter_map(|log| Some((log, progress_of(log)?.log_dir))).collect();
+            self.reads.entry(id).or_insert(PendingRead { job, logs, since: sample.number });
         }
         let hung = self.find_hung(sample.number);
         for (log_dir, hang) in &mut self.hangs {
@@ -224,10 +224,18 @@ impl Disks {
         self.metadata.iter().flatten().any(|watch| watch.since < now && self.is_hung(watch.progress.log_dir))
     }
 
-    /// Returns the reads that wait for a log in a hung directory, and for which `has_moved` is true.
+    /// Returns the reads of fetches that wait for a log in a hung directory, and for which `has_moved` is true.
     pub(super) fn obsolete_reads(&self, now: u64, has_moved: impl Fn(LogId) -> bool) -> Vec<Ticket> {
         let is_obsolete = |(log, log_dir): &(LogId, Uuid)| self.is_hung(*log_dir) && has_moved(*log);
-        let reads = self.reads.iter().filter(|(_, read)| read.since < now && read.logs.iter().any(is_obsolete));
-        reads.map(|(ticket, _)| *ticket).collect()
+        let mut tickets = Vec::new();
+        for (id, read) in &self.reads {
+            if let ReadId::Fetch(ticket) = id
+                && read.since < now
+                && read.logs.iter().any(is_obsolete)
+            {
+                tickets.push(*ticket);
+            }
+        }
+        tickets
     }
 }

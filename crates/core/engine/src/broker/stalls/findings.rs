@@ -66,7 +66,7 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
                 PendingJob::MetadataFlush => "a flush",
                 PendingJob::Truncation => "a truncation",
                 PendingJob::Open => "the creation of a log",
-                PendingJob::FollowerRead | PendingJob::ConsumerRead => "a read",
+                PendingJob::FollowerRead | PendingJob::ConsumerRead | PendingJob::Load => "a read",
             };
             let detail = format!("{operation} in {} hangs", log_dirs.path(log_dir, cx.config));
             ((StallKind::HungLogDir, Some(log_dir), None), detail, is_current)

@@ -14,6 +14,8 @@ use super::hold_down::HoldDown;
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
 use crate::replica::ReplicationProgress;
 
+/// How long a follower may be stalled if its broker has already been excluded from another partition.
+const SUSPECT_SAMPLES: u64 = 2;
 /// What a late sample adds to a follower's lateness. Every other sample subtracts 1, so the lateness grows if more
 /// than a fifth of the samples are late.
 const LATE_PENALTY: u64 = 4;
@@ -106,19 +108,20 @@ impl Followers {
 
     /// Returns the followers to exclude in each watched partition. `progress_of` returns `None` unless this broker
     /// leads the partition, and otherwise also whether its own disk works. A broker counts as unable to reach this one
-    /// after `silence_limit` samples.
+    /// after `silence_limit` samples. Without a limit, no further broker does.
     pub(super) fn sample(
         &mut self,
         sample: Sample,
         progress_of: impl Fn(LogId) -> Option<(ReplicationProgress, bool)>,
-        silence_limit: u64,
+        silence_limit: Option<u64>,
     ) -> Vec<(LogId, Vec<NodeId>)> {
         let mut exclusions = Vec::new();
         let mut stalled = OrdSet::new();
+        let suspects = self.held_down(sample);
         self.partitions.retain(|log, partition| {
             let Some((progress, is_leader_working)) = progress_of(*log) else { return false };
             partition.measure(&progress, sample);
-            partition.judge(&progress, &self.silent_since, sample);
+            partition.judge(&progress, &self.silent_since, &suspects, sample);
             exclusions.push((*log, partition.excluded(&progress, is_leader_working, sample)));
             stalled.extend(partition.followers.iter().filter(|(_, it)| it.stalled_samples > 0).map(|(node, _)| *node));
             let is_remembered =
@@ -128,9 +131,14 @@ impl Followers {
         for node in &stalled {
             self.silent_since.entry(*node).or_insert(sample.number);
         }
-        let is_disconnected = |since: u64| (silence_limit..MAX_SILENT_SAMPLES).contains(&(sample.number - since));
-        self.disconnected =
-            self.silent_since.iter().filter(|(_, since)| is_disconnected(**since)).map(|(it, _)| *it).collect();
+        let before = core::mem::take(&mut self.disconnected);
+        for (node, since) in &self.silent_since {
+            let samples = sample.number - since;
+            let is_long = silence_limit.map_or_else(|| before.contains(node), |limit| samples >= limit);
+            if is_long && samples < MAX_SILENT_SAMPLES {
+                self.disconnected.push(*node);
+            }
+        }
         if self.disconnected.len() < 2 {
             self.disconnected.clear();
         }
@@ -139,6 +147,12 @@ impl Followers {
             self.disconnected.contains(node) || (stalled.contains(node) && sample.number - *since < MAX_SILENT_SAMPLES)
         });
         exclusions
+    }
+
+    /// Returns the brokers that lack records, and have sent no request for the stall timeout.
+    pub(super) fn silent(&self, sample: Sample) -> Vec<NodeId> {
+        let silent = self.silent_since.iter().filter(|(_, since)| sample.number - **since >= SAMPLES_PER_TIMEOUT);
+        silent.map(|(node, _)| *node).collect()
     }
 
     /// Returns the brokers that cannot reach this one, if there are several.
@@ -179,8 +193,14 @@ impl Partition {
         }
     }
 
-    /// Starts or extends the hold-down of each follower that is at fault.
-    fn judge(&mut self, progress: &ReplicationProgress, silent_since: &OrdMap<NodeId, u64>, sample: Sample) {
+    /// Starts or extends the hold-down of each follower that is at fault. The `suspects` are held down in some partition.
+    fn judge(
+        &mut self,
+        progress: &ReplicationProgress,
+        silent_since: &OrdMap<NodeId, u64>,
+        suspects: &OrdMap<NodeId, Symptom>,
+        sample: Sample,
+    ) {
         for it in &progress.followers {
             let others = || progress.in_sync().filter(|node| *node != it.node).map(|node| &self.followers[&node]);
             let follower = &self.followers[&it.node];
@@ -189,7 +209,11 @@ impl Partition {
             // If the other followers are stalled too, the cause is more likely at the leader.
             let is_dispensable = 1 + others().filter(|it| it.is_working()).count() >= progress.min_kept_isr;
             let is_held = follower.hold_down.is_running(sample.now);
-            if !(is_stalled || is_slow) || !(is_held || is_dispensable) {
+            // Otherwise a transaction would wait for a whole stall timeout at each partition that it gets to.
+            let is_known_fault =
+                !is_held && follower.stalled_samples >= SUSPECT_SAMPLES && others().all(|it| it.stalled_samples == 0);
+            let known_symptom = suspects.get(&it.node).filter(|symptom| is_known_fault && **symptom != Symptom::Slow);
+            if !(is_stalled || is_slow || known_symptom.is_some()) || !(is_held || is_dispensable) {
                 continue;
             }
             // A follower whose disk hangs sends a probe every half stall timeout.
@@ -200,7 +224,7 @@ impl Partition {
             } else if is_stalled {
                 follower.symptom = Symptom::Stalled;
             } else if !is_held {
-                follower.symptom = Symptom::Slow;
+                follower.symptom = known_symptom.copied().unwrap_or(Symptom::Slow);
             }
             follower.hold_down.restart(sample.now, sample.timeout_ms);
         }

@@ -8,6 +8,7 @@
 //! | this broker is slow | two leaders have removed it from ISRs ([`evictions`]) | its leaders withdraw |
 //! | this broker is unreachable | two followers send no requests ([`followers`]) | their leaders withdraw |
 //! | a follower is stalled or slow | it falls behind the others ([`followers`]) | the leader removes it from the ISR |
+//! | this broker is isolated | a follower is silent, and so is the controller | its leaders send their clients away |
 //!
 //! Only a partition's leader acts, so two brokers cannot both take a replica out of the same ISR. Each action lasts
 //! until a [`hold_down`] timer has expired.
@@ -29,8 +30,7 @@ use super::shared::{BrokerState, Shared};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
 use crate::interface::event::{Stall, StallKind};
-use crate::partitions::fetch::ReadInFlight;
-use crate::primitives::disk_progress::{DiskProgress, PendingJob};
+use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInFlight};
 use crate::primitives::time::Mono;
 use crate::replica::Replica;
 
@@ -48,6 +48,9 @@ pub(super) struct Verdict {
     pub(super) exclusions: Vec<(LogId, Vec<NodeId>)>,
     /// The reads that hang on a partition that another broker has taken over.
     pub(super) obsolete_reads: Vec<Ticket>,
+    /// The followers that this broker has lost together with the controller. `None` if there are none, and were none in
+    /// the previous sample.
+    pub(super) lost_followers: Option<Vec<NodeId>>,
 }
 
 /// The stall detection of one node. A node without the broker role uses it for its metadata log.
@@ -61,6 +64,8 @@ pub(super) struct Stalls {
     evictions: Evictions,
     /// The brokers that could not reach this one when it was last unreachable, and the hold-down since then.
     unreachable: (Vec<NodeId>, HoldDown),
+    /// Whether the latest sample had [`Verdict::lost_followers`].
+    has_lost_followers: bool,
     findings: Findings,
     /// Whether the metadata log has hung in the latest sample, until the node takes that result.
     is_metadata_log_hung: Option<bool>,
@@ -88,8 +93,8 @@ impl Stalls {
         self.disks.watch_metadata(jobs, self.next);
     }
 
-    pub(super) fn on_read_done(&mut self, ticket: Ticket) {
-        self.disks.on_read_done(ticket, self.next);
+    pub(super) fn on_read_done(&mut self, id: ReadId) {
+        self.disks.on_read_done(id, self.next);
     }
 
     pub(super) const fn on_log_deleted(&mut self) {
@@ -119,13 +124,13 @@ impl Stalls {
         }
     }
 
-    /// Schedules the next sample if there is anything to watch. `has_reads` tells whether a fetch waits for the disk.
+    /// Schedules the next sample if there is anything to watch. `has_reads` tells whether a read is in flight.
     pub(super) fn schedule(&mut self, has_reads: bool, cx: &mut Context<'_>) {
         if self.is_scheduled {
             return;
         }
         let is_idle = self.disks.is_idle() && self.followers.is_idle() && self.evictions.is_idle();
-        if has_reads || !is_idle || !self.findings.is_empty() {
+        if has_reads || !is_idle || self.has_lost_followers || !self.findings.is_empty() {
             self.is_scheduled = true;
             let interval_ms = sample::interval_ms(cx.config.replication.stall_timeout_ms);
             cx.timers.set(cx.now.mono.plus_ms(interval_ms), Timer::Stalls);
@@ -149,21 +154,31 @@ impl Stalls {
         let progress_of = |log| disk_progress(shared.replicas.get(log)?, shared).filter(|it| !awaits_space(it));
         self.disks.sample(sample, progress_of, reads);
         self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
-        let exclusions = self.sample_followers(sample, shared, cx.config);
+        let exclusions = self.sample_followers(sample, shared, cx);
         self.sample_evictions(sample, shared, cx);
         let found = self.find_stalls(sample);
         self.findings.update(found, log_dirs, cx);
         let has_moved = |log| !shared.replicas.get(log).is_some_and(Replica::is_leader);
-        Verdict { exclusions, obsolete_reads: self.disks.obsolete_reads(sample.number, has_moved) }
+        let obsolete_reads = self.disks.obsolete_reads(sample.number, has_moved);
+        Verdict { exclusions, obsolete_reads, lost_followers: self.find_lost_followers(sample, cx) }
     }
 
-    fn sample_followers(&mut self, sample: Sample, shared: &Shared, config: &NodeConfig) -> Vec<(LogId, Vec<NodeId>)> {
+    fn find_lost_followers(&mut self, sample: Sample, cx: &Context<'_>) -> Option<Vec<NodeId>> {
+        let applies = cx.may_be_fenced && cx.config.replication.has_stall_failover;
+        let lost = if applies { self.followers.silent(sample) } else { Vec::new() };
+        let had_lost_followers = core::mem::replace(&mut self.has_lost_followers, !lost.is_empty());
+        (had_lost_followers || self.has_lost_followers).then_some(lost)
+    }
+
+    fn sample_followers(&mut self, sample: Sample, shared: &Shared, cx: &Context<'_>) -> Vec<(LogId, Vec<NodeId>)> {
         let progress_of = |log| {
             let replica = shared.replicas.get(log)?;
             let is_hung = replica.log_dir().is_some_and(|log_dir| self.disks.is_hung(log_dir));
             Some((replica.replication_progress()?, !is_hung))
         };
-        let exclusions = self.followers.sample(sample, progress_of, silence_limit(config));
+        // The followers of a broker that has been fenced fall silent too.
+        let silence_limit = (!cx.may_be_fenced).then(|| silence_limit(cx.config));
+        let exclusions = self.followers.sample(sample, progress_of, silence_limit);
         if !self.followers.disconnected().is_empty() {
             self.unreachable.0 = self.followers.disconnected().to_vec();
             self.unreachable.1.restart(sample.now, sample.timeout_ms);

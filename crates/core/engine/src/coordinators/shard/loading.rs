@@ -55,6 +55,11 @@ impl<S: Shard> Runtime<S> {
         self.continue_loading(log, replicas, cx);
     }
 
+    /// Returns the logs with a read in flight.
+    pub(crate) fn logs_being_read(&self) -> impl Iterator<Item = LogId> {
+        self.reads.keys().copied()
+    }
+
     /// Reads the next chunk of a shard's log, or activates the shard if the whole log is read and committed. Must be
     /// called when the high watermark advances or the log is truncated.
     pub(crate) fn continue_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {

@@ -25,6 +25,7 @@ use super::driver::{TestNode, batch};
 use super::{fetch, produce};
 use crate::interface::effect::Effect;
 use crate::interface::input::{Input, RequestId};
+use crate::interface::problem::Problem;
 
 const PROPERTIES: [(&str, &str); 2] =
     [("offsets.topic.num.partitions", "3"), ("group.initial.rebalance.delay.ms", "0")];
@@ -241,6 +242,23 @@ fn loading_coordinator_returns_load_in_progress_but_accepts_heartbeats() {
     m.release();
     assert_eq!(committed(&mut m, "others"), Ok(1));
     assert_eq!(heartbeat(&mut m, &member_id, generation), ErrorCode::None);
+}
+
+#[test]
+fn a_read_that_hangs_during_loading_is_reported() {
+    let mut m = test_node();
+    commit(&mut m, "readers", 5);
+    m.restart_holding(
+        |effect| matches!(effect, Effect::Disk(DiskJob::LoadRecords { log, .. }) if *log != LogId::METADATA),
+    );
+    let is_hung = |m: &TestNode| m.node.problems().any(|it| matches!(it, Problem::Stall(it) if it.is_current));
+    m.advance(4000);
+    assert!(!is_hung(&m));
+    m.advance(2000);
+    assert!(is_hung(&m));
+    m.release();
+    m.advance(1000);
+    assert!(!is_hung(&m));
 }
 
 #[test]

@@ -43,7 +43,6 @@ use crate::primitives::time::Mono;
 use crate::replica::{Advance, ParkedReads, Replicas, Throttle};
 
 pub(crate) use plan::View;
-pub(crate) use stalled_reads::ReadInFlight;
 
 use partition::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use readers::{Reader, Readers};

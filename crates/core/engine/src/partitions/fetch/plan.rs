@@ -157,6 +157,11 @@ impl FetchRequester {
         if may_have_successor && self.follower.is_none() && from > replica.log_end_offset() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+        // The consumer would otherwise wait here until its metadata expires, while the successor gets new records.
+        let is_consumer = self.follower.is_none() && !self.is_repair && !self.is_local();
+        if is_consumer && replica.is_isolated() && from >= replica.fetch_bound(self.fetch_isolation()) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
         // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached
         // one from a request with a newer version.
         let last_epoch = if self.version >= FIRST_VERSION_WITH_LAST_EPOCH { request.last_epoch } else { None };

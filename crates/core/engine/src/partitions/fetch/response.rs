@@ -46,7 +46,7 @@ impl Fetch {
                 }
             }
             if let Err(code) = slot.lookup {
-                data = with_leader(data, code, &slot.request, &requester, &mut response, view.image);
+                data = with_leader(data, code, &slot.request, &requester, &mut response, view);
             }
             push(&mut response.responses, slot.request.topic, data);
         }
@@ -141,7 +141,7 @@ fn with_leader(
     request: &PartitionRequest,
     requester: &FetchRequester,
     response: &mut FetchResponse,
-    image: &Image,
+    View { image, config, .. }: View<'_>,
 ) -> PartitionData {
     let is_redirect = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
     if !is_redirect || requester.version < FIRST_VERSION_WITH_ENDPOINTS {
@@ -152,7 +152,7 @@ fn with_leader(
     let hint = locate_for(Viewer::Broker, image, request.topic.to_ref(), request.partition)
         .ok()
         .and_then(|log| LeaderHint::of(image, log, listener));
-    if let Some(hint) = hint {
+    if let Some(hint) = hint.filter(|hint| !hint.contradicts(code, config.node_id)) {
         data.current_leader =
             LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };
         if let Some((host, port, rack)) = hint.endpoint {

@@ -3,19 +3,12 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::{LogId, Ticket};
+use ottla_protocol::log::Ticket;
 
 use super::Fetches;
 use crate::context::Context;
+use crate::primitives::disk_progress::{PendingJob, ReadId, ReadInFlight};
 use crate::replica::Replicas;
-
-/// A read job that a fetch waits for.
-#[derive(Debug)]
-pub(crate) struct ReadInFlight {
-    pub(crate) ticket: Ticket,
-    pub(crate) is_for_follower: bool,
-    pub(crate) logs: Vec<LogId>,
-}
 
 impl Fetches {
     pub(crate) fn has_reads_in_flight(&self) -> bool {
@@ -28,7 +21,9 @@ impl Fetches {
             let Some(read) = &fetch.read else { continue };
             let found = read.slots.iter().filter_map(|index| fetch.slots[*index].lookup.as_ref().ok());
             let logs = found.map(|found| found.log).collect();
-            reads.push(ReadInFlight { ticket: read.ticket, is_for_follower: fetch.requester.follower.is_some(), logs });
+            let job =
+                if fetch.requester.follower.is_some() { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
+            reads.push(ReadInFlight { id: ReadId::Fetch(read.ticket), job, logs });
         }
         reads
     }

@@ -50,6 +50,7 @@ impl PendingProduce {
         if needs_leader_hint
             && let Some(log) = log
             && let Some(hint) = LeaderHint::of(cx.image, log, &listener)
+            && !hint.contradicts(code, cx.config.node_id)
         {
             response.current_leader =
                 LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };

@@ -126,6 +126,17 @@ impl Waiters {
         self.all.complete_up_to(watermarks.high_watermark(), done);
     }
 
+    /// Fails the producers that wait for the followers.
+    pub(crate) fn fail_replicating_producers(&mut self, code: ErrorCode, done: &mut impl Extend<Completion>) {
+        self.all.waiting.retain(|(_, waiter, _)| {
+            let is_producer = matches!(waiter, Waiter::Produce(_));
+            if is_producer {
+                done.extend([Completion { waiter: *waiter, outcome: Err(code.into()) }]);
+            }
+            !is_producer
+        });
+    }
+
     /// Fails the waiters whose end offset is above `reached`.
     pub(crate) fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
         self.leader.fail_beyond(reached, failure, done);

@@ -111,6 +111,8 @@ pub(crate) struct Leadership {
     isr: Vec<NodeId>,
     /// The ISR in the pending AlterPartition request.
     proposed: Option<Vec<NodeId>>,
+    /// Whether the leader has contact neither with an in-sync follower nor with the controller.
+    pub(crate) is_isolated: bool,
 }
 
 impl Leadership {
@@ -121,7 +123,7 @@ impl Leadership {
             (*node, Follower { caught_up_at, is_eligible: caught_up_at.is_some(), ..Follower::default() })
         };
         let followers = replicas.iter().filter(|node| **node != leader).map(follower).collect();
-        Self { followers, isr: isr.to_vec(), proposed: None }
+        Self { followers, isr: isr.to_vec(), proposed: None, is_isolated: false }
     }
 
     /// Updates the replica set within the current leader epoch.

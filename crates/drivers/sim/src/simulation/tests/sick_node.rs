@@ -3,13 +3,19 @@
 use ottla_engine::event::StallKind;
 use ottla_engine::metadata::ConfigResource;
 use ottla_engine::problem::Problem;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::LeaderEpoch;
-use ottla_protocol::messages::IncrementalAlterConfigsRequest;
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::{
+    FetchRequest, IncrementalAlterConfigsRequest, ProduceRequest, RequestBody, ResponseBody,
+};
 
 use super::scenarios::SECOND_US;
 use super::{Plan, Simulation};
-use crate::simulation::machine::{Calls, DiskStall};
+use crate::simulation::access::produce;
+use crate::simulation::machine::{ADMIN, Calls, DiskStall};
+use crate::simulation::probes::Purpose;
 use crate::simulation::sick_node::Sickness;
 
 const HANG: DiskStall = DiskStall { calls: Calls::All, log_dir: None, period_us: None, until: u64::MAX };
@@ -35,6 +41,15 @@ impl Simulation {
 
     fn reports(&self, at: usize, kind: StallKind) -> bool {
         self.machines[at].node().unwrap().problems().any(|it| matches!(it, Problem::Stall(it) if it.kind == kind))
+    }
+
+    /// Writes with `acks=all`, and returns the error code.
+    fn write_to_first_partition(&mut self, at: usize, timeout_ms: i32) -> i16 {
+        self.probes.responses.clear();
+        let RequestBody::Produce(request) = produce("topic-0", b"waits", self.wall()) else { unreachable!() };
+        self.probe(at, ADMIN, Purpose::Script, 9, &ProduceRequest { acks: -1, timeout_ms, ..request }.into());
+        let ResponseBody::Produce(response) = self.await_response() else { unreachable!() };
+        response.responses[0].partition_responses[0].error_code
     }
 
     fn set_config(&mut self, at: usize, resource: ConfigResource, name: &str, value: &str) {
@@ -79,6 +94,38 @@ fn writes_resume_while_the_link_between_two_brokers_is_blocked() {
 }
 
 #[test]
+fn a_leader_that_gets_no_responses_from_the_controller_removes_no_follower() {
+    let mut sim = Simulation::quiet();
+    let [controller, at] = sim.controller_and_other();
+    // An earlier ISR change leaves a connection open, on which the next one would still reach the controller.
+    sim.endure(3 - controller - at, Sickness::Disk(HANG));
+    sim.endure(at, Sickness::BlockedLinks { peer: Some(controller), outgoing: false, incoming: true });
+    assert_eq!(sim.anomalies, []);
+}
+
+#[test]
+fn an_isolated_leader_sends_waiting_producers_and_consumers_away() {
+    let mut sim = Simulation::quiet();
+    let log = sim.log();
+    let at = sim.leader_of(log.topic_id, 0).unwrap();
+    sim.inject(at, Sickness::BlockedLinks { peer: None, outgoing: true, incoming: true }, sim.now + 60 * SECOND_US);
+    assert_eq!(sim.write_to_first_partition(at, 30_000), ErrorCode::NotLeaderOrFollower.code());
+
+    let mut fetch = |fetch_offset| {
+        let partitions = vec![FetchPartition { fetch_offset, partition_max_bytes: 1000, ..Default::default() }];
+        let topics = vec![FetchTopic { topic: "topic-0".into(), partitions, ..Default::default() }];
+        sim.probe(at, ADMIN, Purpose::Script, 12, &FetchRequest { topics, ..Default::default() }.into());
+        let ResponseBody::Fetch(mut response) = sim.await_response() else { unreachable!() };
+        response.responses.remove(0).partitions.remove(0)
+    };
+    let committed = fetch(0);
+    assert_eq!(committed.error_code, 0);
+    assert_eq!(fetch(committed.high_watermark).error_code, ErrorCode::NotLeaderOrFollower.code());
+    sim.run_for(20 * SECOND_US);
+    assert!(!sim.reports(at, StallKind::Unreachable), "its listener is not the cause");
+}
+
+#[test]
 fn writes_stop_waiting_for_a_slow_node() {
     survives(|_| Sickness::Starved);
     survives(|_| Sickness::Disk(DiskStall { period_us: Some(1_500_000), ..HANG }));
@@ -99,6 +146,19 @@ fn a_broker_keeps_leading_on_its_other_disk() {
     sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
     sim.keep_writing(30 * SECOND_US);
     assert_eq!(led(&sim).len(), 1);
+}
+
+#[test]
+fn a_follower_that_is_known_to_hang_delays_another_partition_only_briefly() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let log = sim.log();
+    let leader = sim.leader_of(log.topic_id, 0).unwrap();
+    let at = (0..3).find(|at| *at != leader && Some(*at) != sim.metadata.controller()).unwrap();
+    sim.machines[at].stall_disk(sim.now, HANG);
+    sim.keep_writing(10 * SECOND_US);
+    assert_eq!(sim.metadata.partition(log).unwrap().isr.len(), 3, "the partition has been idle");
+    assert_eq!(sim.write_to_first_partition(leader, 2500), ErrorCode::None.code());
 }
 
 #[test]
