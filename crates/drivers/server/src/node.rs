@@ -13,7 +13,7 @@ use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::StorageError;
-use ottla_storage::StartError;
+use ottla_storage::{LogManager, StartError};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
@@ -50,6 +50,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The additional time that a node in a cluster gets for controlled shutdown, which transfers leadership of its
 /// partitions to other brokers.
 const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the shutdown waits for the next log to be flushed.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An error that prevents a node from starting, running or shutting down cleanly.
 #[derive(Debug, thiserror::Error)]
@@ -88,7 +90,7 @@ pub enum NodeError {
     /// Another new node registered this node's automatically chosen id first.
     #[error("another joining node took the same node id; restart this node to pick a new one")]
     IdTaken,
-    /// The core did not shut down in time.
+    /// The core or a disk did not shut down in time.
     #[error("shutdown timed out after {} s; the logs will be recovered on the next start", .0.as_secs())]
     StopTimedOut(Duration),
 }
@@ -364,14 +366,24 @@ impl Services {
         let ended = ended.map_err(|_| NodeError::StopTimedOut(self.stop_timeout))?.map_err(|_| driver_gone())?;
         self.net.shutdown(CONNECTION_DRAIN_TIMEOUT).await;
         match ended {
-            NodeState::Stopped(broker_epoch) => {
-                let storage = Arc::clone(self.driver.storage());
-                let stopped = tokio::task::spawn_blocking(move || storage.stop(broker_epoch)).await;
-                Ok(stopped.map_err(|_| driver_gone())??)
-            }
+            NodeState::Stopped(broker_epoch) => close_storage(self.driver.storage(), broker_epoch).await,
             NodeState::Failed(reason) => Err(NodeError::Failed(reason)),
             NodeState::IdTaken => Err(NodeError::IdTaken),
             NodeState::Starting | NodeState::Ready => Err(driver_gone()),
+        }
+    }
+}
+
+/// Flushes and closes the logs. That may take any time, but a disk on which no log closes any more is given up.
+async fn close_storage(storage: &Arc<LogManager>, broker_epoch: i64) -> Result<(), NodeError> {
+    let stopping = Arc::clone(storage);
+    let mut task = tokio::task::spawn_blocking(move || stopping.stop(broker_epoch));
+    loop {
+        let closed_logs = storage.closed_logs();
+        match tokio::time::timeout(CLOSE_TIMEOUT, &mut task).await {
+            Ok(stopped) => return Ok(stopped.map_err(|_| driver_gone())??),
+            Err(_) if storage.closed_logs() == closed_logs => return Err(NodeError::StopTimedOut(CLOSE_TIMEOUT)),
+            Err(_) => {}
         }
     }
 }

@@ -17,6 +17,7 @@ use ottla_storage::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, R
 use rustix::io::Errno;
 
 use super::Descriptors;
+use super::space::SpaceProbe;
 
 const BACKOFF: Duration = Duration::from_millis(10);
 /// A waiting operation is logged after about a second, and then about once a minute.
@@ -28,11 +29,12 @@ const ATTEMPTS_PER_WARNING: u64 = 6000;
 pub(crate) struct RetryingDisk {
     disk: RealDisk,
     descriptors: Arc<Descriptors>,
+    space_probe: SpaceProbe,
 }
 
 impl RetryingDisk {
     pub(crate) fn new(descriptors: Arc<Descriptors>) -> Self {
-        Self { disk: RealDisk::default(), descriptors }
+        Self { disk: RealDisk::default(), descriptors, space_probe: SpaceProbe::default() }
     }
 
     fn retry<T>(&self, path: &Path, mut operation: impl FnMut() -> io::Result<T>) -> io::Result<T> {
@@ -103,6 +105,10 @@ impl Disk for RetryingDisk {
 
     fn space(&self, path: &Path) -> io::Result<DiskSpace> {
         self.disk.space(path)
+    }
+
+    fn try_space(&self, path: &Path) -> Option<DiskSpace> {
+        self.space_probe.run(path, |path| RealDisk::default().try_space(path))
     }
 
     fn spawn(&self, job: Job) {

@@ -3,6 +3,7 @@
 //! Each gets a fixed share, so that connections cannot starve partitions of descriptors or vice versa.
 
 mod disk;
+mod space;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -17,10 +17,12 @@ use super::{Driver, wall};
 const INTERVAL: Duration = Duration::from_secs(5);
 
 /// Tracks whether a housekeeping run is scheduled or in progress.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Housekeeper {
     is_due: AtomicBool,
     due: Notify,
+    /// By log directory. Each has its own run, so that the others still delete files while one hangs.
+    is_running: Vec<AtomicBool>,
 }
 
 /// Spawns the housekeeping task.
@@ -29,13 +31,24 @@ pub(super) fn start(driver: Arc<Driver>, runtime: &Handle) {
         loop {
             driver.housekeeper.due.notified().await;
             tokio::time::sleep(INTERVAL).await;
-            let worker = Arc::clone(&driver);
-            driver.pools.for_housekeeping().run(move || worker.housekeep());
+            driver.housekeeper.is_due.store(false, Ordering::SeqCst);
+            for (log_dir, is_running) in driver.housekeeper.is_running.iter().enumerate() {
+                // On a saturated disk a run can outlast the interval, and overlapping runs would occupy the pool.
+                if !is_running.swap(true, Ordering::AcqRel) {
+                    let worker = Arc::clone(&driver);
+                    driver.pools.for_housekeeping(log_dir).run(move || worker.housekeep(log_dir));
+                }
+            }
         }
     });
 }
 
 impl Housekeeper {
+    pub(super) fn new(log_dirs: usize) -> Self {
+        let is_running = (0..log_dirs).map(|_| AtomicBool::new(false)).collect();
+        Self { is_due: AtomicBool::new(false), due: Notify::new(), is_running }
+    }
+
     /// Schedules a run if the storage needs one and none is scheduled. Called after a log queue's jobs have run,
     /// because they may create housekeeping work.
     pub(super) fn schedule_if_needed(&self, storage: &LogManager) {
@@ -49,11 +62,9 @@ impl Housekeeper {
 }
 
 impl Driver {
-    fn housekeep(self: &Arc<Self>) {
-        let errors = self.storage.run_housekeeping(wall());
-        // Reset only after the run. On a saturated disk a run can outlast the interval, and overlapping runs would
-        // occupy the pool's threads.
-        self.housekeeper.is_due.store(false, Ordering::SeqCst);
+    fn housekeep(self: &Arc<Self>, log_dir: usize) {
+        let errors = self.storage.run_housekeeping_in(log_dir, wall());
+        self.housekeeper.is_running[log_dir].store(false, Ordering::Release);
         self.step(errors.into_iter().map(|error| Input::Disk(DiskReport::LogDirFailed(error))));
         self.housekeeper.schedule_if_needed(&self.storage);
     }

@@ -93,8 +93,8 @@ impl Pools {
         if group == FlushGroup::METADATA { &self.quorum } else { &self.of(log_dir).flush }
     }
 
-    pub(super) const fn for_housekeeping(&self) -> &Pool {
-        &self.shared.jobs
+    pub(super) fn for_housekeeping(&self, log_dir: usize) -> &Pool {
+        &self.of(Some(log_dir)).jobs
     }
 
     fn of(&self, log_dir: Option<usize>) -> &DiskPools {

@@ -117,6 +117,11 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Returns the size and free space of the volume that contains `path`.
     fn space(&self, path: &Path) -> io::Result<DiskSpace>;
 
+    /// Like [`Self::space`], for a report. Returns `None` on an error, and may do so instead of waiting for the volume.
+    fn try_space(&self, path: &Path) -> Option<DiskSpace> {
+        self.space(path).ok()
+    }
+
     /// Runs a job in the background. A disk without threads runs it inline, so the caller must not hold a lock that the
     /// job takes.
     fn spawn(&self, job: Job) {

@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::StorageError;
+use ottla_protocol::log::{LogId, StorageError};
 use parking_lot::Mutex;
 
 use super::LogManager;
@@ -43,10 +44,24 @@ impl LogManager {
         }
     }
 
-    fn advance_recovery_checkpoints(&self, now: Timestamp) -> Vec<StorageError> {
+    /// Takes the logs of one log directory whose recovery checkpoint may be able to advance.
+    fn take_checkpoints_behind(&self, log_dir: &LogDir) -> Vec<Arc<Log>> {
+        let behind: Vec<LogId> = self.checkpoints_behind.lock().iter().copied().collect();
+        let mut logs = Vec::new();
+        for id in behind {
+            match self.find(id) {
+                Ok((at, _)) if !std::ptr::eq(Arc::as_ptr(&at), log_dir) => continue,
+                Ok((_, log)) => logs.push(log),
+                Err(_) => {}
+            }
+            self.checkpoints_behind.lock().remove(&id);
+        }
+        logs
+    }
+
+    fn advance_recovery_checkpoints(&self, log_dir: &LogDir, now: Timestamp) -> Vec<StorageError> {
         let mut errors = Vec::new();
-        let behind = std::mem::take(&mut *self.checkpoints_behind.lock());
-        for (log_dir, log) in behind.into_iter().filter_map(|log| self.find(log).ok()) {
+        for log in self.take_checkpoints_behind(log_dir) {
             if log_dir.is_online() && log_dir.reserve.is_short() {
                 // The producer snapshots of many logs would use up the reserve.
                 self.track_recovery_checkpoint(&log);
@@ -58,7 +73,7 @@ impl LogManager {
                     // failure.
                     advanced => {
                         log_dir.checkpoints.mark_changed(log.id);
-                        errors.extend(advanced.err().map(|error| self.handle_error(&log_dir, error)));
+                        errors.extend(advanced.err().map(|error| self.handle_error(log_dir, error)));
                     }
                 }
                 self.track_recovery_checkpoint(&log);
@@ -67,20 +82,18 @@ impl LogManager {
         errors
     }
 
-    pub(super) fn do_housekeeping(&self, now: Timestamp) -> Vec<StorageError> {
-        let mut errors = self.advance_recovery_checkpoints(now);
-        for log_dir in self.log_dirs.iter() {
-            if log_dir.is_online()
-                && let Err(error) = log_dir.journal.drain_idle().context("write to a segment in", &log_dir.path)
-            {
-                errors.push(self.handle_error(log_dir, error));
-            }
-            if log_dir.is_online() {
-                errors.extend(self.write_checkpoints(log_dir).err().map(|error| self.handle_error(log_dir, error)));
-            }
+    pub(super) fn do_housekeeping(&self, log_dir: &LogDir, now: Timestamp) -> Vec<StorageError> {
+        let mut errors = self.advance_recovery_checkpoints(log_dir, now);
+        if log_dir.is_online()
+            && let Err(error) = log_dir.journal.drain_idle().context("write to a segment in", &log_dir.path)
+        {
+            errors.push(self.handle_error(log_dir, error));
         }
-        self.run_due_deletions(now);
-        for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
+        if log_dir.is_online() {
+            errors.extend(self.write_checkpoints(log_dir).err().map(|error| self.handle_error(log_dir, error)));
+        }
+        self.run_due_deletions(log_dir, now);
+        if log_dir.is_online() {
             errors.extend(self.replenish_reserve(log_dir).err().map(|error| self.handle_error(log_dir, error)));
         }
         errors
@@ -98,14 +111,14 @@ impl LogManager {
             || !self.checkpoints_behind.lock().is_empty()
     }
 
-    /// Deletes the files and directories whose delay has expired, or all of them if a disk is full. Errors are ignored:
-    /// the next startup recognizes a leftover path by its suffix (`.deleted` or `-delete`) and tries again.
-    fn run_due_deletions(&self, now: Timestamp) {
+    /// Deletes the files and directories in `log_dir` whose delay has expired, or all of them if a disk is full. Errors
+    /// are ignored: the next startup recognizes a leftover path by its suffix (`.deleted` or `-delete`) and tries again.
+    fn run_due_deletions(&self, log_dir: &LogDir, now: Timestamp) {
         let is_full = self.log_dirs.iter().any(|log_dir| log_dir.reserve.is_short());
         let mut due = Vec::new();
         self.pending_deletions.lock().retain_mut(|item| {
             let at = *item.due.get_or_insert(Timestamp::new(now.get().saturating_add(item.delay_ms)));
-            let keep = at > now && !is_full;
+            let keep = (at > now && !is_full) || !item.path.starts_with(&log_dir.path);
             if !keep {
                 due.push((std::mem::take(&mut item.path), item.is_dir));
             }
@@ -151,6 +164,7 @@ impl LogManager {
             {
                 *outcome.lock() = Err(error);
             }
+            self.closed_logs.fetch_add(1, Ordering::Relaxed);
         });
         logs.iter().for_each(|log| log_dir.checkpoints.mark_changed(log.id));
         outcome.into_inner()

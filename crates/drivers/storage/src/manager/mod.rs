@@ -23,7 +23,7 @@ mod truncation;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
@@ -107,6 +107,7 @@ pub struct LogManager {
     /// The logs whose recovery checkpoint may be able to advance. Housekeeping visits only these and skips idle logs.
     checkpoints_behind: Mutex<OrdSet<LogId>>,
     pending_deletions: Mutex<Vec<PendingDeletion>>,
+    closed_logs: AtomicUsize,
     /// The future logs of the moves that are between two steps.
     future_logs: Mutex<OrdMap<LogId, FutureLog>>,
     /// See [`LogManager::take_new_strays`].
@@ -172,6 +173,7 @@ impl LogManager {
             logs: RwLock::new(OrdMap::new()),
             checkpoints_behind: Mutex::default(),
             pending_deletions: Mutex::new(Vec::new()),
+            closed_logs: AtomicUsize::new(0),
             future_logs: Mutex::default(),
             new_strays: Mutex::default(),
             suspects: Mutex::default(),
@@ -481,7 +483,7 @@ impl LogManager {
         let logs: Vec<LogEntry> = self.logs.read().values().cloned().collect();
         let describe = |log_dir: &Arc<LogDir>| {
             let logs = logs.iter().filter(|(at, _)| Arc::ptr_eq(at, log_dir));
-            let space = self.disk.space(&log_dir.path).ok();
+            let space = self.disk.try_space(&log_dir.path);
             LogDirUsage {
                 id: log_dir.id,
                 path: log_dir.path.display().to_string(),
@@ -499,7 +501,13 @@ impl LogManager {
     ///
     /// Call it every few seconds while [`LogManager::needs_housekeeping`] is true. Returns the errors that occurred.
     pub fn run_housekeeping(&self, now: Timestamp) -> Vec<StorageError> {
-        self.do_housekeeping(now)
+        self.log_dirs.iter().flat_map(|log_dir| self.do_housekeeping(log_dir, now)).collect()
+    }
+
+    /// Like [`Self::run_housekeeping`], but waits only for the log directory with this index, which must be below
+    /// [`Self::log_dir_count`].
+    pub fn run_housekeeping_in(&self, log_dir: usize, now: Timestamp) -> Vec<StorageError> {
+        self.do_housekeeping(&self.log_dirs[log_dir], now)
     }
 
     /// Returns whether [`LogManager::run_housekeeping`] has work to do. An idle node can skip the call.
@@ -516,5 +524,11 @@ impl LogManager {
     /// Returns the first error. The affected log directory gets no marker.
     pub fn stop(&self, broker_epoch: i64) -> Result<(), StorageError> {
         self.save_scrub_position().and(self.close_all(broker_epoch))
+    }
+
+    /// Returns how many logs [`Self::stop`] has closed so far.
+    #[must_use]
+    pub fn closed_logs(&self) -> usize {
+        self.closed_logs.load(Ordering::Relaxed)
     }
 }
