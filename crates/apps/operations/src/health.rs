@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use futures_util::future::join;
+use futures_util::future::{join, join_all, join3};
 use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
@@ -51,6 +51,8 @@ struct Snapshot {
     metadata: Metadata,
     brokers: Vec<BrokerSummary>,
     problems: Problems,
+    /// The fenced brokers that respond.
+    running_fenced: Vec<i32>,
     quorum: Result<QuorumStatus>,
     reassignments: BTreeMap<TopicPartition, Reassignment>,
     /// The `min.insync.replicas` of the topics that have a replica out of sync.
@@ -82,7 +84,12 @@ pub async fn check_with(
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
     let Listing { items: brokers, mut warnings } = brokers;
     let responding = brokers.iter().filter(|it| it.state == BrokerState::Up).map(|it| NodeId::new(it.id));
-    let (configs, problems) = join(admin.describe_configs(lagging), problems::read(&admin, responding)).await;
+    let fenced = problems_of_fenced(&admin, &metadata, &brokers);
+    let (configs, mut problems, fenced) =
+        join3(admin.describe_configs(lagging), problems::read(&admin, responding), fenced).await;
+    let running_fenced = fenced.keys().copied().collect();
+    problems.items.extend(fenced.into_values().flatten());
+    problems.items.sort_by_key(|it| it.broker);
     let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
     let reassignments_error = if quorum.is_ok() { reassignments.as_ref().err() } else { None };
     let errors = [
@@ -99,8 +106,23 @@ pub async fn check_with(
     });
     let quorum = quorum.map(|quorum| QuorumStatus::from(&quorum));
     let reassignments = reassignments.unwrap_or_default();
-    let snapshot = Snapshot { metadata, brokers, problems, quorum, reassignments, min_isr: min_isr.collect() };
+    let min_isr = min_isr.collect();
+    let snapshot = Snapshot { metadata, brokers, problems, running_fenced, quorum, reassignments, min_isr };
     Listing { items: snapshot.evaluate(), warnings }
+}
+
+/// Returns the problems of each fenced broker that is still running.
+async fn problems_of_fenced(
+    admin: &Admin,
+    metadata: &Metadata,
+    brokers: &[BrokerSummary],
+) -> BTreeMap<i32, Vec<Problem>> {
+    let read = async |broker: &BrokerSummary| {
+        let cluster_id = metadata.cluster_id.as_deref()?;
+        Some((broker.id, problems::read_fenced(admin, cluster_id, broker.id, broker.address.as_deref()?).await?))
+    };
+    let fenced = brokers.iter().filter(|it| it.state == BrokerState::Down);
+    join_all(fenced.map(read)).await.into_iter().flatten().collect()
 }
 
 /// Runs only the checks that need no permission on the cluster. Reassignments are not read, so a replica that a
@@ -110,6 +132,7 @@ pub async fn check_topics(admin: &Admin, metadata: Metadata) -> Vec<Check> {
         brokers: brokers::from_metadata(admin, &metadata),
         problems: problems::read(admin, metadata.brokers.iter().map(|it| it.id)).await,
         metadata,
+        running_fenced: Vec::new(),
         quorum: Err(ErrorCode::ClusterAuthorizationFailed.into()),
         reassignments: BTreeMap::new(),
         min_isr: BTreeMap::new(),
@@ -121,8 +144,10 @@ pub async fn check_topics(admin: &Admin, metadata: Metadata) -> Vec<Check> {
 
 impl Snapshot {
     fn evaluate(&self) -> Vec<Check> {
-        let in_state =
-            |state| self.brokers.iter().filter(move |it| it.state == state).map(|it| format!("broker {}", it.id));
+        let in_state = |state| {
+            let brokers = self.brokers.iter().filter(move |it| it.state == state);
+            brokers.filter(|it| !self.running_fenced.contains(&it.id)).map(|it| format!("broker {}", it.id))
+        };
         let log_dirs = self
             .brokers
             .iter()
@@ -141,11 +166,21 @@ impl Snapshot {
             Check::new("log_dirs", Status::Degraded, "failed", log_dirs)
                 .advise("Repair the device, or remove the directory from log.dirs. Then restart the broker."),
         ];
+        checks.extend(self.check_heartbeats());
         checks.extend(self.check_free_space());
         checks.extend(self.check_quorum());
         checks.extend(self.check_partitions());
         checks.extend(self.check_problems());
         checks
+    }
+
+    fn check_heartbeats(&self) -> Option<Check> {
+        let brokers = self.running_fenced.iter().map(|id| format!("broker {id}"));
+        let check = Check::new("heartbeats", Status::Degraded, "running, but fenced", brokers).advise(
+            "Check the link between the broker and the active controller, and the broker's CPU limit. Other brokers \
+             lead where they can, and the broker returns by itself.",
+        );
+        (check.status != Status::Ok).then_some(check)
     }
 
     fn check_free_space(&self) -> Option<Check> {
@@ -274,6 +309,7 @@ mod tests {
             metadata: Metadata { topics: vec![topic], ..Default::default() },
             brokers: Vec::new(),
             problems: Problems::default(),
+            running_fenced: Vec::new(),
             quorum: Err(ErrorCode::UnsupportedVersion.into()),
             reassignments: BTreeMap::new(),
             min_isr: [("t".into(), 2)].into(),
@@ -346,6 +382,14 @@ mod tests {
             let brokers = vec![BrokerSummary { state: BrokerState::Down, replicas, ..Default::default() }];
             assert_eq!(Snapshot { brokers, ..snapshot(1, &[1], &[1]) }.evaluate()[0].status, status);
         }
+    }
+
+    #[test]
+    fn a_fenced_broker_that_responds_is_not_called_down() {
+        let brokers = vec![BrokerSummary { id: 2, state: BrokerState::Down, ..Default::default() }];
+        let down = Snapshot { brokers, ..snapshot(1, &[1], &[1]) };
+        assert_eq!(findings(&down), ["brokers"]);
+        assert_eq!(findings(&Snapshot { running_fenced: vec![2], ..down }), ["heartbeats"]);
     }
 
     #[test]

@@ -1,12 +1,18 @@
 //! The problems that Ottla's brokers report about themselves, and that no Kafka API reveals (ADR 0018).
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use ottla_client::admin::Diagnostic;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, TopicPartition};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
 use crate::diagnostics;
+
+/// A fenced broker is usually down, and its host may not even refuse the connection.
+const FENCED_BROKER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// One problem of one broker.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -216,6 +222,19 @@ pub async fn read(admin: &Admin, brokers: impl IntoIterator<Item = NodeId>) -> P
         }
     }
     problems
+}
+
+/// Requests the problems of a fenced broker, which the metadata does not list. Returns `None` unless that broker of
+/// the cluster `cluster_id` responds at `address`.
+pub(crate) async fn read_fenced(admin: &Admin, cluster_id: &str, id: i32, address: &str) -> Option<Vec<Problem>> {
+    let request = async {
+        let direct = admin.rebuild(address).connect().await.ok()?;
+        let report = diagnostics::read::<Problem>(&direct, NodeId::new(id), Diagnostic::Problems).await.ok()?;
+        // The address may have passed to a broker of another cluster.
+        let is_member = direct.describe_cluster().await.ok()?.cluster_id? == cluster_id;
+        is_member.then(|| report.into_iter().map(|it| Problem { broker: id, ..it }).collect())
+    };
+    timeout(FENCED_BROKER_TIMEOUT, Box::pin(request)).await.ok()?
 }
 
 impl Problem {

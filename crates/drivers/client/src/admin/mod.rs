@@ -66,6 +66,7 @@ pub use self::users::ScramUser;
 use crate::builder::Builder;
 use crate::driver::{self, Driver};
 use crate::error::{Error, Result};
+use crate::transport::Connector;
 
 /// Configures an [`Admin`].
 pub type AdminBuilder = Builder<AdminConfig>;
@@ -84,8 +85,8 @@ impl AdminBuilder {
         let (config, connector) = self.finish()?;
         config.validate()?;
         let core = client_core::Admin::new(config.client.clone(), driver::seed()?)?;
-        let driver = Driver::spawn(Calls::new(core), &config.client, connector)?;
-        Ok(Admin { driver: Arc::new(driver), config: Arc::new(config), probe: Arc::default() })
+        let driver = Driver::spawn(Calls::new(core), &config.client, connector.clone())?;
+        Ok(Admin { driver: Arc::new(driver), config: Arc::new(config), connector, probe: Arc::default() })
     }
 
     /// Creates the client, and waits until a broker has responded.
@@ -104,6 +105,7 @@ impl AdminBuilder {
 pub struct Admin {
     driver: Arc<Driver<Calls>>,
     config: Arc<AdminConfig>,
+    connector: Connector,
     probe: Arc<Probe>,
 }
 
@@ -111,6 +113,12 @@ impl Admin {
     /// Starts configuring a client. `bootstrap_servers` is a comma-separated list of `host:port`.
     pub fn builder(bootstrap_servers: impl AsRef<str>) -> AdminBuilder {
         Builder::new(bootstrap_servers)
+    }
+
+    /// Starts configuring another client with the same settings and credentials, but other bootstrap servers.
+    pub fn rebuild(&self, bootstrap_servers: impl AsRef<str>) -> AdminBuilder {
+        let builder = Builder::from_config(AdminConfig::clone(&self.config)).connector(self.connector.clone());
+        builder.set("bootstrap.servers", bootstrap_servers)
     }
 
     /// Returns the client's configuration.
