@@ -14,6 +14,7 @@ const PREDICATES: Record<Fault, string> = {
   power_loss: "has lost power",
   stop: "was shut down",
   freeze: "is frozen",
+  hung_disk: "waits for its disk",
   slow: "is slow",
   cut: "is isolated",
   deaf: "receives no responses",
@@ -75,6 +76,7 @@ function effectOnBroker(broker: Broker, { fault, from }: ActiveFault, state: Sta
   if (broker.is_fenced) return "The controller has fenced it, so it cannot be elected leader.";
   if (fault === "stop") return "A controlled shutdown first moves leadership to other in-sync replicas.";
   if (fault === "slow") return "While it is an in-sync follower, acks=all writes wait for it.";
+  if (fault === "hung_disk") return "It cannot append records, but the controller still receives its heartbeats.";
   if (fault === "deaf") return "Its requests time out, so it cannot replicate from other brokers.";
   if (from === "clients") return "The controller still receives its heartbeats, and does not replace it.";
   if (from?.startsWith("broker")) return "Replication stalls, but the controller still receives its heartbeats.";

@@ -57,6 +57,7 @@ function brokerFaults(broker: Broker, state: State): CommandOption[] {
     fault("stop", id, `Shut down ${name}`, "a controlled shutdown moves leadership first"),
     fault("cut", id, `Isolate ${name} from the cluster`, "only clients can still reach it", "nodes"),
     fault("power_loss", id, `Cut the power of ${name}`, "a crash that also loses the records in its page cache"),
+    fault("hung_disk", id, `Make the disk of ${name} hang`, "it cannot append, but keeps sending heartbeats"),
     fault("wipe", id, `Erase the disk of ${name}`, `its logs are lost. ${detection}`),
   ];
 }

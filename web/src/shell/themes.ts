@@ -8,7 +8,7 @@ export const THEMES = [
   { name: "Consumers", slugs: ["rebalance-storm", "slow-consumer", "work-queue", "rack-aware"] },
   {
     name: "Replication and durability",
-    slugs: ["isr-of-one", "min-insync", "unclean-election", "zombie-leader", "self-repair"],
+    slugs: ["isr-of-one", "min-insync", "unclean-election", "zombie-leader", "self-repair", "hung-disk"],
   },
   { name: "Schemas", slugs: ["schema-break", "poison-pill"] },
   { name: "Transactions and exactly-once", slugs: ["eos", "eos-boundary", "hanging-tx"] },

@@ -56,6 +56,7 @@ const FAULT_CAPTIONS: Record<Fault, string> = {
   power_loss: "power lost",
   stop: "shut down",
   freeze: "frozen",
+  hung_disk: "disk hangs",
   slow: "slow",
   cut: "isolated",
   deaf: "responses dropped",

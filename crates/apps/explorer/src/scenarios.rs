@@ -28,6 +28,7 @@ const FILES: &[(&str, &str)] = files!["scenarios":
     "unclean-election",
     "zombie-leader",
     "self-repair",
+    "hung-disk",
     "eos",
     "eos-boundary",
     "hanging-tx",

@@ -199,6 +199,8 @@ pub enum Fault {
     Stop,
     /// A node is suspended. A consumer stops polling but keeps sending heartbeats.
     Freeze,
+    /// A broker's disk completes no read or write. The process keeps sending heartbeats.
+    HungDisk,
     /// A broker receives messages from other brokers late, and a controller receives messages from all nodes late. A
     /// consumer processes each record slowly.
     Slow,

@@ -252,6 +252,7 @@ impl Fault {
             Self::PowerLoss => format!("cut the power of {subject}"),
             Self::Stop => format!("shut down {subject}"),
             Self::Freeze => format!("froze {subject}"),
+            Self::HungDisk => format!("made the disk of {subject} hang"),
             Self::Slow => format!("slowed down {subject}"),
             Self::Cut => match from {
                 None | Some(Peers::All) => format!("isolated {subject}"),
@@ -274,6 +275,7 @@ impl Fault {
             Self::PowerLoss => "loses power",
             Self::Stop => "shuts down",
             Self::Freeze => "freezes",
+            Self::HungDisk => "waits for its disk",
             Self::Slow => "slows down",
             Self::Cut => "is isolated",
             Self::Deaf => "gets no responses",

@@ -75,6 +75,7 @@ const CLUSTER_KEYS: &[&str] = &[
     "log.roll.ms",
     "ottla.log.scrub.bytes.per.second",
     "ottla.log.scrub.interval.ms",
+    "ottla.stall.failover.enable",
     "replica.fetch.wait.max.ms",
     "replica.lag.time.max.ms",
     "replica.selector.class",

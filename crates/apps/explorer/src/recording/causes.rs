@@ -249,7 +249,8 @@ impl Recording {
         if broker.is_fenced {
             return self.latest(&id, is!(BrokerFenced));
         }
-        broker.faults.iter().find(|it| it.fault == Fault::Stop).and_then(|_| self.latest(&id, is!(FaultInjected)))
+        let hands_over = broker.faults.iter().any(|it| matches!(it.fault, Fault::Stop | Fault::HungDisk));
+        if hands_over { self.latest(&id, is!(FaultInjected)) } else { None }
     }
 
     /// Returns a fault between the leader and an ISR member, which would stall writes.

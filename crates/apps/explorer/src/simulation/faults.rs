@@ -23,10 +23,11 @@ impl Simulation {
         by: Author,
     ) -> Result<Action, RequestError> {
         let is_network_partition = matches!(fault, Fault::Cut | Fault::Deaf);
+        let needs_logs = matches!(fault, Fault::Wipe | Fault::PowerLoss | Fault::HungDisk);
         let (is_possible, slow_us) = match id {
             Id::Broker(_) => (true, SLOW_NODE_US),
-            Id::Controller(_) => (!matches!(fault, Fault::Wipe | Fault::PowerLoss), SLOW_NODE_US),
-            Id::Consumer(..) => (!matches!(fault, Fault::Kill | Fault::Wipe | Fault::PowerLoss), SLOW_CONSUMER_US),
+            Id::Controller(_) => (!needs_logs, SLOW_NODE_US),
+            Id::Consumer(..) => (!needs_logs && fault != Fault::Kill, SLOW_CONSUMER_US),
             Id::Producer(_) | Id::Registry => (is_network_partition || fault == Fault::Crash, 0),
             _ => (false, 0),
         };
@@ -71,6 +72,7 @@ impl Simulation {
                 self.sim.stop(machine);
             }
             (Some(machine), Fault::Freeze) => self.sim.freeze(machine),
+            (Some(machine), Fault::HungDisk) => self.sim.hang_disk(machine),
             (None, Fault::Crash) => match id {
                 Id::Registry => self.crash_registry(),
                 Id::Producer(name) => self.crash_producer(name),

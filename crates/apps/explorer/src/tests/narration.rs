@@ -59,7 +59,7 @@ fn interference(state: &State, random: &mut Random) -> Value {
     let mut commands = vec![
         heal("cluster"),
         heal("cluster"),
-        fault(random.pick::<&str>(&["crash", "kill", "stop", "freeze", "cut", "wipe"]), &broker),
+        fault(random.pick::<&str>(&["crash", "kill", "stop", "freeze", "hung_disk", "cut", "wipe"]), &broker),
         fault("kill", &broker),
         fault("crash", "ctrl:active"),
         set(&format!("topic:{}", topic.id), "partitions", topic.partitions.len() + 1),
