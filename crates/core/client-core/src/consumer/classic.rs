@@ -59,8 +59,11 @@ impl Consumer {
     /// leader tracks the partition counts to detect such changes. A static member also tracks them, from its first join
     /// until the next rebalance.
     pub(super) fn rejoin_if_partition_counts_changed(&mut self) {
-        let has_changed = |(topic, count): (&Arc<str>, &u32)| self.network.metadata.partition_count(topic) != *count;
-        self.member.needs_join |= self.member.is_stable() && self.member.partition_counts.iter().any(has_changed);
+        self.member.needs_join |= self.member.is_stable() && self.have_partition_counts_changed();
+    }
+
+    fn have_partition_counts_changed(&self) -> bool {
+        self.member.partition_counts.iter().any(|(topic, count)| self.network.metadata.partition_count(topic) != *count)
     }
 
     pub(super) fn handle_join_response(&mut self, response: JoinGroupResponse) -> Result<(), ErrorCode> {
@@ -72,11 +75,15 @@ impl Consumer {
         }
         result?;
         self.member.id = response.member_id;
-        if self.member.generation != Some(response.generation_id) {
+        let is_leader = response.leader == self.member.id;
+        // A follower has done all it can about a change by joining. The generation stays the same if the group has been
+        // converted to the consumer protocol, where the coordinator tracks the partitions.
+        let is_change_reported = !is_leader && self.have_partition_counts_changed();
+        if self.member.generation != Some(response.generation_id) || is_change_reported {
             self.member.partition_counts.clear();
         }
         self.enter_generation(response.generation_id);
-        self.member.phase = if response.leader == self.member.id {
+        self.member.phase = if is_leader {
             let (member_ids, subscriptions) = self.read_members(response.members);
             Phase::Assigning { member_ids, subscriptions, skip_assignment: response.skip_assignment }
         } else {
