@@ -10,11 +10,14 @@ use std::sync::atomic::Ordering;
 
 use ottla_engine::Input;
 use ottla_protocol::log::DiskJob;
-use ottla_runtime::disk::LogQueue;
+use ottla_runtime::disk::{LogQueue, require_verification};
 
 use super::job::{self, InlineBudget};
 use super::work::Work;
 use super::{Driver, InboxEntry, Pool};
+
+/// A job that has waited this long for a thread no longer counts on the page cache.
+const LONG_WAIT_US: u64 = 500_000;
 
 /// Jobs that one thread runs in order.
 struct Batch {
@@ -90,7 +93,11 @@ impl Driver {
     /// its thread whenever other tasks are waiting, so that a few busy logs cannot occupy the whole pool.
     fn run_on_pool(self: &Arc<Self>, mut batch: Batch) {
         let driver = Arc::clone(self);
+        let queued_at = self.clock.mono();
         self.pool_for(&batch).run(move || {
+            if driver.clock.mono().since_us(queued_at) > LONG_WAIT_US {
+                batch.jobs.iter_mut().for_each(require_verification);
+            }
             let pool = driver.pool_for(&batch);
             loop {
                 driver.step(driver.execute_jobs(batch.jobs));

@@ -1,7 +1,7 @@
 //! Disk jobs that are slow or hang.
 
 use ottla_protocol::log::DiskJob;
-use ottla_runtime::disk::FlushGroup;
+use ottla_runtime::disk::{FlushGroup, require_verification};
 
 use super::{Machine, Task};
 
@@ -40,7 +40,7 @@ impl Machine {
     }
 
     /// Schedules `task` again if it would wait for the disk now. Otherwise returns it.
-    pub(super) fn hold_if_stalled(&mut self, now: u64, task: Task) -> Option<Task> {
+    pub(super) fn hold_if_stalled(&mut self, now: u64, mut task: Task) -> Option<Task> {
         let Some(stall) = self.disk_stall.filter(|stall| now < stall.until) else { return Some(task) };
         let retry_at = match stall.period_us {
             Some(period_us) if now % period_us < WORKING_US => return Some(task),
@@ -56,6 +56,9 @@ impl Machine {
         };
         if !is_affected {
             return Some(task);
+        }
+        if let Task::Job(job) = &mut task {
+            require_verification(job);
         }
         self.tasks.push((retry_at.min(stall.until), task));
         None
