@@ -89,6 +89,13 @@ pub(crate) const KINDS: &[Kind] = &[
                     lead where they can, and the broker returns by itself once they reach it.",
     },
     Kind {
+        name: "broken_link",
+        check: "outgoing_links",
+        problem: "cannot reach a broker that the others can",
+        next_step: "Check firewalls, routes and certificates between the two brokers. Other brokers lead where they \
+                    can, and the broker returns by itself once the link works.",
+    },
+    Kind {
         name: "slow_broker",
         check: "slow_brokers",
         problem: "is much slower than the other brokers",

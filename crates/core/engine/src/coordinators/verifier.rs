@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::ProducerIdAndEpoch;
+use ottla_protocol::ids::{NodeId, ProducerIdAndEpoch};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use ottla_protocol::messages::add_partitions_to_txn_response::AddPartitionsToTxnResult;
@@ -135,6 +135,15 @@ impl Verifier {
 
     pub(crate) fn on_timer(&mut self, cx: &mut Context<'_>) {
         self.calls.on_timer(cx);
+    }
+
+    /// Fails the pending verifications whose coordinator is one of these brokers.
+    pub(crate) fn give_up_on(&mut self, brokers: &[NodeId], image: &Image) {
+        let coordinator_of = |it: &Verification| image.partition(it.log(image)?)?.leader;
+        for verification in self.calls.remove_where(|it| coordinator_of(it).is_some_and(|node| brokers.contains(&node)))
+        {
+            self.fail(&verification, ErrorCode::CoordinatorNotAvailable);
+        }
     }
 
     /// Fails all pending and future verifications, so that their requests do not delay the shutdown.

@@ -21,6 +21,7 @@ const MIN_KEPT_ISR: usize = 2;
 /// How far the followers have replicated a leader's log.
 #[derive(Debug)]
 pub(crate) struct ReplicationProgress {
+    pub(crate) leader: NodeId,
     pub(crate) log_end_offset: Offset,
     pub(crate) high_watermark: Offset,
     /// See [`Replica::min_kept_isr`].
@@ -58,6 +59,7 @@ impl Replica {
     pub(crate) fn replication_progress(&self) -> Option<ReplicationProgress> {
         let leadership = self.role.leadership()?;
         self.is_online().then(|| ReplicationProgress {
+            leader: self.role.node(),
             log_end_offset: self.log_end_offset(),
             high_watermark: self.high_watermark(),
             min_kept_isr: self.min_kept_isr(),

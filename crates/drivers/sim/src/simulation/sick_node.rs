@@ -5,7 +5,7 @@
 //! than a timeout, or if the former leader does not respond at all.
 //!
 //! - `unavailable`: no partition goes without an acknowledgement for 15 s, and none has fewer than two in-sync
-//!   replicas. A minute after a node has become slow, no write waits for it.
+//!   replicas. A minute after a node has become slow, no write waits for it. One end of a blocked link stops leading.
 //! - `wrong-stall`: a node whose disk or listener has caused an outage reports that. No healthy node reports a stall of
 //!   its own, and a node whose disk hangs still follows the metadata.
 
@@ -127,6 +127,7 @@ impl Simulation {
             let is_slowness_over = sickness.is_slowness() && self.now > limit_at;
             found = self.find_unavailability(if is_slowness_over { 2 * WRITE_INTERVAL_US } else { MAX_OUTAGE_US });
         }
+        let found = found.or_else(|| self.find_separated_leaders(at, sickness));
         let found = found.or_else(|| self.find_wrong_stall(at, sickness, longest_outage_us, metadata_end));
         let explain = |it: Anomaly| Anomaly { detail: format!("{} with {sickness:?}: {}", host(at), it.detail), ..it };
         self.anomalies.extend(found.map(explain));
@@ -226,6 +227,20 @@ impl Simulation {
             }
         }
         None
+    }
+
+    /// Checks that not both ends of a blocked link lead. A transaction that involves the two could not complete.
+    fn find_separated_leaders(&self, at: usize, sickness: Sickness) -> Option<Anomaly> {
+        let Sickness::BlockedLinks { peer: Some(peer), .. } = sickness else { return None };
+        let logs = self.liveness_logs();
+        let is_followed_by = |leader: usize, follower: usize| {
+            let mut partitions = logs.iter().filter_map(|log| self.metadata.partition(*log));
+            let [leader, follower] = [leader, follower].map(|it| self.machines[it].node_id());
+            partitions.any(|it| it.leader == Some(leader) && it.replicas.contains(&follower))
+        };
+        let do_both_lead = is_followed_by(at, peer) && is_followed_by(peer, at);
+        let detail = format!("it still leads, and so does {}", host(peer));
+        do_both_lead.then_some(Anomaly { name: "unavailable", detail })
     }
 
     fn find_wrong_stall(&self, at: usize, sickness: Sickness, outage_us: u64, metadata_end: Offset) -> Option<Anomaly> {

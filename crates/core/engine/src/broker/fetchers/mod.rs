@@ -134,6 +134,11 @@ pub(super) struct Fetchers {
 }
 
 impl Fetchers {
+    /// Returns whether a leader has stopped responding to this broker.
+    pub(super) fn has_lost_contact(&self, leader: NodeId, cx: &Context<'_>) -> bool {
+        self.by_id.iter().any(|(id, fetcher)| id.leader == leader && fetcher.probes.has_lost_contact(cx))
+    }
+
     /// Sets the throttle and the number of fetchers per leader, and divides the partitions among the fetchers.
     pub(super) fn configure(&mut self, config: &ReplicationConfig) {
         self.throttle.set_rate(config.follower_throttled_rate as f64);

@@ -19,18 +19,31 @@ pub(super) struct Probes {
     sent_at: Mono,
     /// Whether that request has failed, or has taken so long that the leader has missed this follower.
     is_link_in_doubt: bool,
+    /// When the first request was sent that has had no response since.
+    unanswered_since: Option<Mono>,
     /// The deadline of the most recently set timer.
     timer: Mono,
 }
 
 impl Probes {
-    pub(super) const fn on_sent(&mut self, now: Mono) {
+    pub(super) fn on_sent(&mut self, now: Mono) {
         self.sent_at = now;
+        self.unanswered_since.get_or_insert(now);
     }
 
     pub(super) fn on_result(&mut self, has_response: bool, cx: &Context<'_>) {
         let is_late = self.sent_at.plus_ms(cx.config.replication.stall_timeout_ms) <= cx.now.mono;
         self.is_link_in_doubt = !has_response || is_late;
+        if has_response {
+            self.unanswered_since = None;
+        }
+    }
+
+    /// Returns whether the leader's response is a stall timeout overdue.
+    pub(super) fn has_lost_contact(&self, cx: &Context<'_>) -> bool {
+        let config = &cx.config.replication;
+        let limit_ms = config.stall_timeout_ms + i64::from(config.fetch_wait_max_ms);
+        self.unanswered_since.is_some_and(|since| since.plus_ms(limit_ms) <= cx.now.mono)
     }
 
     pub(super) const fn is_link_in_doubt(&self) -> bool {

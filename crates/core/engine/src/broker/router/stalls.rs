@@ -31,7 +31,7 @@ impl Broker {
         for log in self.coordinators.logs_being_read() {
             reads.push(ReadInFlight { id: ReadId::Load(log), job: PendingJob::Load, logs: vec![log] });
         }
-        let verdict = self.stalls.sample(reads, &self.shared, &self.log_dirs, cx);
+        let verdict = self.stalls.sample(reads, &self.shared, &self.fetchers, &self.log_dirs, cx);
         // The response would otherwise keep a follower or a consumer from its other partitions.
         for ticket in verdict.obsolete_reads {
             self.fetches.abandon_read(ticket, &self.shared.replicas, cx);
@@ -58,9 +58,8 @@ impl Broker {
         let Some(replica) = self.shared.replicas.get(log) else { return };
         // A leader without a controller is itself the suspect. Its request could still arrive, and remove a replica
         // that the partition needs once this broker has been fenced.
-        if cx.may_be_fenced {
-            followers.retain(|node| !replica.isr().contains(node));
-        }
+        let may_remove = |node| !cx.may_be_fenced && !self.stalls.needs_for_handover(node);
+        followers.retain(|node| may_remove(*node) || !replica.isr().contains(node));
         let has_member_to_remove = followers.iter().any(|node| replica.isr().contains(node));
         if !replica.excluded_followers().eq(followers.iter().copied()) {
             self.with_replica(log, cx, |replica, done, cx| {
@@ -76,6 +75,7 @@ impl Broker {
     /// Makes the leaders that depend on these followers send their clients away. A broker that cannot reach the
     /// controller does not learn that it has been fenced, so a silent follower is the only sign of a successor.
     fn update_isolation(&mut self, lost_followers: &[NodeId], cx: &mut Context<'_>) {
+        self.verifier.give_up_on(lost_followers, cx.image);
         let mut changes = Vec::new();
         for replica in self.shared.replicas.iter() {
             let is_isolated = replica.isr().iter().any(|node| lost_followers.contains(node));
@@ -134,6 +134,6 @@ fn min_remaining_isr(kind: StallKind, leader: &Replica) -> usize {
         // No follower gets any records, so the ISR is in effect down to this leader. It may already have removed the
         // follower that was disconnected first, and that follower can reach the successor.
         StallKind::Unreachable => 1,
-        StallKind::Slow | StallKind::Follower => leader.min_kept_isr(),
+        StallKind::Slow | StallKind::BrokenLink | StallKind::Follower => leader.min_kept_isr(),
     }
 }

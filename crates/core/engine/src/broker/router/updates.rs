@@ -145,7 +145,7 @@ impl Broker {
         if self.shared.replicas.get(log).is_some_and(Replica::is_leader) {
             self.repairs.on_end_decided(log, true);
         } else {
-            self.queries.fail_deletions(log, ErrorCode::NotLeaderOrFollower, cx);
+            self.queries.on_leadership_lost(log, cx);
         }
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);

@@ -202,7 +202,7 @@ impl Disks {
         let has_other_hung = self.hangs.iter().any(|(other, hang)| *other != log_dir && hang.samples > 0);
         let timeout_samples = if has_other_hung { SAMPLES_PER_TIMEOUT / 2 } else { SAMPLES_PER_TIMEOUT };
         now - since.max(completed_at) >= without_progress * timeout_samples
-            || absolute.is_some_and(|timeouts| now - since >= timeouts * SAMPLES_PER_TIMEOUT)
+            || absolute.is_some_and(|timeouts| now - since >= timeouts * timeout_samples)
     }
 
     /// Returns the log directories that have ever hung.
@@ -237,5 +237,45 @@ impl Disks {
             }
         }
         tickets
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::PartitionId;
+
+    use super::*;
+    use crate::primitives::time::Mono;
+
+    /// Returns after how many samples a write to the metadata log hangs, while a partition in its directory works.
+    fn samples_until_hung(has_other_hung: bool) -> u64 {
+        let [busy, stuck] = [0, 1].map(|index| LogId { partition: PartitionId::new(index + 1), ..LogId::METADATA });
+        let write = |log_dir, position| DiskProgress {
+            log_dir: Uuid::from_u128(log_dir),
+            pending: Some(PendingJob::Write),
+            position,
+        };
+        let mut disks = Disks::default();
+        disks.watch(busy, write(100, 0), 0);
+        if has_other_hung {
+            disks.watch(stuck, write(101, 0), 0);
+        }
+        let issued_at = 2 * SAMPLES_PER_TIMEOUT;
+        for number in 0..10 * SAMPLES_PER_TIMEOUT {
+            if number == issued_at {
+                disks.watch_metadata([write(100, 0), DiskProgress { pending: None, ..write(100, 0) }], number);
+            }
+            let progress_of = |log| Some(if log == busy { write(100, number.cast_signed()) } else { write(101, 0) });
+            disks.sample(Sample { number, now: Mono::default(), timeout_ms: 5000 }, progress_of, Vec::new());
+            if disks.is_metadata_log_hung(number) {
+                return number - issued_at;
+            }
+        }
+        panic!("the metadata log never counts as hung");
+    }
+
+    #[test]
+    fn a_single_job_gets_half_the_time_while_another_log_dir_hangs() {
+        assert_eq!([false, true].map(samples_until_hung), [2 * SAMPLES_PER_TIMEOUT, SAMPLES_PER_TIMEOUT]);
     }
 }

@@ -24,7 +24,9 @@ pub(super) struct Evictions {
     evicted_by: OrdMap<LogId, NodeId>,
     /// Whether the broker was slow in the latest sample.
     pub(super) is_slow: bool,
-    /// The evidence of the last sample in which it was.
+    /// The leader that has evicted it, if there was exactly one in that sample.
+    pub(super) only_leader: Option<NodeId>,
+    /// The evidence of the last sample in which it was slow.
     pub(super) evidence: Evidence,
     pub(super) hold_down: HoldDown,
 }
@@ -60,6 +62,7 @@ impl Evictions {
             true
         });
         self.is_slow = evidence.leaders.len() > 1;
+        self.only_leader = if self.is_slow { None } else { evidence.leaders.first().copied() };
         if self.is_slow {
             self.evidence = evidence;
             self.hold_down.restart(sample.now, sample.timeout_ms);

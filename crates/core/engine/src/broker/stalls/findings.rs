@@ -21,6 +21,7 @@ pub(super) enum Subject {
     HungLogDir { log_dir: Uuid, job: PendingJob, is_current: bool },
     Slow { evidence: Evidence, is_current: bool },
     Unreachable { from: Vec<NodeId>, is_current: bool },
+    BrokenLink { peer: NodeId, is_current: bool },
     Follower(NodeId, Symptom),
 }
 
@@ -80,6 +81,9 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
             let listener = &cx.config.replication.listener;
             let detail = format!("brokers {} do not reach the listener {listener}", list(&from));
             ((StallKind::Unreachable, None, None), detail, is_current)
+        }
+        Subject::BrokenLink { peer, is_current } => {
+            ((StallKind::BrokenLink, None, None), format!("its requests to broker {peer} get no response"), is_current)
         }
         Subject::Follower(follower, symptom) => {
             let leader = cx.config.node_id;

@@ -107,7 +107,7 @@ impl Followers {
     }
 
     /// Returns the followers to exclude in each watched partition. `progress_of` returns `None` unless this broker
-    /// leads the partition, and otherwise also whether its own disk works. A broker counts as unable to reach this one
+    /// leads the partition, and otherwise also whether it works well itself. A broker counts as unable to reach this one
     /// after `silence_limit` samples. Without a limit, no further broker does.
     pub(super) fn sample(
         &mut self,
@@ -204,7 +204,12 @@ impl Partition {
         for it in &progress.followers {
             let others = || progress.in_sync().filter(|node| *node != it.node).map(|node| &self.followers[&node]);
             let follower = &self.followers[&it.node];
-            let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT;
+            // A follower whose disk hangs sends a probe every half stall timeout.
+            let silent_samples = silent_since.get(&it.node).map_or(0, |since| sample.number - since);
+            let is_silent = silent_samples > SAMPLES_PER_TIMEOUT * 3 / 4;
+            // If the link is broken both ways, only the broker with the lower id must evict the other.
+            let delay_samples = if is_silent && it.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
+            let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT + delay_samples;
             let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|it| it.lateness <= NORMAL_LATENESS);
             // If the other followers are stalled too, the cause is more likely at the leader.
             let is_dispensable = 1 + others().filter(|it| it.is_working()).count() >= progress.min_kept_isr;
@@ -216,10 +221,8 @@ impl Partition {
             if !(is_stalled || is_slow || known_symptom.is_some()) || !(is_held || is_dispensable) {
                 continue;
             }
-            // A follower whose disk hangs sends a probe every half stall timeout.
-            let silent_samples = silent_since.get(&it.node).map_or(0, |since| sample.number - since);
             let follower = self.followers.get_mut(&it.node).expect("every follower has been measured");
-            if is_stalled && silent_samples > SAMPLES_PER_TIMEOUT * 3 / 4 {
+            if is_stalled && is_silent {
                 follower.symptom = Symptom::Silent;
             } else if is_stalled {
                 follower.symptom = Symptom::Stalled;

@@ -7,6 +7,7 @@
 //! | a log directory hangs | its jobs are not reported ([`disks`]) | its leaders withdraw |
 //! | this broker is slow | two leaders have removed it from ISRs ([`evictions`]) | its leaders withdraw |
 //! | this broker is unreachable | two followers send no requests ([`followers`]) | their leaders withdraw |
+//! | a link is broken | a leader has evicted this broker, and does not respond ([`links`]) | its leaders withdraw |
 //! | a follower is stalled or slow | it falls behind the others ([`followers`]) | the leader removes it from the ISR |
 //! | this broker is isolated | a follower is silent, and so is the controller | its leaders send their clients away |
 //!
@@ -18,6 +19,7 @@ mod evictions;
 mod findings;
 mod followers;
 mod hold_down;
+mod links;
 mod sample;
 
 use alloc::vec::Vec;
@@ -25,6 +27,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::{LogId, Ticket};
 
+use super::fetchers::Fetchers;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::config::NodeConfig;
@@ -39,6 +42,7 @@ use evictions::Evictions;
 use findings::{Findings, Subject};
 use followers::Followers;
 use hold_down::HoldDown;
+use links::BrokenLink;
 use sample::{SAMPLES_PER_TIMEOUT, Sample};
 
 /// What a sample calls for.
@@ -62,6 +66,7 @@ pub(super) struct Stalls {
     disks: Disks,
     followers: Followers,
     evictions: Evictions,
+    link: BrokenLink,
     /// The brokers that could not reach this one when it was last unreachable, and the hold-down since then.
     unreachable: (Vec<NodeId>, HoldDown),
     /// Whether the latest sample had [`Verdict::lost_followers`].
@@ -142,6 +147,7 @@ impl Stalls {
         &mut self,
         reads: Vec<ReadInFlight>,
         shared: &Shared,
+        fetchers: &Fetchers,
         log_dirs: &LogDirs,
         cx: &mut Context<'_>,
     ) -> Verdict {
@@ -156,6 +162,9 @@ impl Stalls {
         self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
         let exclusions = self.sample_followers(sample, shared, cx);
         self.sample_evictions(sample, shared, cx);
+        let is_cut_off =
+            |leader: &NodeId| fetchers.has_lost_contact(*leader, cx) && !evicts_others(*leader, shared, cx);
+        self.link.sample(sample, self.evictions.only_leader.filter(is_cut_off));
         let found = self.find_stalls(sample);
         self.findings.update(found, log_dirs, cx);
         let has_moved = |log| !shared.replicas.get(log).is_some_and(Replica::is_leader);
@@ -174,7 +183,7 @@ impl Stalls {
         let progress_of = |log| {
             let replica = shared.replicas.get(log)?;
             let is_hung = replica.log_dir().is_some_and(|log_dir| self.disks.is_hung(log_dir));
-            Some((replica.replication_progress()?, !is_hung))
+            Some((replica.replication_progress()?, !is_hung && !self.evictions.is_slow))
         };
         // The followers of a broker that has been fenced fall silent too.
         let silence_limit = (!cx.may_be_fenced).then(|| silence_limit(cx.config));
@@ -208,6 +217,11 @@ impl Stalls {
         if self.evictions.hold_down.is_running(sample.now) {
             found.push(Subject::Slow { evidence: self.evictions.evidence.clone(), is_current: self.evictions.is_slow });
         }
+        if let Some(peer) = self.link.peer
+            && self.link.hold_down.is_running(sample.now)
+        {
+            found.push(Subject::BrokenLink { peer, is_current: self.link.is_current() });
+        }
         let (disconnected, hold_down) = &self.unreachable;
         if hold_down.is_running(sample.now) {
             let is_current = !self.followers.disconnected().is_empty();
@@ -232,6 +246,8 @@ impl Stalls {
             Some(StallKind::Unreachable)
         } else if self.evictions.is_slow {
             Some(StallKind::Slow)
+        } else if self.link.is_current() {
+            Some(StallKind::BrokenLink)
         } else {
             None
         }
@@ -243,9 +259,15 @@ impl Stalls {
             StallKind::HungLogDir => self.disks.hangs().get(&log_dir).map(|it| it.hold_down),
             StallKind::Slow => Some(self.evictions.hold_down),
             StallKind::Unreachable => Some(self.unreachable.1),
+            StallKind::BrokenLink => Some(self.link.hold_down),
             StallKind::Follower => None,
         };
         hold_down.is_some_and(|it| it.is_running(now))
+    }
+
+    /// Returns whether this broker is about to hand its partitions over to `node` and others.
+    pub(super) fn needs_for_handover(&self, node: NodeId) -> bool {
+        self.link.needs(node)
     }
 
     pub(super) fn is_hung(&self, log_dir: Uuid) -> bool {
@@ -273,6 +295,16 @@ impl Stalls {
 fn disk_progress(replica: &Replica, shared: &Shared) -> Option<DiskProgress> {
     let progress = replica.disk_progress()?;
     (progress.pending != Some(PendingJob::Open) || shared.state == BrokerState::Serving).then_some(progress)
+}
+
+/// Returns whether `leader` lacks another live broker in an ISR too. The fault is then probably its own.
+fn evicts_others(leader: NodeId, shared: &Shared, cx: &Context<'_>) -> bool {
+    let partitions = shared.replicas.iter().filter_map(|replica| cx.image.partition(replica.log));
+    partitions.filter(|it| it.leader == Some(leader)).any(|partition| {
+        let mut others = partition.replicas.iter().filter(|node| **node != cx.config.node_id);
+        others
+            .any(|node| !partition.isr.contains(node) && !partition.adding.contains(node) && cx.image.is_active(*node))
+    })
 }
 
 /// Returns after how many samples a silent follower counts as unable to reach this broker.

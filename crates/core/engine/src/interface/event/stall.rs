@@ -11,13 +11,15 @@ pub enum StallKind {
     Slow,
     /// Several followers are alive, but send no requests to the node.
     Unreachable,
+    /// The node cannot reach a broker that the others can.
+    BrokenLink,
     /// Another broker's replicas hold back the partitions that the node leads.
     Follower,
 }
 
 impl StallKind {
     /// All kinds.
-    pub const ALL: [Self; 4] = [Self::HungLogDir, Self::Slow, Self::Unreachable, Self::Follower];
+    pub const ALL: [Self; 5] = [Self::HungLogDir, Self::Slow, Self::Unreachable, Self::BrokenLink, Self::Follower];
 
     /// Returns the name that logs, metrics and health checks use.
     #[must_use]
@@ -26,6 +28,7 @@ impl StallKind {
             Self::HungLogDir => "hung_disk",
             Self::Slow => "slow_broker",
             Self::Unreachable => "unreachable_broker",
+            Self::BrokenLink => "broken_link",
             Self::Follower => "stalled_follower",
         }
     }
@@ -34,7 +37,7 @@ impl StallKind {
     pub(super) const fn action(self, has_failover: bool) -> &'static str {
         match self {
             _ if !has_failover => "None, because ottla.stall.failover.enable is false.",
-            Self::HungLogDir | Self::Slow | Self::Unreachable => {
+            Self::HungLogDir | Self::Slow | Self::Unreachable | Self::BrokenLink => {
                 "Leadership moves to other nodes where they have enough in-sync replicas. This node returns by itself \
                  once it has worked for a while."
             }

@@ -19,7 +19,7 @@ use ottla_protocol::fetch::{
     LATEST_TIMESTAMP,
 };
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
+use ottla_protocol::log::{LogId, OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, ResponseBody};
@@ -39,6 +39,7 @@ const EARLIEST_PENDING_UPLOAD_TIMESTAMP: i64 = -6;
 /// A timestamp lookup in flight.
 #[derive(Debug)]
 pub(super) struct Search {
+    pub(super) log: LogId,
     /// Whether it may wait for remote storage, in which case the request has a timeout.
     pub(super) is_remote: bool,
     position: ResponseIndex,
@@ -112,7 +113,17 @@ impl Queries {
                         let is_remote = matches!(job, Effect::Remote(..));
                         self.searches.insert(
                             ticket,
-                            (id, Search { is_remote, position, upper, error_if_not_found, include_epoch }),
+                            (
+                                id,
+                                Search {
+                                    log: replica.log,
+                                    is_remote,
+                                    position,
+                                    upper,
+                                    error_if_not_found,
+                                    include_epoch,
+                                },
+                            ),
                         );
                         remaining += 1;
                         has_remote = has_remote || is_remote;

@@ -70,16 +70,28 @@ impl Queries {
     /// Times out a request.
     pub(crate) fn on_timeout(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
         self.on_delete_records_timeout(id, replicas, cx);
-        self.fail_remote_searches(|request| request == id, ErrorCode::RequestTimedOut, cx);
+        self.fail_searches(|request, search| search.is_remote && request == id, ErrorCode::RequestTimedOut, cx);
     }
 
     /// Fails the searches that wait for remote storage, so that they do not delay a shutdown.
     pub(crate) fn stop(&mut self, cx: &mut Context<'_>) {
-        self.fail_remote_searches(|_| true, ErrorCode::NotLeaderOrFollower, cx);
+        self.fail_searches(|_, search| search.is_remote, ErrorCode::NotLeaderOrFollower, cx);
     }
 
-    fn fail_remote_searches(&mut self, is_affected: impl Fn(RequestId) -> bool, code: ErrorCode, cx: &mut Context<'_>) {
-        let affected = self.searches.iter().filter(|(_, (id, search))| search.is_remote && is_affected(*id));
+    /// Fails the requests that wait for a partition that this broker no longer leads. Its disk may hang, and its log
+    /// may lose records that the successor keeps.
+    pub(crate) fn on_leadership_lost(&mut self, log: LogId, cx: &mut Context<'_>) {
+        self.fail_deletions(log, ErrorCode::NotLeaderOrFollower, cx);
+        self.fail_searches(|_, search| search.log == log, ErrorCode::NotLeaderOrFollower, cx);
+    }
+
+    fn fail_searches(
+        &mut self,
+        is_affected: impl Fn(RequestId, &Search) -> bool,
+        code: ErrorCode,
+        cx: &mut Context<'_>,
+    ) {
+        let affected = self.searches.iter().filter(|(_, (id, search))| is_affected(*id, search));
         for ticket in affected.map(|(ticket, _)| *ticket).collect::<Vec<_>>() {
             self.complete_search(ticket, Err(code), cx);
         }

@@ -63,7 +63,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_stalls",
         "Disks, links and followers that this node has found to hang or to be slow, until they have recovered; the \
-         kinds are hung_disk, slow_broker, unreachable_broker and stalled_follower",
+         kinds are hung_disk, slow_broker, unreachable_broker, broken_link and stalled_follower",
         |s, out| {
             for kind in StallKind::ALL {
                 out.labeled(&[&kind.name()], s.count(|it| matches!(it, Problem::Stall(stall) if stall.kind == kind)));

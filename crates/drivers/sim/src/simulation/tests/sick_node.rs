@@ -1,20 +1,25 @@
 //! Faults that last, with the default timeouts (ADR 0032). [`Simulation::endure`] checks the outage and the diagnosis.
 
 use ottla_engine::event::StallKind;
-use ottla_engine::metadata::ConfigResource;
+use ottla_engine::metadata::{ConfigResource, OFFSETS_TOPIC};
 use ottla_engine::problem::Problem;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
 use ottla_protocol::messages::{
-    FetchRequest, IncrementalAlterConfigsRequest, ProduceRequest, RequestBody, ResponseBody,
+    FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest, ProduceRequest, RequestBody, ResponseBody,
+    TxnOffsetCommitRequest,
 };
 
 use super::scenarios::SECOND_US;
 use super::{Plan, Simulation};
 use crate::simulation::access::produce;
+use crate::simulation::host::Host;
 use crate::simulation::machine::{ADMIN, Calls, DiskStall};
+use crate::simulation::network::Fault;
 use crate::simulation::probes::Purpose;
 use crate::simulation::sick_node::Sickness;
 
@@ -126,9 +131,44 @@ fn an_isolated_leader_sends_waiting_producers_and_consumers_away() {
 }
 
 #[test]
+fn an_isolated_group_coordinator_sends_a_transactional_producer_away() {
+    let mut sim = Simulation::quiet();
+    let offsets = Vec::from_iter(sim.metadata.partitions().filter(|(_, topic, _)| *topic == OFFSETS_TOPIC));
+    let [(log, ..)] = offsets[..] else { panic!("one partition has all groups") };
+    let at = sim.leader_of(log.topic_id, log.partition.get()).unwrap();
+    sim.inject(at, Sickness::BlockedLinks { peer: None, outgoing: true, incoming: true }, sim.now + 60 * SECOND_US);
+    sim.run_for(10 * SECOND_US);
+    let partitions = vec![Default::default()];
+    let request = TxnOffsetCommitRequest {
+        transactional_id: "writer".into(),
+        group_id: "other".into(),
+        topics: vec![TxnOffsetCommitRequestTopic { name: "topic-0".into(), partitions, ..Default::default() }],
+        ..Default::default()
+    };
+    sim.probe(at, ADMIN, Purpose::Script, 4, &request.into());
+    let ResponseBody::TxnOffsetCommit(response) = sim.await_response() else { unreachable!() };
+    assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::NotCoordinator.code());
+}
+
+#[test]
 fn writes_stop_waiting_for_a_slow_node() {
     survives(|_| Sickness::Starved);
     survives(|_| Sickness::Disk(DiskStall { period_us: Some(1_500_000), ..HANG }));
+}
+
+#[test]
+fn a_lookup_that_hangs_ends_with_the_handover() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let at = sim.leader_of(sim.log().topic_id, 0).unwrap();
+    sim.machines[at].stall_disk(sim.now, HANG);
+    let partitions = vec![ListOffsetsPartition { timestamp: 1, ..Default::default() }];
+    let topics = vec![ListOffsetsTopic { name: "topic-0".into(), partitions, ..Default::default() }];
+    let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    sim.probe(at, ADMIN, Purpose::Script, 7, &request.into());
+    sim.keep_writing(15 * SECOND_US);
+    let Some(ResponseBody::ListOffsets(response)) = sim.probes.responses.pop() else { panic!("no response") };
+    assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::NotLeaderOrFollower.code());
 }
 
 #[test]
@@ -176,6 +216,20 @@ fn a_hung_follower_stays_excluded_when_its_registration_changes() {
     }
     let cordoned = &sim.machines[at].node().unwrap().image().brokers[&node].cordoned_log_dirs;
     assert!(cordoned.as_ref().is_some_and(|dirs| !dirs.is_empty()));
+}
+
+#[test]
+fn a_slow_leader_takes_back_the_follower_that_it_has_blamed_and_hands_over() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [controller, at] = sim.controller_and_other();
+    let link = (Host::Machine(at), Host::Machine(3 - controller - at));
+    sim.apply_network_fault(at, &[link], Fault::Slow(1_200_000), sim.now + 100 * SECOND_US);
+    sim.keep_writing(30 * SECOND_US);
+    assert!(sim.reports(at, StallKind::Follower));
+    sim.machines[at].stall_disk(sim.now, DiskStall { period_us: Some(1_500_000), ..HANG });
+    sim.keep_writing(60 * SECOND_US);
+    assert!(sim.liveness_logs().iter().all(|log| sim.leader_of(log.topic_id, log.partition.get()) != Some(at)));
 }
 
 #[test]

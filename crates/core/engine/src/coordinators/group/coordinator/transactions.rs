@@ -99,7 +99,8 @@ impl GroupCoordinator {
                 code
             }
             // After COORDINATOR_LOAD_IN_PROGRESS, clients retry the request without looking up the group's coordinator
-            // again.
+            // again. They would never leave a broker that has been replaced.
+            Err(VerificationError::Unavailable(_)) if cx.may_be_fenced => ErrorCode::NotCoordinator,
             Err(VerificationError::Unavailable(_)) => ErrorCode::CoordinatorLoadInProgress,
         };
         // No group state was read, so the response need not wait for a commit.
