@@ -57,6 +57,12 @@ def rdk(*arguments, **options):
     return report(*rdk_command(*arguments, **options))
 
 
+def java_command(cluster, name, *arguments, jvm_options=()):
+    """Returns the command that runs a program in `clients/java`."""
+    java = [paths.java(), "-Xmx256m", *jvm_options, "-cp", f"{brokers.Kafka.libs()}/*"]
+    return [str(part) for part in (*java, CLIENTS_DIR / "java" / f"{name}.java", cluster.bootstrap, *arguments)]
+
+
 def load_command(mode, broker, **flags):
     arguments = [f"-{name}={value}" for name, value in flags.items()]
     return [WORK_DIR / "load", mode, f"-brokers=127.0.0.1:{broker.port}", *arguments]

@@ -45,9 +45,9 @@ def produce_to_all(node, topic, count, batch):
     return sum(error == 0 for _, error, _, _ in struct.iter_unpack(">ihqq", response[10 + len(topic) : -4]))
 
 
-def describe(node, topic):
-    """Returns the (leader, replicas, ISR) of each partition, as the node knows them."""
-    with Connection(node.port) as connection:
+def describe(node, topic, **options):
+    """Returns the (leader, replicas, ISR) of each partition, as the node knows them. `options` go to `Connection`."""
+    with Connection(node.port, **options) as connection:
         response = connection.exchange(METADATA, 4, struct.pack(">i", 1) + string(topic) + struct.pack(">?", False))
 
     def read_id():

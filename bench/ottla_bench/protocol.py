@@ -11,8 +11,8 @@ from harness.paths import HarnessError
 class Connection(connection.Connection):
     """A minimal client for setting up measurements. Uses old, non-flexible API versions."""
 
-    def __init__(self, port):
-        super().__init__(port, timeout=120, client_id="bench")
+    def __init__(self, port, timeout=120):
+        super().__init__(port, timeout=timeout, client_id="bench")
 
     def metadata(self):
         return self.call(3, 1, struct.pack(">i", 0))

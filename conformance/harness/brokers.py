@@ -86,6 +86,7 @@ class Node:
     host = "127.0.0.1"
     failure = HarnessError  # raised if the node does not start
     stop_timeout = 60
+    launcher = ()  # a command that executes the node's command
 
     def __init__(self, directory, kind, number=1):
         self.dir, self.name, self.kind, self.number = directory, directory.name, kind, number
@@ -158,7 +159,7 @@ class Node:
     def start(self):
         """Starts the process, and does not wait for it."""
         self.ready_file.unlink(missing_ok=True)
-        command = self.command()
+        command = [*self.launcher, *self.command()]
         self.started = time.monotonic()
         self.process = paths.spawn(command, self.log_file, self.environment)
         return self

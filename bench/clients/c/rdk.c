@@ -10,7 +10,7 @@
  * consume: reads PARTITIONS from the beginning, for SECONDS, up to RECORDS records or to the end. Then prints one line
  * of JSON, whose checksum is the sum of each record's offset and first value byte.
  *
- * acks: writes a record every 2 ms, and prints the time of each ack in seconds on the monotonic clock.
+ * acks: writes a record to each of PARTITIONS every 200 ms, and prints the same lines as ../java/Acks.java.
  *
  * Options:
  *   -n RECORDS    the most records to write or read
@@ -71,10 +71,9 @@ static void count_bytes(size_t bytes) {
 
 static void on_ack(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
     (void)rk, (void)opaque;
-    if (!m->err) {
-        printf("%.6f\n", now());
-        fflush(stdout);
-    }
+    double ended = now();
+    printf("%d %.6f %.6f\n", m->partition, ended - (double)rd_kafka_message_latency(m) / 1e6, m->err ? -ended : ended);
+    fflush(stdout);
 }
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
@@ -137,12 +136,12 @@ static void produce(rd_kafka_t *rk, const char *topic, int partitions, size_t si
     report("produce", now() - start, cpu() - used);
 }
 
-static void print_acks(rd_kafka_t *rk, const char *topic, size_t size, double limit) {
+static void print_acks(rd_kafka_t *rk, const char *topic, int partitions, size_t size, double limit) {
     rd_kafka_topic_t *t = rd_kafka_topic_new(rk, topic, NULL);
     char *value = calloc(1, size);
-    for (double start = now(); now() - start < limit; rd_kafka_poll(rk, 0)) {
-        rd_kafka_produce(t, 0, RD_KAFKA_MSG_F_COPY, value, size, NULL, 0, NULL);
-        usleep(2000);
+    for (double start = now(); now() - start < limit;) {
+        for (int partition = 0; partition < partitions; partition++) enqueue(rk, t, partition, value, size);
+        for (double next = now() + 0.2; now() < next;) rd_kafka_poll(rk, 20);
     }
     rd_kafka_flush(rk, 60000);
 }
@@ -231,7 +230,7 @@ int main(int argc, char **argv) {
     if (!rk) die(error);
     int partitions = atoi(argv[4]);
     if (is_acks) {
-        print_acks(rk, argv[3], (size_t)atol(argv[5]), atof(argv[6]));
+        print_acks(rk, argv[3], partitions, (size_t)atol(argv[5]), atof(argv[6]));
     } else if (is_produce) {
         produce(rk, argv[3], partitions, (size_t)atol(argv[5]), atof(argv[6]));
     } else {

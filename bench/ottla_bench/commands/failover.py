@@ -21,15 +21,13 @@ import statistics
 import subprocess
 import time
 
-from harness import paths
 from harness.paths import HarnessError
 
-from .. import brokers, clusters
+from .. import brokers, clients, clusters
 from ..machine import WORK_DIR
 from ..options import add_selection, add_shared
 from ..rounds import collect, print_header, print_row
 
-PRODUCER = paths.ROOT / "bench" / "clients" / "java" / "Acks.java"
 TOPIC = "failover"
 WARMUP_SECONDS = 4  # for the producer
 KILL_SECONDS = 14  # longer than the broker session timeout
@@ -40,18 +38,7 @@ COLUMNS = {"median ms": statistics.median, "p99 ms": statistics.median, "longest
 
 def produce(cluster, partitions, seconds, output):
     pause = 10 if partitions < 100 else 200
-    command = [
-        paths.java(),
-        "-Xmx256m",
-        "-cp",
-        f"{brokers.Kafka.libs()}/*",
-        PRODUCER,
-        cluster.bootstrap,
-        TOPIC,
-        str(seconds),
-        str(partitions),
-        str(pause),
-    ]
+    command = clients.java_command(cluster, "Acks", TOPIC, seconds, partitions, pause)
     producer = subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL)
     while not pathlib.Path(output.name).stat().st_size:
         if producer.poll() is not None:

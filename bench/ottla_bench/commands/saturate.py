@@ -6,7 +6,7 @@
 
 The load is that of produce-1KiB, with replication factor 3 and min.insync.replicas=2. Each round of the lock cell
 writes 1 GiB. The disk cell runs once, needs three times --gib of free space, and exits with status 1 after an election,
-a fenced broker or a failed record.
+a fenced broker, a stall or a failed record.
 
 Requires a C compiler, librdkafka and perf.
 """
@@ -131,7 +131,11 @@ def longest_metadata_change(node, load):
 def disk_cell(options):
     os.sync()
     with running_cluster() as cluster, concurrent.futures.ThreadPoolExecutor(clusters.SIZE + 2) as threads:
-        events = {"elections": "ctrl.elected", "fenced brokers, as logged by each node": "broker.fenced"}
+        events = {
+            "elections": "ctrl.elected",
+            "fenced brokers, as logged by each node": "broker.fenced",
+            "stalls": "stall.began",
+        }
         before = {name: count_in_logs(cluster, text) for name, text in events.items()}
         on_disk = machine.written_to_disk()
         load = threads.submit(produce, cluster, options.gib)
@@ -141,7 +145,7 @@ def disk_cell(options):
         measurements = {
             "MiB/s": written["bytes"] / MIB / written["seconds"],
             "disk MiB/s": (machine.written_to_disk() - on_disk) / MIB / written["seconds"],
-            "longest stall, ms": 1000 * max(stall.result() for stall in stalls),
+            "slowest response, ms": 1000 * max(stall.result() for stall in stalls),
             "longest metadata change, ms": 1000 * change.result(),
         }
         failures = {name: count_in_logs(cluster, text) - before[name] for name, text in events.items()}
