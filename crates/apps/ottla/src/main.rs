@@ -4,6 +4,7 @@ mod backup;
 mod banner;
 mod console;
 mod demo;
+mod disk_wait;
 mod explorer;
 mod exposure;
 mod fault_api;

@@ -20,7 +20,7 @@ use crate::secure::{self, Secure};
 use crate::signals::{EXIT_INTERRUPTED, Signals};
 use crate::start_args::StartArgs;
 use crate::test_mode::{self, Claim};
-use crate::{explorer, exposure, join, logging, nodes, platform, settings};
+use crate::{disk_wait, explorer, exposure, join, logging, nodes, platform, settings};
 
 /// Exit code for an invalid setting or config file.
 const EXIT_SETTINGS: u8 = 2;
@@ -49,7 +49,7 @@ pub(crate) fn run(args: &StartArgs) -> ExitCode {
 fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
     platform::disable_forced_huge_pages();
     // Install the signal handlers first, so that a signal cannot leave the temporary directory behind.
-    let (runtime, signals) = match init_runtime() {
+    let (runtime, mut signals) = match init_runtime() {
         Ok(initialized) => initialized,
         Err(error) => return log_failure(&error),
     };
@@ -66,9 +66,20 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         runtime.spawn(test_mode::exit_with(getppid()));
     }
     let data = claim.as_ref().map(|it| &it.data).or(temporary.as_ref().map(|it| &it.path)).or(args.data.as_ref());
-    let plan = match runtime.block_on(plan(args, data)) {
-        Ok(plan) => plan,
-        Err(errors) => {
+    let planning = async {
+        tokio::select! {
+            plan = plan(args, data) => Ok(plan),
+            signal = signals.next() => Err(signal),
+        }
+    };
+    let plan = match runtime.block_on(planning) {
+        Ok(Ok(plan)) => plan,
+        Err(signal) => {
+            tracing::info!("Received {signal} during startup; exiting");
+            runtime.shutdown_background();
+            return ExitCode::SUCCESS;
+        }
+        Ok(Err(errors)) => {
             for error in errors {
                 tracing::error!("{error}");
             }
@@ -113,6 +124,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
 async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<String>> {
     let describe = |error: anyhow::Error| vec![format!("{error:#}")];
     let (mut sources, settings) = settings::read(args, data)?;
+    disk_wait::for_log_dirs(&settings.node).await;
     let contents = args.test.then(|| test_mode::read_contents(args)).transpose().map_err(|error| vec![error])?;
     if !args.secure.is_enabled {
         secure::marker::check_absent(&settings.node).map_err(describe)?;
