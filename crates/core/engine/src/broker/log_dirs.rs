@@ -74,12 +74,20 @@ impl LogDirs {
     }
 
     /// Chooses the directory of a new replica: the requested one if it is usable. If the controller has not assigned
-    /// one either, the uncordoned directories take turns. Returns `None` to leave the choice to the storage.
-    pub(super) fn choose(&mut self, requested: Option<Uuid>, is_unassigned: bool, cx: &Context<'_>) -> Option<Uuid> {
-        let cordoned = self.cordoned(cx).unwrap_or_default();
-        let mut usable = self.online.iter().copied().filter(|id| !cordoned.contains(id));
+    /// one either, the directories that are neither cordoned nor `hung` take turns. Returns `None` to leave the choice
+    /// to the storage.
+    pub(super) fn choose(
+        &mut self,
+        requested: Option<Uuid>,
+        is_unassigned: bool,
+        hung: &[Uuid],
+        cx: &Context<'_>,
+    ) -> Option<Uuid> {
+        let mut avoided = self.cordoned(cx).unwrap_or_default();
+        avoided.extend(hung);
+        let mut usable = self.online.iter().copied().filter(|id| !avoided.contains(id));
         let requested = usable.clone().find(|id| Some(*id) == requested);
-        if requested.is_some() || !is_unassigned || cordoned.is_empty() {
+        if requested.is_some() || !is_unassigned || avoided.is_empty() {
             return requested;
         }
         self.turn = (self.turn + 1).checked_rem(usable.clone().count())?;

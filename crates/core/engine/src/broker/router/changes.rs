@@ -72,8 +72,11 @@ impl Broker {
                     let mut replica = self.logs.new_replica(hosted, config.clone(), cx);
                     let preferred = self.moves.take_preferred(&replica.name);
                     // An Apache Kafka controller leaves the directory of a new replica unassigned.
-                    let is_unassigned = replica.log_dir().is_none() && self.shared.state == BrokerState::Serving;
-                    if let Some(log_dir) = self.log_dirs.choose(preferred, is_unassigned, cx) {
+                    // No controller knows which directories hang.
+                    let hung = self.stalls.hung_log_dirs();
+                    let needs_log_dir = replica.log_dir().is_none_or(|it| hung.contains(&it));
+                    let is_unassigned = needs_log_dir && self.shared.state == BrokerState::Serving;
+                    if let Some(log_dir) = self.log_dirs.choose(preferred, is_unassigned, &hung, cx) {
                         replica.set_log_dir(log_dir);
                     }
                     if !tiered::lacks_store(&replica, cx) {

@@ -21,7 +21,7 @@ pub(super) enum Subject {
     HungLogDir { log_dir: Uuid, job: PendingJob, is_current: bool },
     Slow { evidence: Evidence, is_current: bool },
     Unreachable { from: Vec<NodeId>, is_current: bool },
-    BrokenLink { peer: NodeId, is_current: bool },
+    BrokenLink { peers: Vec<NodeId>, is_current: bool },
     Follower(NodeId, Symptom),
 }
 
@@ -82,8 +82,9 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
             let detail = format!("brokers {} do not reach the listener {listener}", list(&from));
             ((StallKind::Unreachable, None, None), detail, is_current)
         }
-        Subject::BrokenLink { peer, is_current } => {
-            ((StallKind::BrokenLink, None, None), format!("its requests to broker {peer} get no response"), is_current)
+        Subject::BrokenLink { peers, is_current } => {
+            let peers = list(peers.iter().map(|peer| format!("broker {peer}")));
+            ((StallKind::BrokenLink, None, None), format!("its requests to {peers} get no response"), is_current)
         }
         Subject::Follower(follower, symptom) => {
             let leader = cx.config.node_id;

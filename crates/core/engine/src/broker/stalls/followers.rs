@@ -16,6 +16,8 @@ use crate::replica::ReplicationProgress;
 
 /// How long a follower may be stalled if its broker has already been excluded from another partition.
 const SUSPECT_SAMPLES: u64 = 2;
+/// A follower that can reach this broker sends a request at least this often.
+const CONNECTED_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;
 /// What a late sample adds to a follower's lateness. Every other sample subtracts 1, so the lateness grows if more
 /// than a fifth of the samples are late.
 const LATE_PENALTY: u64 = 4;
@@ -64,12 +66,22 @@ struct Partition {
     followers: OrdMap<NodeId, Follower>,
 }
 
+/// What is known about the followers' brokers, across partitions.
+struct Brokers<'a> {
+    silent_since: &'a OrdMap<NodeId, u64>,
+    fetched_at: &'a OrdMap<NodeId, u64>,
+    /// The brokers that are held down in some partition.
+    suspects: OrdMap<NodeId, Symptom>,
+}
+
 /// The followers of the partitions that have recently had writes or exclusions.
 #[derive(Debug, Default)]
 pub(super) struct Followers {
     partitions: OrdMap<LogId, Partition>,
     /// The brokers with a stalled replica that have sent no Fetch request since this sample.
     silent_since: OrdMap<NodeId, u64>,
+    /// The first sample after each broker's latest Fetch request.
+    fetched_at: OrdMap<NodeId, u64>,
     /// The brokers that cannot reach this one. It is empty unless there are at least two: the link to a single broker
     /// may as well have failed at that broker.
     disconnected: Vec<NodeId>,
@@ -86,6 +98,12 @@ impl Followers {
 
     pub(super) fn watch(&mut self, log: LogId) {
         self.partitions.insert(log, Partition::default());
+    }
+
+    /// `next` is the number of the next sample.
+    pub(super) fn on_fetch(&mut self, node: NodeId, next: u64) {
+        self.fetched_at.insert(node, next);
+        self.end_silence(node);
     }
 
     pub(super) fn end_silence(&mut self, node: NodeId) {
@@ -118,10 +136,11 @@ impl Followers {
         let mut exclusions = Vec::new();
         let mut stalled = OrdSet::new();
         let suspects = self.held_down(sample);
+        let brokers = Brokers { silent_since: &self.silent_since, fetched_at: &self.fetched_at, suspects };
         self.partitions.retain(|log, partition| {
             let Some((progress, is_leader_working)) = progress_of(*log) else { return false };
             partition.measure(&progress, sample);
-            partition.judge(&progress, &self.silent_since, &suspects, sample);
+            partition.judge(&progress, &brokers, sample);
             exclusions.push((*log, partition.excluded(&progress, is_leader_working, sample)));
             stalled.extend(partition.followers.iter().filter(|(_, it)| it.stalled_samples > 0).map(|(node, _)| *node));
             let is_remembered =
@@ -193,26 +212,25 @@ impl Partition {
         }
     }
 
-    /// Starts or extends the hold-down of each follower that is at fault. The `suspects` are held down in some partition.
-    fn judge(
-        &mut self,
-        progress: &ReplicationProgress,
-        silent_since: &OrdMap<NodeId, u64>,
-        suspects: &OrdMap<NodeId, Symptom>,
-        sample: Sample,
-    ) {
+    /// Starts or extends the hold-down of each follower that is at fault.
+    fn judge(&mut self, progress: &ReplicationProgress, brokers: &Brokers<'_>, sample: Sample) {
+        let Brokers { silent_since, fetched_at, suspects } = brokers;
         for it in &progress.followers {
             let others = || progress.in_sync().filter(|node| *node != it.node).map(|node| &self.followers[&node]);
             let follower = &self.followers[&it.node];
             // A follower whose disk hangs sends a probe every half stall timeout.
             let silent_samples = silent_since.get(&it.node).map_or(0, |since| sample.number - since);
-            let is_silent = silent_samples > SAMPLES_PER_TIMEOUT * 3 / 4;
+            let is_silent = silent_samples > CONNECTED_SAMPLES;
             // If the link is broken both ways, only the broker with the lower id must evict the other.
             let delay_samples = if is_silent && it.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
             let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT + delay_samples;
             let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|it| it.lateness <= NORMAL_LATENESS);
             // If the other followers are stalled too, the cause is more likely at the leader.
-            let is_dispensable = 1 + others().filter(|it| it.is_working()).count() >= progress.min_kept_isr;
+            // One that has all records may have fallen silent too, without anything to show it in this partition.
+            let is_connected = |node| fetched_at.get(&node).is_some_and(|at| sample.number - at <= CONNECTED_SAMPLES);
+            let is_working = |node: &NodeId| self.followers[node].is_working() && (!is_silent || is_connected(*node));
+            let working = progress.in_sync().filter(|node| *node != it.node).filter(is_working);
+            let is_dispensable = 1 + working.count() >= progress.min_kept_isr;
             let is_held = follower.hold_down.is_running(sample.now);
             // Otherwise a transaction would wait for a whole stall timeout at each partition that it gets to.
             let is_known_fault =

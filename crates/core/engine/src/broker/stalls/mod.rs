@@ -107,7 +107,7 @@ impl Stalls {
     }
 
     pub(super) fn on_follower_fetch(&mut self, from: NodeId) {
-        self.followers.end_silence(from);
+        self.followers.on_fetch(from, self.next);
     }
 
     /// Records that `leader` has removed this broker's replica from the ISR.
@@ -165,7 +165,7 @@ impl Stalls {
         let is_cut_off =
             |leader: &NodeId| fetchers.has_lost_contact(*leader, cx) && !evicts_others(*leader, shared, cx);
         self.link.sample(sample, self.evictions.only_leader.filter(is_cut_off));
-        let found = self.find_stalls(sample);
+        let found = self.find_stalls(sample, |leader| fetchers.has_lost_contact(leader, cx));
         self.findings.update(found, log_dirs, cx);
         let has_moved = |log| !shared.replicas.get(log).is_some_and(Replica::is_leader);
         let obsolete_reads = self.disks.obsolete_reads(sample.number, has_moved);
@@ -209,18 +209,21 @@ impl Stalls {
     }
 
     /// Lists everything that is held down.
-    fn find_stalls(&self, sample: Sample) -> Vec<Subject> {
+    fn find_stalls(&self, sample: Sample, has_lost_contact: impl Fn(NodeId) -> bool) -> Vec<Subject> {
         let mut found = Vec::new();
         for (log_dir, hang) in self.disks.hangs().iter().filter(|(_, it)| it.hold_down.is_running(sample.now)) {
             found.push(Subject::HungLogDir { log_dir: *log_dir, job: hang.job, is_current: hang.samples > 0 });
         }
-        if self.evictions.hold_down.is_running(sample.now) {
-            found.push(Subject::Slow { evidence: self.evictions.evidence.clone(), is_current: self.evictions.is_slow });
-        }
-        if let Some(peer) = self.link.peer
-            && self.link.hold_down.is_running(sample.now)
-        {
-            found.push(Subject::BrokenLink { peer, is_current: self.link.is_current() });
+        let Evictions { is_slow, evidence, .. } = &self.evictions;
+        if *is_slow && evidence.leaders.iter().copied().all(has_lost_contact) {
+            found.push(Subject::BrokenLink { peers: evidence.leaders.iter().copied().collect(), is_current: true });
+        } else if self.evictions.hold_down.is_running(sample.now) && !self.link.is_current() {
+            found.push(Subject::Slow { evidence: evidence.clone(), is_current: *is_slow });
+        } else if self.link.hold_down.is_running(sample.now) {
+            found.push(Subject::BrokenLink {
+                peers: Vec::from_iter(self.link.peer),
+                is_current: self.link.is_current(),
+            });
         }
         let (disconnected, hold_down) = &self.unreachable;
         if hold_down.is_running(sample.now) {
@@ -272,6 +275,10 @@ impl Stalls {
 
     pub(super) fn is_hung(&self, log_dir: Uuid) -> bool {
         self.disks.is_hung(log_dir)
+    }
+
+    pub(super) fn hung_log_dirs(&self) -> Vec<Uuid> {
+        self.disks.hangs().keys().copied().filter(|log_dir| self.is_hung(*log_dir)).collect()
     }
 
     /// Returns a log directory that hangs, and whether that has been known for a whole stall timeout.

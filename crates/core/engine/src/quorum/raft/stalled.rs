@@ -49,6 +49,9 @@ impl Raft {
         {
             it.fetch_state = FetchState::Due(now.mono);
         }
+        if has_begun && let Role::Unattached(it) = &mut self.role {
+            it.retry_at(now.mono);
+        }
     }
 
     /// Returns whether a leader must resign because of its disk. The other voters must be a majority without it, and

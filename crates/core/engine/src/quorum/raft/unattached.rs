@@ -25,6 +25,11 @@ impl Unattached {
         Self { election_at, request: RequestState::Due(request_at), untried: Vec::new() }
     }
 
+    /// Abandons the discovery fetch in flight, if any.
+    pub(super) const fn retry_at(&mut self, at: Mono) {
+        self.request = RequestState::Due(at);
+    }
+
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         Some(self.request.due().map_or(self.election_at, |due| due.min(self.election_at)))
     }

@@ -10,12 +10,13 @@ use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsRe
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
 use ottla_protocol::messages::{
-    FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest, ProduceRequest, RequestBody, ResponseBody,
-    TxnOffsetCommitRequest,
+    CreateTopicsRequest, FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest, ProduceRequest, RequestBody,
+    ResponseBody, TxnOffsetCommitRequest,
 };
 
 use super::scenarios::SECOND_US;
 use super::{Plan, Simulation};
+use crate::simulation::PlannedTopic;
 use crate::simulation::access::produce;
 use crate::simulation::host::Host;
 use crate::simulation::machine::{ADMIN, Calls, DiskStall};
@@ -186,6 +187,36 @@ fn a_broker_keeps_leading_on_its_other_disk() {
     sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
     sim.keep_writing(30 * SECOND_US);
     assert_eq!(led(&sim).len(), 1);
+}
+
+#[test]
+fn new_replicas_avoid_a_hung_log_dir() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [controller, at] = sim.controller_and_other();
+    sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
+    sim.keep_writing(8 * SECOND_US);
+    let topic = PlannedTopic { name: "new".into(), partitions: 4, replication_factor: 3, configs: Vec::new() };
+    sim.send_to(controller, 7, CreateTopicsRequest { topics: vec![topic.to_wire()], ..Default::default() }.into());
+    sim.keep_writing(2 * SECOND_US);
+    let logs = sim.metadata.partitions().filter(|(_, topic, _)| *topic == "new").map(|(log, ..)| log);
+    assert_eq!(logs.filter(|log| sim.machines[at].start_of(*log).is_some()).count(), 4);
+}
+
+#[test]
+fn a_broker_whose_disk_hangs_finds_the_successor_of_a_controller_whose_disk_hangs() {
+    let mut sim = Simulation::under_plan(0, Plan { checks_liveness: true, ..Simulation::loaded_plan(0, 4, 3) });
+    sim.drain();
+    sim.create_liveness_topic();
+    let controller = sim.metadata.controller().unwrap();
+    for at in [controller, 3] {
+        sim.machines[at].stall_disk(sim.now, HANG);
+    }
+    sim.keep_writing(30 * SECOND_US);
+    let end = sim.metadata.end();
+    sim.run_for(2 * SECOND_US);
+    assert_ne!(sim.metadata.controller(), Some(controller));
+    assert!(sim.machines[3].node().unwrap().image().end_offset >= end);
 }
 
 #[test]
