@@ -112,7 +112,7 @@ impl LogManager {
     }
 
     /// Deletes the files and directories in `log_dir` whose delay has expired, or all of them if a disk is full. Errors
-    /// are ignored: the next startup recognizes a leftover path by its suffix (`.deleted` or `-delete`) and tries again.
+    /// are ignored: the next startup recognizes a leftover path by its suffix (`.deleted` or `-delete`) and retries.
     fn run_due_deletions(&self, log_dir: &LogDir, now: Timestamp) {
         let is_full = self.log_dirs.iter().any(|log_dir| log_dir.reserve.is_short());
         let mut due = Vec::new();

@@ -158,8 +158,11 @@ fn moved_log_equals_one_that_has_stayed(harness: &Harness) {
     assert_eq!(derived.producers(), stayed.open(0).unwrap().derived.producers(), "the engine's handle stays valid");
 
     assert!(node.manager.run_housekeeping(Timestamp::new(0)).is_empty());
-    assert!(node.manager.run_housekeeping(Timestamp::new(1 << 40)).is_empty());
-    assert!(harness.names("a").iter().all(|name| !name.starts_with("t-0")), "the old copy is deleted");
+    let has_old_copy = || harness.names("a").iter().any(|name| name.starts_with("t-0"));
+    assert!(node.manager.run_housekeeping_in(1, Timestamp::new(1 << 40)).is_empty());
+    assert!(has_old_copy(), "one log directory's housekeeping does not wait for another");
+    assert!(node.manager.run_housekeeping_in(0, Timestamp::new(1 << 40)).is_empty());
+    assert!(!has_old_copy(), "the old copy is deleted");
 }
 
 #[test]

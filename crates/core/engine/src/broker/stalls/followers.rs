@@ -125,8 +125,8 @@ impl Followers {
     }
 
     /// Returns the followers to exclude in each watched partition. `progress_of` returns `None` unless this broker
-    /// leads the partition, and otherwise also whether it works well itself. A broker counts as unable to reach this one
-    /// after `silence_limit` samples. Without a limit, no further broker does.
+    /// leads the partition, and otherwise also whether it works well itself. A broker counts as unable to reach this
+    /// one after `silence_limit` samples. Without a limit, no further broker does.
     pub(super) fn sample(
         &mut self,
         sample: Sample,
