@@ -63,9 +63,13 @@ fn new_broker_is_rejected_if_its_defaults_differ_or_cannot_be_compared() {
     let (first, controller) = start_cluster(&dir, &[]);
     let data = format!("--data={}", dir.join("2"));
     let join = format!("--join={}", first.kafka);
-    // The first attempt leaves a metadata log, which must not make the node count as a member.
-    Process::start(&[&data, "--join", &controller, "--set=node.id=2"])
-        .assert_fails(exit::FAILURE, "Point --join at a running broker, such as");
+    // An attempt leaves a metadata log, unless it fails too early. That log must not make the node count as a member.
+    let segment = dir.join("2/__cluster_metadata-0/00000000000000000000.log");
+    wait_until(|| {
+        Process::start(&[&data, "--join", &controller, "--set=node.id=2"])
+            .assert_fails(exit::FAILURE, "Point --join at a running broker, such as");
+        std::fs::metadata(&segment).is_ok_and(|it| it.len() > 0)
+    });
     Process::start(&[&data, "--join=no..name:9092"]).assert_fails(exit::FAILURE, "Point --join at a running broker");
     Process::start(&[&data, &join, "--set=log.retention.hours=1"])
         .assert_fails(exit::FAILURE, "log.retention.ms is 3600000 on this node, but -1");

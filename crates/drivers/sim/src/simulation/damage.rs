@@ -148,7 +148,8 @@ impl Simulation {
             let Injection { log, header, .. } = *injection;
             let machine = &self.machines[injection.machine];
             let offset = header.base_offset;
-            let is_up = machine.is_serving() && !self.pauses.is_paused(injection.machine) && !machine.has_disk_fault();
+            let can_scrub = !machine.has_disk_fault() && !machine.is_disk_stalled(self.now);
+            let is_up = machine.is_serving() && !self.pauses.is_paused(injection.machine) && can_scrub;
             let is_stored = |(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header);
             let is_deleted =
                 !self.metadata.has_topic(log.topic_id) || machine.local_start_of(log) >= Some(header.next_offset());

@@ -4,7 +4,6 @@
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, TopicId};
 
-use super::machine::CLIENTS;
 use super::{Machine, Simulation};
 
 /// Whether each topic's creation and deletion have reached every node, indexed like the history's incarnations.
@@ -17,20 +16,20 @@ pub(super) struct Propagation {
 }
 
 impl Simulation {
-    /// Postpones the confirmation time of each topic creation and deletion until every serving node has applied it.
+    /// Postpones the confirmation time of each topic creation and deletion until every running broker has applied it.
     pub(super) fn track_propagation(&mut self) {
         let Propagation { is_created, is_deleted, deleted_at } = &mut self.propagation;
         is_created.resize(self.history.incarnations.len(), false);
         is_deleted.resize(self.history.incarnations.len(), false);
         let has =
             |machine: &Machine, id: TopicId| machine.node().is_some_and(|node| node.image().topics.by_id(id).is_some());
-        // Include nodes that are shutting down, because they still respond to requests.
-        let serving = self.machines.iter().filter(|machine| machine.accepts_requests(CLIENTS));
+        // A broker that is shutting down still responds, and one that has registered may start to serve at any time.
+        let running = self.machines[self.plan.brokers()].iter().filter(|machine| machine.is_running());
         let topics = self.history.incarnations.iter_mut().zip(is_created.iter_mut().zip(is_deleted));
         for (topic, (is_created, is_deleted)) in topics {
             if !*is_created {
                 topic.create_confirmed_at = self.now;
-                *is_created = serving.clone().all(|machine| has(machine, topic.id));
+                *is_created = running.clone().all(|machine| has(machine, topic.id));
             }
             if topic.delete_confirmed_at.is_some() && !*is_deleted {
                 topic.delete_confirmed_at = Some(self.now);

@@ -39,6 +39,10 @@ impl Machine {
         self.disk_stall = Some(stall);
     }
 
+    pub(crate) fn is_disk_stalled(&self, now: u64) -> bool {
+        self.disk_stall.is_some_and(|stall| now < stall.until)
+    }
+
     /// Schedules `task` again if it would wait for the disk now. Otherwise returns it.
     pub(super) fn hold_if_stalled(&mut self, now: u64, mut task: Task) -> Option<Task> {
         let Some(stall) = self.disk_stall.filter(|stall| now < stall.until) else { return Some(task) };
