@@ -186,7 +186,8 @@ fn joined_controllers_survive_loss_of_the_first_node() {
     create_topic(&mut client, "before", &[1, 2, 3]);
     first.kill();
     create_topic(&mut client, "after", &[2, 3]);
-    assert_eq!(client.produce("after", batch(&["a"])).unwrap(), Ok(0));
+    // The other node may be the controller, and respond before this one has applied the new topic.
+    wait_until(|| client.produce("after", batch(&["a"])).unwrap() == Ok(0));
 }
 
 #[test]
