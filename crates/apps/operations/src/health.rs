@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use futures_util::future::{join, join_all, join3};
-use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Reassignment};
+use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Quorum, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -53,7 +53,7 @@ struct Snapshot {
     problems: Problems,
     /// The fenced brokers that respond.
     running_fenced: Vec<i32>,
-    quorum: Result<QuorumStatus>,
+    quorum: Result<Quorum>,
     reassignments: BTreeMap<TopicPartition, Reassignment>,
     /// The `min.insync.replicas` of the topics that have a replica out of sync.
     min_isr: BTreeMap<String, usize>,
@@ -104,7 +104,6 @@ pub async fn check_with(
         let ConfigResource::Topic(name) = resource else { return None };
         Some((name, entries.ok()?.into_iter().find(|it| it.name == "min.insync.replicas")?.value?.parse().ok()?))
     });
-    let quorum = quorum.map(|quorum| QuorumStatus::from(&quorum));
     let reassignments = reassignments.unwrap_or_default();
     let min_isr = min_isr.collect();
     let snapshot = Snapshot { metadata, brokers, problems, running_fenced, quorum, reassignments, min_isr };
@@ -169,6 +168,7 @@ impl Snapshot {
         checks.extend(self.check_heartbeats());
         checks.extend(self.check_free_space());
         checks.extend(self.check_quorum());
+        checks.extend(self.check_controller_disks());
         checks.extend(self.check_partitions());
         checks.extend(self.check_problems());
         checks
@@ -196,6 +196,7 @@ impl Snapshot {
     fn check_quorum(&self) -> Option<Check> {
         match &self.quorum {
             Ok(quorum) => {
+                let quorum = QuorumStatus::from(quorum);
                 let behind = quorum.replicas.iter().filter(|it| it.role == Role::Follower && it.is_behind());
                 let behind = behind.map(|it| format!("voter {}", it.node));
                 let check = Check::new("quorum", Status::Degraded, "behind the active controller", behind);
@@ -209,6 +210,18 @@ impl Snapshot {
             }
             Err(_) => None,
         }
+    }
+
+    /// Names the voters whose disks hang, except for those that report it themselves because they are brokers too.
+    fn check_controller_disks(&self) -> Option<Check> {
+        let has_reported = |id| self.problems.items.iter().any(|it| it.broker == id && it.kind == "hung_disk");
+        let hung = self.quorum.as_ref().ok()?.voters.iter().filter(|it| it.has_hung_disk && !has_reported(it.id.get()));
+        let voters = hung.map(|it| format!("voter {}", it.id));
+        let check = Check::new("controller_disks", Status::Degraded, "has a metadata log that hangs", voters).advise(
+            "Check the device of metadata.log.dir, and the kernel's log. Another voter leads if one can, and the voter \
+             returns by itself once the disk works.",
+        );
+        (check.status != Status::Ok).then_some(check)
     }
 
     /// Returns one check for the reports that are missing, followed by one for each kind of problem that was reported.
@@ -287,7 +300,8 @@ impl Check {
 #[cfg(test)]
 mod tests {
     use ottla_client::PartitionId;
-    use ottla_client::admin::TopicDescription;
+    use ottla_client::admin::{QuorumReplica, TopicDescription};
+    use ottla_protocol::ids::LeaderEpoch;
 
     use super::*;
 
@@ -390,6 +404,31 @@ mod tests {
         let down = Snapshot { brokers, ..snapshot(1, &[1], &[1]) };
         assert_eq!(findings(&down), ["brokers"]);
         assert_eq!(findings(&Snapshot { running_fenced: vec![2], ..down }), ["heartbeats"]);
+    }
+
+    #[test]
+    fn the_hung_disk_of_a_voter_is_named_once() {
+        let id = NodeId::new(1);
+        let voter = QuorumReplica {
+            id,
+            directory_id: None,
+            log_end_offset: None,
+            last_fetch: None,
+            last_caught_up: None,
+            has_hung_disk: true,
+        };
+        let quorum = Quorum {
+            leader: id,
+            leader_epoch: LeaderEpoch::new(1),
+            high_watermark: None,
+            voters: vec![voter],
+            observers: Vec::new(),
+        };
+        let dedicated = Snapshot { quorum: Ok(quorum), ..snapshot(1, &[1], &[1]) };
+        assert_eq!(findings(&dedicated), ["controller_disks"]);
+        let items = vec![Problem { broker: 1, kind: "hung_disk".into(), ..Default::default() }];
+        let problems = Problems { items, is_supported: true, missing: Vec::new() };
+        assert_eq!(findings(&Snapshot { problems, ..dedicated }), ["hung_disks"]);
     }
 
     #[test]

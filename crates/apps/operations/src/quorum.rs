@@ -116,6 +116,7 @@ mod tests {
             log_end_offset: None,
             last_fetch: Some(Timestamp::new(last_fetch_ms)),
             last_caught_up: None,
+            has_hung_disk: false,
         };
         let quorum = Quorum {
             leader: NodeId::new(1),

@@ -53,6 +53,7 @@ fn cluster(brokers: &[i32], voters: &[i32]) -> Snapshot {
         log_end_offset: None,
         last_fetch: None,
         last_caught_up: None,
+        has_hung_disk: false,
     };
     let quorum = Quorum {
         leader: NodeId::new(voters[0]),

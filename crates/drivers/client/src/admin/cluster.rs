@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::health::HUNG_DISK_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use ottla_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
@@ -50,6 +51,8 @@ pub struct QuorumReplica {
     pub last_fetch: Option<Timestamp>,
     /// When it was last caught up with the leader, by the leader's clock.
     pub last_caught_up: Option<Timestamp>,
+    /// Whether it is a voter whose metadata log hangs. It is always false unless it and the leader run Ottla.
+    pub has_hung_disk: bool,
 }
 
 /// A log directory of a broker.
@@ -172,6 +175,7 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
         log_end_offset: Offset::from_wire(it.log_end_offset),
         last_fetch: Timestamp::from_wire(it.last_fetch_timestamp),
         last_caught_up: Timestamp::from_wire(it.last_caught_up_timestamp),
+        has_hung_disk: it.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG),
     });
     let mut replicas: Vec<_> = replicas.collect();
     replicas.sort_by_key(|replica| replica.id);

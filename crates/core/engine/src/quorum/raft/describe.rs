@@ -3,7 +3,9 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::health::HUNG_DISK_TAG;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::describe_quorum_request::{DescribeQuorumRequest, TopicData as WantedTopic};
 use ottla_protocol::messages::describe_quorum_response::{
@@ -58,13 +60,18 @@ impl Raft {
     }
 
     fn replica_state(&self, key: ReplicaKey, leader: &Leader, now: Now) -> ReplicaState {
-        let state = ReplicaState {
+        let mut state = ReplicaState {
             replica_id: key.id.get(),
             replica_directory_id: key.directory,
             log_end_offset: -1,
             ..Default::default()
         };
-        if key.matches(self.me()) {
+        let known = leader.replicas.iter().find(|(known, _)| key.matches(**known)).map(|(_, progress)| progress);
+        let is_me = key.matches(self.me());
+        if (is_me && self.disk.is_stalled) || known.is_some_and(|it| Some(now.mono) < it.stalled_until) {
+            state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::new());
+        }
+        if is_me {
             let log_end_offset = self.log.end_offset().get();
             let time = now.wall.get();
             return ReplicaState {
@@ -74,7 +81,6 @@ impl Raft {
                 ..state
             };
         }
-        let known = leader.replicas.iter().find(|(known, _)| key.matches(**known)).map(|(_, progress)| progress);
         let Some(progress) = known else { return state };
         let time = |at: Option<Mono>| at.map_or(-1, |at| wall_time(at, now).get());
         ReplicaState {

@@ -50,6 +50,8 @@ impl Raft {
         }
         if let Some(replica) = position.replica {
             self.record_contact(now, replica);
+        } else if let Some(node) = position.stalled_node {
+            self.record_hung_disk(now, node);
         }
         let epoch_start = if let Role::Leader(leader) = &self.role { leader.epoch_start } else { Offset::ZERO };
         let own = (self.leader_and_epoch.epoch, epoch_start);

@@ -196,6 +196,7 @@ impl Raft {
         let max_wait_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
         FetchPosition {
             replica: (self.is_trusted_in(self.epoch()) && !self.disk.is_stalled).then_some(self.me()),
+            stalled_node: self.disk.is_stalled.then_some(self.setup.node),
             epoch: self.leader_and_epoch.epoch,
             log_end: self.log.end(),
             high_watermark: (self.high_watermark > Offset::ZERO).then_some(self.high_watermark),

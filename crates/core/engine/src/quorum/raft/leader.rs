@@ -57,13 +57,22 @@ pub(super) struct Progress {
     pub(super) last_fetch: Option<(Mono, Offset)>,
     /// The last time that the replica was caught up.
     pub(super) caught_up_at: Option<Mono>,
+    /// Until when the replica's latest report of a hung disk counts.
+    pub(super) stalled_until: Option<Mono>,
     /// The state of the BeginQuorumEpoch request to a voter; `None` for an observer.
     begin_epoch_request: Option<RequestState>,
 }
 
 impl Progress {
     const fn new(now: Mono, begin_epoch_request: Option<RequestState>) -> Self {
-        Self { end_offset: None, last_contact: now, last_fetch: None, caught_up_at: None, begin_epoch_request }
+        Self {
+            end_offset: None,
+            last_contact: now,
+            last_fetch: None,
+            caught_up_at: None,
+            stalled_until: None,
+            begin_epoch_request,
+        }
     }
 
     pub(super) const fn is_voter(&self) -> bool {

@@ -5,7 +5,7 @@
 //! a replica id, so that no leader counts it toward a majority, and takes only committed records, so that it never has
 //! to truncate what it has not written. Its appends wait in the log's queue until the disk works again.
 
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::follower::FetchState;
@@ -51,6 +51,14 @@ impl Raft {
         }
         if has_begun && let Role::Unattached(it) = &mut self.role {
             it.retry_at(now.mono);
+        }
+    }
+
+    /// Records another member's hung disk for DescribeQuorum. Clients cannot request a dedicated controller's problems.
+    pub(super) fn record_hung_disk(&mut self, now: Now, node: NodeId) {
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
+        if let Some((_, progress)) = leader.replicas.iter_mut().find(|(key, it)| key.id == node && it.is_voter()) {
+            progress.stalled_until = Some(now.mono.plus_ms(self.setup.timeouts.fetch_ms));
         }
     }
 

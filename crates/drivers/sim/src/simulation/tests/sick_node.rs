@@ -4,6 +4,7 @@ use ottla_engine::event::StallKind;
 use ottla_engine::metadata::{ConfigResource, OFFSETS_TOPIC};
 use ottla_engine::problem::Problem;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::health::HUNG_DISK_TAG;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -13,6 +14,7 @@ use ottla_protocol::messages::{
     CreateTopicsRequest, FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest, ProduceRequest, RequestBody,
     ResponseBody, TxnOffsetCommitRequest,
 };
+use ottla_runtime::discovery::quorum_request;
 
 use super::scenarios::SECOND_US;
 use super::{Plan, Simulation};
@@ -217,6 +219,23 @@ fn a_broker_whose_disk_hangs_finds_the_successor_of_a_controller_whose_disk_hang
     sim.run_for(2 * SECOND_US);
     assert_ne!(sim.metadata.controller(), Some(controller));
     assert!(sim.machines[3].node().unwrap().image().end_offset >= end);
+}
+
+#[test]
+fn the_active_controller_names_a_voter_while_its_disk_hangs() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [at, other] = sim.controller_and_other();
+    sim.machines[at].stall_disk(sim.now, DiskStall { until: sim.now + 16 * SECOND_US, ..HANG });
+    for expected in [vec![sim.machines[at].node_id().get()], Vec::new()] {
+        sim.keep_writing(14 * SECOND_US);
+        sim.probes.responses.clear();
+        sim.probe(other, ADMIN, Purpose::Script, 2, &quorum_request());
+        let ResponseBody::DescribeQuorum(response) = sim.await_response() else { unreachable!() };
+        let voters = response.topics[0].partitions[0].current_voters.iter();
+        let hung = voters.filter(|it| it.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG));
+        assert_eq!(Vec::from_iter(hung.map(|it| it.replica_id)), expected);
+    }
 }
 
 #[test]

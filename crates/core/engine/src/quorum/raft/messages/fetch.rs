@@ -3,7 +3,9 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::health::HUNG_DISK_TAG;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, fetch_request, fetch_response};
 use ottla_protocol::records::Records;
@@ -18,6 +20,8 @@ use crate::quorum::raft::peers::ReplicaKey;
 pub(in crate::quorum::raft) struct FetchPosition {
     /// `None` for an anonymous fetch (replica id -1). The leader does not track the progress of an anonymous replica.
     pub(in crate::quorum::raft) replica: Option<ReplicaKey>,
+    /// The sender, if it fetches anonymously because its disk hangs.
+    pub(in crate::quorum::raft) stalled_node: Option<NodeId>,
     pub(in crate::quorum::raft) epoch: i32,
     /// The replica's last fetched epoch and log end offset.
     pub(in crate::quorum::raft) log_end: (i32, Offset),
@@ -40,12 +44,14 @@ pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, it: FetchPo
         partitions: Vec::from([partition]),
         ..Default::default()
     };
+    let replica_id = it.replica.map_or(-1, |replica| replica.id.get());
+    let mut replica_state = fetch_request::ReplicaState { replica_id, ..Default::default() };
+    if let Some(node) = it.stalled_node {
+        replica_state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::copy_from_slice(&node.get().to_be_bytes()));
+    }
     FetchRequest {
         cluster_id: Some(cluster_id.to_string()),
-        replica_state: fetch_request::ReplicaState {
-            replica_id: it.replica.map_or(-1, |replica| replica.id.get()),
-            ..Default::default()
-        },
+        replica_state,
         max_wait_ms: it.max_wait_ms,
         max_bytes: FETCH_BYTES,
         session_epoch: -1,
@@ -59,8 +65,10 @@ pub(in crate::quorum::raft) fn parse_fetch_request(request: &FetchRequest) -> Op
     let topic = request.topics.first()?;
     let partition = topic.partitions.first().filter(|p| p.partition == 0 && topic.topic_id == Uuid::METADATA_TOPIC)?;
     let id = NodeId::from_wire(request.replica_state.replica_id.max(request.replica_id));
+    let hung_disk = request.replica_state.unknown_tagged_fields.iter().find(|(tag, _)| *tag == HUNG_DISK_TAG);
     Some(FetchPosition {
         replica: id.map(|id| ReplicaKey { id, directory: partition.replica_directory_id }),
+        stalled_node: hung_disk.and_then(|(_, data)| NodeId::from_wire(i32::from_be_bytes(*data.first_chunk()?))),
         epoch: partition.current_leader_epoch,
         log_end: (partition.last_fetched_epoch, Offset::new(partition.fetch_offset)),
         high_watermark: Offset::from_wire(partition.high_watermark),

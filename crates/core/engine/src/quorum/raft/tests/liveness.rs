@@ -45,7 +45,14 @@ fn fetch(member: &Member, from: i32, log_end: (i32, i64)) -> RequestBody {
     let epoch = member.raft.epoch();
     messages::build_fetch_request(
         CLUSTER,
-        FetchPosition { replica: Some(key(from)), epoch, log_end, high_watermark: None, max_wait_ms: 0 },
+        FetchPosition {
+            replica: Some(key(from)),
+            stalled_node: None,
+            epoch,
+            log_end,
+            high_watermark: None,
+            max_wait_ms: 0,
+        },
     )
     .into()
 }
@@ -66,6 +73,7 @@ fn parked_fetch_gets_new_records_before_the_leader_has_flushed_them() {
     let (epoch, end) = member.raft.log.end();
     let position = FetchPosition {
         replica: Some(key(2)),
+        stalled_node: None,
         epoch,
         log_end: (epoch, end),
         high_watermark: Some(end),
