@@ -8,8 +8,10 @@ mod transaction;
 
 use std::cell::RefCell;
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 
@@ -302,6 +304,8 @@ pub struct History {
     pub fault_windows: Vec<FaultWindow>,
     /// The replicas that were emptied because their leader had deleted what they had, each with its new start offset.
     pub resets: Vec<(LogId, i64)>,
+    /// When a machine served clients without knowing a topic that was created while it was starting, in µs.
+    pub late_topics: OrdMap<(TopicId, usize), Range<u64>>,
     /// The partitions for which a reassignment was requested.
     pub reassigned: Vec<LogId>,
     /// The partitions that were added to a topic, each with the time until which some node did not know it.
@@ -531,6 +535,15 @@ impl History {
     pub fn may_have_forgotten(&self, tp: &Tp, first: i64, second: i64) -> bool {
         self.resets.iter().any(|(log, at)| tp.may_be(*log) && first < *at && *at <= second)
             || self.losses_of(tp).any(|loss| loss.from <= first && first < loss.recovered_end && first < second)
+    }
+
+    /// Returns whether the response may have come from a broker that had just started, and did not know `topic` yet.
+    #[must_use]
+    pub fn may_lack_topic(&self, op: &Operation, topic: TopicId) -> bool {
+        self.late_topics.iter().any(|(&(id, machine), period)| {
+            let is_server = op.server.is_none_or(|server| server.machine == machine);
+            id == topic && is_server && period.start <= op.completed && op.invoked <= period.end
+        })
     }
 
     /// Returns whether an operation is about an added partition that some node did not know yet at time `at`.

@@ -255,6 +255,16 @@ fn records_polled_while_the_topic_id_is_ambiguous_do_not_count_as_skipped() {
 }
 
 #[test]
+fn a_starting_broker_excuses_an_unknown_topic_only_while_it_serves_without_it() {
+    for (at, expected) in [(100, &["wrong-response"][..]), (210, &[]), (300, &["wrong-response"])] {
+        let describe = op(at, Outcome::Ok, OpKind::DescribeTopic { topic: Arc::from("t"), id: None });
+        let mut history = History { incarnations: recreated_topic(), ..history(vec![describe], vec![]) };
+        history.late_topics.insert((TOPIC, 1), 200..250);
+        assert_eq!(anomalies(&history), expected);
+    }
+}
+
+#[test]
 fn a_deleted_topic_is_found() {
     let describe = |at, id| op(at, Outcome::Ok, OpKind::DescribeTopic { topic: Arc::from("t"), id: Some(id) });
     assert_eq!(anomalies_with_recreated_topic(vec![describe(61, DELETED_TOPIC)], vec![]), ["resurrected"]);

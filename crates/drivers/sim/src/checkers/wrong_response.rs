@@ -26,7 +26,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             .incarnations
             .iter()
             .filter(|incarnation| incarnation.topic == *topic && id.is_none_or(|id| id == incarnation.id));
-        if candidates.any(|incarnation| incarnation.must_exist(op.invoked, op.completed))
+        if candidates.any(|it| it.must_exist(op.invoked, op.completed) && !history.may_lack_topic(op, it.id))
             && !history.may_be_stale(op)
             && !history.is_on_new_partition(op, op.invoked)
         {
