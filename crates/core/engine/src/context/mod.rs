@@ -8,6 +8,7 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 
 use ottla_access::acl::GrantCache;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ResponseBody;
 
@@ -74,6 +75,13 @@ impl Context<'_> {
             let access = Access::of(&origin, self.config, self.image);
             amendment.apply(body, access.expect("the authorizer's settings cannot change while the node runs"));
         }
+    }
+
+    /// Returns the error that a coordinator sends for `code`. After some errors, clients retry without looking for the
+    /// coordinator again, so they would never leave one that has been replaced.
+    pub(crate) const fn coordinator_error(&self, code: ErrorCode) -> ErrorCode {
+        let keeps_client = matches!(code, ErrorCode::CoordinatorLoadInProgress | ErrorCode::ConcurrentTransactions);
+        if keeps_client && self.may_be_fenced { ErrorCode::NotCoordinator } else { code }
     }
 
     pub(crate) fn respond(&mut self, request: RequestId, body: ResponseBody) {

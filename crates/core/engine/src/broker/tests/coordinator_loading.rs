@@ -9,7 +9,9 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState};
-use ottla_protocol::messages::{DeleteGroupsRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue};
+use ottla_protocol::messages::{
+    DeleteGroupsRequest, HeartbeatRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, OffsetFetchRequest,
+};
 use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
@@ -133,4 +135,17 @@ fn coordinator_that_cannot_load_is_a_problem_until_another_broker_leads() {
     assert_eq!(cluster.reassign(OFFSETS_TOPIC, Some(vec![2, 1, 3])), 0);
     assert_eq!(elect(&mut cluster, OFFSETS_TOPIC, PREFERRED), 0);
     assert_eq!(cluster.node.node.problems().next(), None);
+}
+
+#[test]
+fn loading_coordinator_that_may_have_a_successor_sends_its_clients_away() {
+    let mut node = Loading::new().cluster.node;
+    let fetch = OffsetFetchRequest { group_id: "group-0".into(), ..Default::default() };
+    let heartbeat = HeartbeatRequest { group_id: "group-0".into(), member_id: "member".into(), ..Default::default() };
+    assert_eq!(node.call(7, fetch.clone()).error_code, ErrorCode::CoordinatorLoadInProgress.code());
+    assert_eq!(node.call(4, heartbeat.clone()).error_code, ErrorCode::None.code());
+    node.holds_flushes = true;
+    node.step(Input::Stop);
+    assert_eq!(node.call(7, fetch).error_code, ErrorCode::NotCoordinator.code());
+    assert_eq!(node.call(4, heartbeat).error_code, ErrorCode::NotCoordinator.code());
 }

@@ -135,7 +135,7 @@ impl<S: Shard> Runtime<S> {
         cx: &mut Context<'_>,
         operation: impl FnOnce(&mut ShardHandle<'_, S>, &mut Context<'_>) -> T,
     ) -> Result<T, ErrorCode> {
-        self.active_shard(log)?;
+        self.active_shard(log).map_err(|code| cx.coordinator_error(code))?;
         self.visit(log, cx, operation).ok_or(ErrorCode::NotCoordinator)
     }
 

@@ -51,17 +51,11 @@ impl Transactions<'_> {
                 (Err(InvalidTxnState | InvalidProducerIdMapping | ProducerFenced), _) if cx.may_be_fenced => {
                     self.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
                 }
-                // After these errors, the producer retries without looking for a successor.
-                (Err(ErrorCode::ConcurrentTransactions | ErrorCode::CoordinatorLoadInProgress), _)
-                    if cx.may_be_fenced =>
-                {
-                    self.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
-                }
                 (Err(code), _) => {
                     if code == ProducerFenced {
                         entry.report_rejected(id, &operation, cx);
                     }
-                    self.shared.respond(operation.reply, Err(code), cx);
+                    self.shared.respond(operation.reply, Err(cx.coordinator_error(code)), cx);
                 }
                 (Ok(Transition::Unchanged), current) => {
                     let current = current.expect("only an existing transactional id can be left unchanged");

@@ -37,7 +37,7 @@ impl GroupCoordinator {
     pub(super) fn describe_groups(&mut self, request: &Request, body: &DescribeGroupsRequest, cx: &mut Context<'_>) {
         let authorized_operations = authorized_operations(body.include_authorized_operations);
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
-            let groups = body.groups.iter().map(|id| match coordinator.group(id, visibility, cx.image) {
+            let groups = body.groups.iter().map(|id| match coordinator.group(id, visibility, cx) {
                 Ok(group) => match describe(id, group, request.version) {
                     described if described.error_code == 0 => DescribedGroup { authorized_operations, ..described },
                     failed => failed,

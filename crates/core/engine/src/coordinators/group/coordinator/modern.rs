@@ -84,7 +84,7 @@ impl GroupCoordinator {
 
     fn existing_members(&self, id: &str, visibility: Visibility, cx: &Context<'_>) -> Result<&Members, ApiError> {
         check_group_id(id)?;
-        let members = self.group(id, visibility, cx.image)?.and_then(Group::existing_members);
+        let members = self.group(id, visibility, cx)?.and_then(Group::existing_members);
         members.ok_or_else(|| ApiError::new(ErrorCode::GroupIdNotFound, format!("Group {id} not found.")))
     }
 }

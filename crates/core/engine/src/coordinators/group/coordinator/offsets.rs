@@ -20,7 +20,7 @@ use crate::coordinators::group::offsets::{self, Admission, Offsets};
 use crate::coordinators::group::share::Share;
 use crate::interface::event::Cause;
 use crate::interface::input::Request;
-use crate::metadata::{Image, TopicRef, Viewer, locate};
+use crate::metadata::{TopicRef, Viewer, locate};
 
 /// The first OffsetCommit version that supports member epochs (KIP-848).
 const FIRST_VERSION_WITH_EPOCHS: i16 = 9;
@@ -35,12 +35,12 @@ impl GroupCoordinator {
 
     pub(super) fn fetch_offsets(&mut self, request: &Request, body: &OffsetFetchRequest, cx: &mut Context<'_>) {
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
-            let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx.image);
+            let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx);
             offsets::fetch_response(body.clone(), request.version, cx.image, offsets).into()
         };
         // Wait for pending writes only in the groups that reject the request, because a rejection may be based on
         // records that are still in flight. Returned offsets always come from replicated records.
-        let rejected = body.groups.iter().filter(|group| self.offsets_of(group, Visibility::Latest, cx.image).is_err());
+        let rejected = body.groups.iter().filter(|group| self.offsets_of(group, Visibility::Latest, cx).is_err());
         let rejected: Vec<&str> = rejected.map(|group| group.group_id.as_str()).collect();
         self.respond_when_committed(request.id, rejected, build, cx);
     }
@@ -49,9 +49,9 @@ impl GroupCoordinator {
         &self,
         requested: &OffsetFetchRequestGroup,
         visibility: Visibility,
-        image: &Image,
+        cx: &Context<'_>,
     ) -> Result<Option<&Offsets>, ErrorCode> {
-        let Some(group) = self.group(&requested.group_id, visibility, image)? else { return Ok(None) };
+        let Some(group) = self.group(&requested.group_id, visibility, cx)? else { return Ok(None) };
         group.members.check_fetch(requested.member_id.as_deref(), requested.member_epoch)?;
         Ok(Some(&group.offsets))
     }

@@ -15,7 +15,6 @@ use super::{GroupCoordinator, Shared};
 use crate::api::Api;
 use crate::context::Context;
 use crate::interface::input::{Request, RequestId};
-use crate::metadata::Image;
 
 /// Which state a response may be built from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,8 +34,14 @@ pub(super) struct DeferredRead {
 
 impl GroupCoordinator {
     /// Looks up a group for a response.
-    pub(super) fn group(&self, id: &str, visibility: Visibility, image: &Image) -> Result<Option<&Group>, ErrorCode> {
-        let group = self.find(id, image)?.1.groups.get(id);
+    pub(super) fn group(
+        &self,
+        id: &str,
+        visibility: Visibility,
+        cx: &Context<'_>,
+    ) -> Result<Option<&Group>, ErrorCode> {
+        let (_, shard) = self.find(id, cx.image).map_err(|code| cx.coordinator_error(code))?;
+        let group = shard.groups.get(id);
         if visibility == Visibility::Committed && group.is_some_and(|group| group.uncommitted_changes > 0) {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
@@ -79,6 +84,7 @@ impl GroupCoordinator {
         code: ErrorCode,
         cx: &mut Context<'_>,
     ) {
+        let code = cx.coordinator_error(code);
         let build = |_: &Self, visibility, _: &Context<'_>| {
             let code = if visibility == Visibility::Latest { code } else { ErrorCode::CoordinatorNotAvailable };
             body.error_response(request.version, &code.into()).into()

@@ -73,7 +73,7 @@ impl GroupCoordinator {
         let mut response = DescribeShareGroupOffsetsResponse::default();
         let mut reads = Vec::new();
         for (group_index, requested) in body.groups.iter().enumerate() {
-            let found = self.group(&requested.group_id, Visibility::Latest, cx.image);
+            let found = self.group(&requested.group_id, Visibility::Latest, cx);
             let group = found.ok().flatten().and_then(|group| group.members.get::<Share>());
             let topics = found.map(|_| unknown_offsets(requested, group, cx.image)).unwrap_or_default();
             let id: Arc<str> = requested.group_id.as_str().into();

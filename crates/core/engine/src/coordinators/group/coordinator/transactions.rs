@@ -98,10 +98,7 @@ impl GroupCoordinator {
                 }
                 code
             }
-            // After COORDINATOR_LOAD_IN_PROGRESS, clients retry the request without looking up the group's coordinator
-            // again. They would never leave a broker that has been replaced.
-            Err(VerificationError::Unavailable(_)) if cx.may_be_fenced => ErrorCode::NotCoordinator,
-            Err(VerificationError::Unavailable(_)) => ErrorCode::CoordinatorLoadInProgress,
+            Err(VerificationError::Unavailable(_)) => cx.coordinator_error(ErrorCode::CoordinatorLoadInProgress),
         };
         // No group state was read, so the response need not wait for a commit.
         cx.respond(request.id, unverified_response(&body, request.version, code, cx.image).into());
