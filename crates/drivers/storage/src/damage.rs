@@ -67,44 +67,57 @@ pub(crate) fn gap_batch(offsets: &Range<Offset>, epoch: Option<LeaderEpoch>) -> 
 
 /// Returns whether a crash can explain damage to unflushed batches. Either the file ends within the first damaged
 /// batch, or a write that did not reach the device has left zeros in one of that batch's sectors.
-pub(crate) fn is_torn_write(file: &Arc<dyn DiskFile>, file_bytes: u64, damage: &Damage) -> bool {
-    let batch_bytes = match BatchScanner::new(Arc::clone(file), damage.bytes.start, file_bytes).next_header() {
-        Ok(Step::Corrupt { reason: BatchError::Incomplete { .. }, .. }) if damage.bytes.end >= file_bytes => {
+/// `damaged` is the range of bytes up to the next intact batch, and `base_offset` the offset at which it should start.
+pub(crate) fn is_torn_write(
+    file: &Arc<dyn DiskFile>,
+    file_bytes: u64,
+    damaged: &Range<u64>,
+    base_offset: Offset,
+) -> bool {
+    let batch_bytes = match BatchScanner::new(Arc::clone(file), damaged.start, file_bytes).next_header() {
+        Ok(Step::Corrupt { reason: BatchError::Incomplete { .. }, .. }) if damaged.end >= file_bytes => {
             return true;
         }
         Ok(Step::Batch { header, .. }) => Some(header.size_bytes),
         Ok(Step::Corrupt { .. } | Step::End) | Err(_) => None,
     };
-    let base_offset = damage.offsets.start.get().to_be_bytes();
-    let batch_end = damage.bytes.end.min(damage.bytes.start + batch_bytes.map_or(HEADER_BYTES as u64, u64::from));
+    let base_offset = base_offset.get().to_be_bytes();
+    let batch_end = damaged.end.min(damaged.start + batch_bytes.map_or(HEADER_BYTES as u64, u64::from));
     let mut sector = [0; SECTOR_BYTES];
-    let mut start = damage.bytes.start;
+    let mut start = damaged.start;
     while start < batch_end {
         let end = (start + 1).next_multiple_of(SECTOR_BYTES as u64).min(batch_end);
         let bytes = sector.get_mut(..usize::try_from(end - start).unwrap_or(0)).unwrap_or_default();
-        // An intact batch starts with the high bytes of its base offset, and usually ends with one zero.
-        let is_telling = if start == damage.bytes.start
+        // An intact batch starts with the high bytes of its base offset, and usually ends with a few zeros.
+        let is_telling = if start == damaged.start
             && let Some(expected) = base_offset.get(..bytes.len())
         {
             expected.iter().any(|byte| *byte != 0)
         } else {
-            bytes.len() > 1 || is_only_last_byte_wrong(file.as_ref(), damage.bytes.start..end)
+            bytes.len() >= size_of::<u32>() || is_only_tail_wrong(file.as_ref(), damaged.start..end, bytes.len())
         };
         if is_telling && file.read_exact_at(start, bytes).is_ok() && bytes.iter().all(|byte| *byte == 0) {
             return true;
         }
         start = end;
     }
-    damage.bytes.is_empty()
+    damaged.is_empty()
 }
 
-/// Returns whether the damaged batch in `range` would have a valid checksum with another last byte.
-fn is_only_last_byte_wrong(file: &dyn DiskFile, range: Range<u64>) -> bool {
+/// Returns whether the damaged batch in `range` would have a valid checksum if its last `tail_bytes` were different.
+/// They must be fewer than those of the checksum, or they could give it any value.
+fn is_only_tail_wrong(file: &dyn DiskFile, range: Range<u64>, tail_bytes: usize) -> bool {
+    /// The reversed polynomial of CRC-32C.
+    const POLYNOMIAL: u32 = 0x82f6_3b78;
     let mut bytes = vec![0; usize::try_from(range.end - range.start).unwrap_or(0)];
     let header = file.read_exact_at(range.start, &mut bytes).ok().and_then(|()| parse_header(&bytes).ok());
-    let Some((header, [rest @ .., _])) = header.zip(bytes.get(CHECKSUMMED_FROM..)) else { return false };
-    let crc = crc32c::crc32c(rest);
-    (1..=u8::MAX).any(|last| crc32c::crc32c_append(crc, &[last]) == header.crc)
+    let Some((header, checksummed)) = header.zip(bytes.get(CHECKSUMMED_FROM..)) else { return false };
+    // A CRC is linear, so running it backward over the tail turns the difference of the checksums into that of the data.
+    let mut difference = crc32c::crc32c(checksummed) ^ header.crc;
+    for _ in 0..8 * tail_bytes {
+        difference = if difference >> 31 == 1 { ((difference ^ POLYNOMIAL) << 1) | 1 } else { difference << 1 };
+    }
+    difference != 0 && difference >> (8 * tail_bytes) == 0
 }
 
 /// Durably copies `bytes` of `file`, which held the records from `offset` on, to a new file in `dir`. Returns its path.
@@ -207,20 +220,23 @@ mod tests {
     use crate::MemDisk;
 
     #[test]
-    fn a_batch_is_torn_if_its_last_byte_is_alone_in_a_sector_and_was_not_written() {
-        // A record without headers ends with a zero.
-        for (headers, is_torn) in [(&[RecordHeader { key: b"k", value: Some(b"v") }][..], true), (&[], false)] {
-            let mut batch = BatchBuilder::new().base_offset(Offset::new(7));
-            batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(b"value"), headers });
-            let mut batch = batch.build().to_vec();
-            let damaged = if is_torn { batch.len() - 1 } else { batch.len() - 2 };
-            batch[damaged] = 0;
-            let bytes = (SECTOR_BYTES + 1 - batch.len()) as u64..SECTOR_BYTES as u64 + 1;
-            let file = MemDisk::new(0).open(Path::new("/log"), FileMode::Create).unwrap();
-            file.write_at(bytes.start, &[IoSlice::new(&batch)]).unwrap();
-            let offsets = Offset::new(7)..Offset::new(8);
-            let damage = Damage { bytes, offsets, reason: String::new(), is_unreadable: false };
-            assert_eq!(is_torn_write(&file, damage.bytes.end, &damage), is_torn);
+    fn a_few_zeros_in_the_last_sector_mean_a_torn_write_only_if_they_explain_the_checksum() {
+        for tail_bytes in 1..4 {
+            for (written_tail, is_torn) in [(b"abc", true), (b"\0\0\0", false)] {
+                let headers = &[RecordHeader { key: b"k", value: Some(written_tail) }];
+                let mut batch = BatchBuilder::new().base_offset(Offset::new(7));
+                batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(b"value"), headers });
+                let mut batch = batch.build().to_vec();
+                let tail_start = batch.len() - tail_bytes;
+                batch[tail_start..].fill(0);
+                if !is_torn {
+                    batch[HEADER_BYTES] ^= 1;
+                }
+                let bytes = (SECTOR_BYTES - tail_start) as u64..(SECTOR_BYTES + tail_bytes) as u64;
+                let file = MemDisk::new(0).open(Path::new("/log"), FileMode::Create).unwrap();
+                file.write_at(bytes.start, &[IoSlice::new(&batch)]).unwrap();
+                assert_eq!(is_torn_write(&file, bytes.end, &bytes, Offset::new(7)), is_torn, "{tail_bytes} bytes");
+            }
         }
     }
 }

@@ -212,7 +212,8 @@ impl StoredSegment {
                 && damage.offsets.end == end_offset
             {
                 let is_unflushed = tail.may_be_torn && damage.offsets.start >= tail.recovery_point;
-                if is_unflushed && file.as_ref().is_some_and(|file| damage::is_torn_write(file, size_bytes, damage)) {
+                let is_torn = |file| damage::is_torn_write(file, size_bytes, &damage.bytes, damage.offsets.start);
+                if is_unflushed && file.as_ref().is_some_and(is_torn) {
                     return None;
                 }
                 damage.offsets.end = tail.recovery_point.max(damage.offsets.start);

@@ -3,17 +3,17 @@
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, parse_header};
 
-use crate::damage::CHECKSUMMED_FROM;
-use crate::disk::SECTOR_BYTES;
+use crate::damage::{CHECKSUMMED_FROM, is_torn_write};
 use crate::error::IoResultExt;
 use crate::files::names::FileKind;
-use crate::{Disk, FileMode};
+use crate::{Disk, DiskFile, FileMode};
 
 /// The end of a hole that no intact batch or later segment follows.
 pub(super) const UNBOUNDED: Offset = Offset::new(i64::MAX);
@@ -60,19 +60,29 @@ impl Segments {
             let indexed = if at == 0 { find_indexed(disk, dir, base, from) } else { None };
             let (position, first) = indexed.unwrap_or((0, base));
             match read_from(disk, &path, position)? {
-                Ok(bytes) => found.add_segment(&path, &bytes, position, first..next_base),
+                Ok(bytes) => {
+                    let file = disk.open(&path, FileMode::Read).context("open", &path)?;
+                    found.add_segment(&file, &path, &bytes, position, first..next_base);
+                }
                 Err(error) => found.add_hole(&path, &format!("cannot be read ({error})"), base..next_base, false),
             }
         }
         Ok(found)
     }
 
-    /// Adds the `bytes` that a segment has at `position` and beyond. They should hold `offsets`.
-    fn add_segment(&mut self, path: &Path, bytes: &Bytes, position: u64, offsets: Range<Offset>) {
+    /// Adds the `bytes` that a segment has at position `start` and beyond. They should hold `offsets`.
+    fn add_segment(
+        &mut self,
+        file: &Arc<dyn DiskFile>,
+        path: &Path,
+        bytes: &Bytes,
+        start: u64,
+        offsets: Range<Offset>,
+    ) {
         let mut at = 0;
         let mut next = offsets.start;
         while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
-            let mut position = position + at as u64;
+            let mut position = start + at as u64;
             let view = parse_checked(rest).filter(|view| view.header().base_offset == next);
             if let Some(view) = view
                 && self.continues_epoch(&view)
@@ -86,15 +96,17 @@ impl Segments {
                 });
                 continue;
             }
-            let resumed = find_intact(bytes, at + 1, next, offsets.end);
-            let may_be_torn = has_unwritten_sector(rest, position, next) || (resumed.is_none() && is_cut_short(rest));
+            let (resume_at, end) = find_intact(bytes, at + 1, next, offsets.end).unwrap_or((bytes.len(), offsets.end));
+            // The scan leaves a torn tail to log recovery, so it must not take more for torn than recovery does.
+            let damaged = position..start + resume_at as u64;
+            let may_be_torn =
+                is_torn_write(file, start + bytes.len() as u64, &damaged, next) && !has_corrupt_length(rest);
             if view.is_some()
                 && let Some(suspect) = self.take_unconfirmed_epoch()
             {
                 position = suspect.position;
                 next = suspect.header.base_offset;
             }
-            let (resume_at, end) = resumed.unwrap_or((bytes.len(), offsets.end));
             self.add_hole(path, &format!("is corrupt at byte {position}"), next..end, may_be_torn);
             at = resume_at;
             next = end;
@@ -199,21 +211,9 @@ fn has_control(view: &BatchView<'_>, kind: ControlType) -> bool {
     view.header().attributes.is_control() && records.any(|it| it.key.and_then(ControlType::from_key) == Some(kind))
 }
 
-/// Returns whether the invalid batch at the start of `rest` overlaps a sector that reads as zeros, as one does that a
-/// power loss kept from being written. `rest` starts at `position` in its file and should start at `base_offset`.
-fn has_unwritten_sector(rest: &[u8], position: u64, base_offset: Offset) -> bool {
-    let size = parse_header(rest).map_or(HEADER_BYTES, |header| header.size_bytes as usize);
-    let first_len = (SECTOR_BYTES - usize::try_from(position % SECTOR_BYTES as u64).unwrap_or(0)).min(rest.len());
-    let (first, others) = rest.split_at(first_len);
-    let is_zero = |sector: &[u8]| sector.iter().all(|byte| *byte == 0);
-    let overlapped = size.saturating_sub(first_len).div_ceil(SECTOR_BYTES);
-    (is_zero(first) && !base_offset.get().to_be_bytes().starts_with(first))
-        || others.chunks(SECTOR_BYTES).take(overlapped).any(is_zero)
-}
-
-/// Returns whether the file ends inside the batch at the start of `rest`. A complete batch with a corrupt length looks
-/// the same, but its CRC matches.
-fn is_cut_short(rest: &[u8]) -> bool {
-    let Ok(header) = parse_header(rest) else { return rest.len() < HEADER_BYTES };
-    rest.len() < header.size_bytes as usize && rest.get(CHECKSUMMED_FROM..).map(crc32c::crc32c) != Some(header.crc)
+/// Returns whether `rest` seems to be cut short, although its CRC shows that it is a complete batch.
+fn has_corrupt_length(rest: &[u8]) -> bool {
+    parse_header(rest).is_ok_and(|header| {
+        rest.len() < header.size_bytes as usize && rest.get(CHECKSUMMED_FROM..).map(crc32c::crc32c) == Some(header.crc)
+    })
 }

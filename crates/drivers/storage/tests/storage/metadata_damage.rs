@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::{LogId, LogOpen, LogWrite, MetadataDamage, MetadataLoss, MetadataRebuild};
+use ottla_protocol::records::{BatchBuilder, NewRecord};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, LogManager, MemDisk};
 
-use crate::support::{Harness, at, bases, batch, open_request, small_config, snapshot};
+use crate::support::{Harness, at, bases, batch, open_request, pending, small_config, snapshot};
 
 const END: i64 = 24;
 
@@ -64,6 +65,26 @@ fn every_flipped_byte_in_a_segment_is_reported_as_a_loss() {
                 assert!(damage.detail.contains(".log is corrupt at byte"), "{damage:?}");
             }
         }
+    }
+}
+
+#[test]
+fn a_flipped_bit_in_the_last_batch_is_a_loss_wherever_a_sector_ends() {
+    for value_bytes in 400..500 {
+        let disk = MemDisk::new(1);
+        let node = Harness::on(&disk).start();
+        node.open(&open()).unwrap();
+        // A metadata record ends with the number of its tagged fields, which is usually 0.
+        let value = [vec![b'v'; value_bytes], vec![0]].concat();
+        let now = Timestamp::new(1);
+        let mut builder = BatchBuilder::new();
+        builder.push(&NewRecord { timestamp: now, key: None, value: Some(&value), headers: &[] });
+        node.append(&LogWrite { log: LogId::METADATA, batches: vec![pending(0, 0, builder.build())], now }).unwrap();
+        node.flush(LogId::METADATA, at(1)).unwrap();
+        let disk = disk.copy();
+        disk.flip_bit(&files(&disk, ".log")[0], 100, 0).unwrap();
+        let loss = scan(&disk).map(|damage| damage.loss);
+        assert!(matches!(loss, Some(MetadataLoss::Certain(..))), "{value_bytes} bytes: {loss:?}");
     }
 }
 

@@ -276,7 +276,7 @@ impl Recovery<'_> {
         let first = BatchScanner::new(Arc::clone(&file), damage.bytes.start, len).next_header();
         let is_last = damage.bytes.end >= len;
         let batch_bytes = if let Ok(Step::Batch { header, .. }) = first { Some(header.size_bytes) } else { None };
-        let is_torn = is_torn_write(&file, len, damage);
+        let is_torn = is_torn_write(&file, len, &damage.bytes, damage.offsets.start);
         let is_flushed = damage.offsets.start < self.recovery_point();
         if !is_last && (is_flushed || !is_torn) {
             coverage::RECOVERY_KEEPS_DAMAGE.hit();
