@@ -336,12 +336,12 @@ impl EventKind {
             Self::ReplicaWithdrawn { reason, .. } => visit("reason", Text(reason)),
             Self::ReplicaRestored { .. } => {}
             Self::StallBegan { stall, has_failover, .. } => {
-                visit("kind", Text(stall.kind.name()));
+                visit("type", Text(stall.kind.name()));
                 visit("reason", Text(&stall.detail));
                 visit("action", Text(stall.kind.action(*has_failover)));
             }
             Self::StallEnded { stall, .. } => {
-                visit("kind", Text(stall.kind.name()));
+                visit("type", Text(stall.kind.name()));
                 visit("was", Text(&stall.detail));
             }
             Self::ProducerAcked { base_offset, latency_us, is_duplicate, .. } => {
