@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::{LogId, Ticket};
 
 /// The kind of disk job that something waits for.
@@ -33,6 +33,8 @@ pub(crate) struct ReadInFlight {
     pub(crate) id: ReadId,
     pub(crate) job: PendingJob,
     pub(crate) logs: Vec<LogId>,
+    /// The follower whose Fetch request waits for it.
+    pub(crate) follower: Option<NodeId>,
 }
 
 /// The state of a sequence of disk jobs. It differs from an earlier state if the disk has made progress since.

@@ -29,7 +29,7 @@ impl Broker {
         self.propagate_replica_changes();
         let mut reads = self.fetches.reads_in_flight();
         for log in self.coordinators.logs_being_read() {
-            reads.push(ReadInFlight { id: ReadId::Load(log), job: PendingJob::Load, logs: vec![log] });
+            reads.push(ReadInFlight { id: ReadId::Load(log), job: PendingJob::Load, logs: vec![log], follower: None });
         }
         let verdict = self.stalls.sample(reads, &self.shared, &self.fetchers, &self.log_dirs, cx);
         // The response would otherwise keep a follower or a consumer from its other partitions.

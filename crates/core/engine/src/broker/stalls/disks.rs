@@ -148,7 +148,7 @@ impl Disks {
             }
             progress.pending.is_some()
         });
-        for ReadInFlight { id, job, logs } in reads {
+        for ReadInFlight { id, job, logs, .. } in reads {
             let logs = logs.into_iter().filter_map(|log| Some((log, progress_of(log)?.log_dir))).collect();
             self.reads.entry(id).or_insert(PendingRead { job, logs, since: sample.number });
         }

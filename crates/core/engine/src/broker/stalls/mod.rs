@@ -158,6 +158,10 @@ impl Stalls {
         // A truncation that has failed on a full disk stays pending between its retries.
         let awaits_space = |it: &DiskProgress| it.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
         let progress_of = |log| disk_progress(shared.replicas.get(log)?, shared).filter(|it| !awaits_space(it));
+        // A follower cannot send its next request while this broker's disk holds up the previous one.
+        for follower in reads.iter().filter_map(|read| read.follower) {
+            self.followers.end_silence(follower);
+        }
         self.disks.sample(sample, progress_of, reads);
         self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
         let exclusions = self.sample_followers(sample, shared, cx);

@@ -21,9 +21,9 @@ impl Fetches {
             let Some(read) = &fetch.read else { continue };
             let found = read.slots.iter().filter_map(|index| fetch.slots[*index].lookup.as_ref().ok());
             let logs = found.map(|found| found.log).collect();
-            let job =
-                if fetch.requester.follower.is_some() { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
-            reads.push(ReadInFlight { id: ReadId::Fetch(read.ticket), job, logs });
+            let follower = fetch.requester.follower.map(|it| it.node);
+            let job = if follower.is_some() { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
+            reads.push(ReadInFlight { id: ReadId::Fetch(read.ticket), job, logs, follower });
         }
         reads
     }

@@ -309,6 +309,19 @@ fn the_last_replicas_stay_in_the_isr_although_they_hang() {
 }
 
 #[test]
+fn followers_that_wait_for_hung_reads_do_not_make_their_leader_unreachable() {
+    let mut sim = Simulation::quiet();
+    let [_, at] = sim.controller_and_other();
+    // A handover would end their wait.
+    sim.set_config(at, ConfigResource::cluster(), "ottla.stall.failover.enable", "false");
+    sim.create_liveness_topic();
+    sim.machines[at].stall_disk(sim.now, DiskStall { calls: Calls::Reads, ..HANG });
+    sim.keep_writing(15 * SECOND_US);
+    assert!(sim.reports(at, StallKind::HungLogDir));
+    assert!(!sim.reports(at, StallKind::Unreachable));
+}
+
+#[test]
 fn a_disk_that_hangs_again_and_again_leads_less_and_less_often() {
     let mut sim = Simulation::quiet();
     sim.create_liveness_topic();
