@@ -9,6 +9,7 @@ mod health;
 mod idle_followers;
 mod list_offsets;
 mod log_start;
+mod probes;
 mod stalled_partitions;
 mod throttles;
 

@@ -54,6 +54,8 @@ const INITIAL_BACKOFF_MS: i64 = 20;
 /// The index of the fetcher that has no partitions and only queries log start offsets. It has its own connection, so
 /// that the queries do not delay replication.
 const LOG_START_FETCHER: u32 = u32::MAX;
+/// The index of the fetcher that probes a broker with withdrawn replicas, whenever it has nothing to fetch.
+const PROBING_FETCHER: u32 = 0;
 
 /// Exponential backoff for a fetcher or one of its partitions.
 #[derive(Debug, Default)]
@@ -174,6 +176,26 @@ impl Fetchers {
         }
     }
 
+    /// Starts to probe the other brokers that have withdrawn from a partition.
+    pub(super) fn probe_withdrawn_replicas(&mut self, log: LogId, shared: &Shared, cx: &Context<'_>) {
+        let Some(partition) = cx.image.partition(log) else { return };
+        for node in partition.replicas.iter().copied() {
+            if partition.is_lost(node) && node != cx.config.node_id && !shared.is_stopping() {
+                let id = FetcherId { leader: node, index: PROBING_FETCHER };
+                self.by_id.entry(id).or_default().probes.on_withdrawn(log);
+                self.due.insert(id);
+            }
+        }
+    }
+
+    /// Resumes the probes of a broker that may have been unfenced.
+    pub(super) fn on_broker_changed(&mut self, node: NodeId) {
+        let id = FetcherId { leader: node, index: PROBING_FETCHER };
+        if self.by_id.get(&id).is_some_and(|fetcher| fetcher.partitions.is_empty()) {
+            self.due.insert(id);
+        }
+    }
+
     /// Backs off fetching one partition.
     pub(super) fn back_off(&mut self, log: LogId, now: Mono, max_backoff_ms: i64) {
         let fetcher = self.followed.get(&log).and_then(|id| self.by_id.get_mut(id));
@@ -239,9 +261,13 @@ impl Fetchers {
         let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
         while fetcher.queries.pop_if(|query| shared.replicas.get(query.log).is_none()).is_some() {}
         let may_probe = cx.config.replication.has_stall_failover;
-        let must_probe_link = may_probe && fetcher.probes.is_link_in_doubt() && cx.image.is_active(id.leader);
+        let awaits_return = fetcher.probes.awaits_return(id.leader, cx.image);
+        let may_be_missed = awaits_return || fetcher.probes.is_link_in_doubt();
+        let must_probe_link = may_probe && may_be_missed && cx.image.is_active(id.leader);
         if fetcher.partitions.is_empty() && fetcher.queries.is_empty() && !must_probe_link {
-            by_id.remove(&id);
+            if !awaits_return {
+                by_id.remove(&id);
+            }
             return;
         }
         let backoff = fetcher.backoff.until;

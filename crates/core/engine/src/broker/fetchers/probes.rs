@@ -3,13 +3,19 @@
 //! A leader whose followers all fall silent concludes that it is unreachable, and hands its partitions over. So a
 //! follower whose disk hangs must not fall silent. And after a handover, only probes tell the former leader that it is
 //! reachable again. A probe is a Fetch request without partitions.
+//!
+//! A follower probes until one probe succeeds, and also for as long as the other broker has a withdrawn replica. A
+//! broker with outdated metadata misses followers that have moved on to its successor, and that have seen no failure.
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{BrokerEpoch, NodeId};
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::fetch_request::ReplicaState;
 use ottla_protocol::messages::{FetchRequest, RequestBody};
 
 use crate::context::{Context, Timer};
 use crate::interface::peer::FetcherId;
+use crate::metadata::Image;
 use crate::primitives::time::Mono;
 
 /// The probes of one fetcher.
@@ -19,6 +25,8 @@ pub(super) struct Probes {
     sent_at: Mono,
     /// Whether that request has failed, or has taken so long that the leader has missed this follower.
     is_link_in_doubt: bool,
+    /// The partitions from which the other broker has withdrawn. It may have returned to some of them.
+    withdrawn: OrdSet<LogId>,
     /// When the first request was sent that has had no response since.
     unanswered_since: Option<Mono>,
     /// The deadline of the most recently set timer.
@@ -48,6 +56,21 @@ impl Probes {
 
     pub(super) const fn is_link_in_doubt(&self) -> bool {
         self.is_link_in_doubt
+    }
+
+    pub(super) fn on_withdrawn(&mut self, log: LogId) {
+        self.withdrawn.insert(log);
+    }
+
+    /// Returns whether the other broker, `node`, still has a withdrawn replica.
+    pub(super) fn awaits_return(&mut self, node: NodeId, image: &Image) -> bool {
+        while let Some(log) = self.withdrawn.first() {
+            if image.partition(*log).is_some_and(|partition| partition.is_lost(node)) {
+                return true;
+            }
+            self.withdrawn.pop_first();
+        }
+        false
     }
 
     /// Returns whether it is time for a probe. If not, makes sure that the fetcher is woken by then.

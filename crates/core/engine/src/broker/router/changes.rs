@@ -32,6 +32,7 @@ impl Broker {
             Change::PartitionChanged(hosted) => {
                 self.on_partition_changed(&hosted, cx);
                 self.exclude_withdrawn_followers(hosted.log, cx);
+                self.fetchers.probe_withdrawn_replicas(hosted.log, &self.shared, cx);
                 self.check_low_watermark(hosted.log, cx);
                 self.withdrawals().advance(hosted.log, cx);
                 self.reject_if_tiered(hosted.log, cx);
@@ -147,6 +148,7 @@ impl Broker {
     /// shutdown, or reported a failed log directory.
     fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.stalls.on_broker_changed(node, cx);
+        self.fetchers.on_broker_changed(node);
         let led: Vec<LogId> = self.shared.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
         for log in led {
             self.with_replica_metadata(log, cx, |replica, done, cx| {

@@ -113,7 +113,13 @@ fn invalid_proposal_fails_with_the_error_of_the_first_failed_check() {
 }
 
 /// Assigns a broker's replica to a log directory and returns the partition's error code.
-fn assign(cluster: &mut Cluster, broker: i32, topic_id: TopicId, log_dir: Uuid, partition_index: i32) -> i16 {
+pub(crate) fn assign(
+    cluster: &mut Cluster,
+    broker: i32,
+    topic_id: TopicId,
+    log_dir: Uuid,
+    partition_index: i32,
+) -> i16 {
     let partition = assign_replicas_to_dirs_request::PartitionData { partition_index, ..Default::default() };
     send_assignment(cluster, broker, topic_id, log_dir, partition)
 }
