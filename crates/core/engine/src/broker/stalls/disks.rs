@@ -15,6 +15,8 @@ use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInF
 
 /// A job that has waited for this many samples may turn out to hang.
 const SUSPECT_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;
+/// Multiplies all limits while the disks of the other nodes are saturated too.
+const SATURATION_FACTOR: u64 = 6;
 
 /// The jobs that compete for a disk in the same way. Reads from the page cache, for example, say nothing about writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +92,8 @@ pub(super) struct Disks {
     /// The last sample before a log was deleted. Deletions share their threads with opens.
     deleted_at: u64,
     hangs: OrdMap<Uuid, Hang>,
+    /// Whether the disks of the other nodes are saturated too.
+    pub(super) is_saturated: bool,
 }
 
 impl Disks {
@@ -200,7 +204,13 @@ impl Disks {
         }
         // Disks can fail together, and a follower reads from the second only after the first has been handed over.
         let has_other_hung = self.hangs.iter().any(|(other, hang)| *other != log_dir && hang.samples > 0);
-        let timeout_samples = if has_other_hung { SAMPLES_PER_TIMEOUT / 2 } else { SAMPLES_PER_TIMEOUT };
+        let timeout_samples = if self.is_saturated && !self.is_hung(log_dir) {
+            SATURATION_FACTOR * SAMPLES_PER_TIMEOUT
+        } else if has_other_hung {
+            SAMPLES_PER_TIMEOUT / 2
+        } else {
+            SAMPLES_PER_TIMEOUT
+        };
         now - since.max(completed_at) >= without_progress * timeout_samples
             || absolute.is_some_and(|timeouts| now - since >= timeouts * timeout_samples)
     }
@@ -212,6 +222,13 @@ impl Disks {
 
     pub(super) fn is_hung(&self, log_dir: Uuid) -> bool {
         self.hangs.get(&log_dir).is_some_and(|hang| hang.samples > 0)
+    }
+
+    /// Returns whether a partition's write has waited for a whole interval, in a log directory that does not hang.
+    pub(super) fn has_late_write(&self, now: u64) -> bool {
+        self.logs.values().any(|Watch { progress, since }| {
+            progress.pending == Some(PendingJob::Write) && *since < now && !self.is_hung(progress.log_dir)
+        })
     }
 
     /// Returns whether a log's job has waited for most of the stall timeout.

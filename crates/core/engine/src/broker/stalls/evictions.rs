@@ -45,17 +45,17 @@ impl Evictions {
     }
 
     /// Decides whether the broker is slow. `log_dir_of` returns `None` for an eviction that is over, or that has
-    /// another cause. A log that `may_hang` does not count yet, because a hung disk is no reason to give up the others.
+    /// another cause. One that `is_inconclusive` does not count yet.
     pub(super) fn sample(
         &mut self,
         sample: Sample,
         log_dir_of: impl Fn(LogId) -> Option<Uuid>,
-        may_hang: impl Fn(LogId) -> bool,
+        is_inconclusive: impl Fn(LogId) -> bool,
     ) {
         let mut evidence = Evidence::default();
         self.evicted_by.retain(|log, leader| {
             let Some(log_dir) = log_dir_of(*log) else { return false };
-            if !may_hang(*log) {
+            if !is_inconclusive(*log) {
                 evidence.leaders.insert(*leader);
                 evidence.log_dirs.insert(log_dir);
             }

@@ -44,6 +44,8 @@ pub(super) enum Symptom {
 #[derive(Debug, Default)]
 struct Follower {
     log_end_offset: Option<Offset>,
+    /// Whether it was late in the latest sample.
+    is_late: bool,
     /// The number of consecutive samples in which it was stalled.
     stalled_samples: u64,
     lateness: u64,
@@ -72,6 +74,7 @@ struct Brokers<'a> {
     fetched_at: &'a OrdMap<NodeId, u64>,
     /// The brokers that are held down in some partition.
     suspects: OrdMap<NodeId, Symptom>,
+    is_leader_saturated: bool,
 }
 
 /// The followers of the partitions that have recently had writes or exclusions.
@@ -85,6 +88,8 @@ pub(super) struct Followers {
     /// The brokers that cannot reach this one. It is empty unless there are at least two: the link to a single broker
     /// may as well have failed at that broker.
     disconnected: Vec<NodeId>,
+    /// Whether this broker's own disks are saturated.
+    pub(super) is_leader_saturated: bool,
 }
 
 impl Followers {
@@ -136,7 +141,12 @@ impl Followers {
         let mut exclusions = Vec::new();
         let mut stalled = OrdSet::new();
         let suspects = self.held_down(sample);
-        let brokers = Brokers { silent_since: &self.silent_since, fetched_at: &self.fetched_at, suspects };
+        let brokers = Brokers {
+            silent_since: &self.silent_since,
+            fetched_at: &self.fetched_at,
+            suspects,
+            is_leader_saturated: self.is_leader_saturated,
+        };
         self.partitions.retain(|log, partition| {
             let Some((progress, is_leader_working)) = progress_of(*log) else { return false };
             partition.measure(&progress, sample);
@@ -168,6 +178,18 @@ impl Followers {
         exclusions
     }
 
+    /// Returns whether most of the followers' brokers are late for reasons of their own: they keep sending requests,
+    /// and are not `waiting` for a read on this broker.
+    pub(super) fn are_most_late(&self, sample: Sample, waiting: &[NodeId]) -> bool {
+        let mut brokers = OrdMap::<NodeId, bool>::new();
+        for (node, it) in self.partitions.values().flat_map(|partition| &partition.followers) {
+            let has_fetched =
+                self.fetched_at.get(node).is_some_and(|at| sample.number - at < it.stalled_samples.max(1));
+            *brokers.entry(*node).or_default() |= it.is_late && has_fetched && !waiting.contains(node);
+        }
+        2 * brokers.values().filter(|is_late| **is_late).count() > brokers.len()
+    }
+
     /// Returns the brokers that lack records, and have sent no request for the stall timeout.
     pub(super) fn silent(&self, sample: Sample) -> Vec<NodeId> {
         let silent = self.silent_since.iter().filter(|(_, since)| sample.number - **since >= SAMPLES_PER_TIMEOUT);
@@ -193,9 +215,10 @@ impl Partition {
         let mut previous = core::mem::take(&mut self.followers);
         for it in &progress.followers {
             let mut follower = previous.remove(&it.node).unwrap_or_default();
+            // A follower that has not fetched in this leader epoch has at least the committed records.
+            let is_late = it.log_end_offset.unwrap_or(progress.high_watermark) < target;
+            follower.is_late = is_late;
             if it.is_in_sync || follower.hold_down.is_running(sample.now) {
-                // A follower that has not fetched in this leader epoch has at least the committed records.
-                let is_late = it.log_end_offset.unwrap_or(progress.high_watermark) < target;
                 let is_stalled = is_late && it.log_end_offset == follower.log_end_offset;
                 follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
                 follower.lateness = if is_late {
@@ -214,13 +237,16 @@ impl Partition {
 
     /// Starts or extends the hold-down of each follower that is at fault.
     fn judge(&mut self, progress: &ReplicationProgress, brokers: &Brokers<'_>, sample: Sample) {
-        let Brokers { silent_since, fetched_at, suspects } = brokers;
+        let Brokers { silent_since, fetched_at, suspects, is_leader_saturated } = brokers;
         for it in &progress.followers {
             let others = || progress.in_sync().filter(|node| *node != it.node).map(|node| &self.followers[&node]);
             let follower = &self.followers[&it.node];
             // A follower whose disk hangs sends a probe every half stall timeout.
             let silent_samples = silent_since.get(&it.node).map_or(0, |since| sample.number - since);
             let is_silent = silent_samples > CONNECTED_SAMPLES;
+            if *is_leader_saturated && !is_silent {
+                continue;
+            }
             // If the link is broken both ways, only the broker with the lower id must evict the other.
             let delay_samples = if is_silent && it.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
             let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT + delay_samples;

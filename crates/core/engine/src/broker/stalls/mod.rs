@@ -12,7 +12,7 @@
 //! | this broker is isolated | a follower is silent, and so is the controller | its leaders send their clients away |
 //!
 //! Only a partition's leader acts, so two brokers cannot both take a replica out of the same ISR. Each action lasts
-//! until a [`hold_down`] timer has expired.
+//! until a [`hold_down`] timer has expired. [`saturation`] keeps nodes that are all slow from blaming each other.
 
 mod disks;
 mod evictions;
@@ -21,6 +21,7 @@ mod followers;
 mod hold_down;
 mod links;
 mod sample;
+mod saturation;
 
 use alloc::vec::Vec;
 
@@ -44,6 +45,7 @@ use followers::Followers;
 use hold_down::HoldDown;
 use links::BrokenLink;
 use sample::{SAMPLES_PER_TIMEOUT, Sample};
+use saturation::Saturation;
 
 /// What a sample calls for.
 #[derive(Debug)]
@@ -62,11 +64,13 @@ pub(super) struct Verdict {
 pub(super) struct Stalls {
     /// The number of the next sample.
     next: u64,
-    is_scheduled: bool,
+    /// When that sample is due, if it is scheduled.
+    due_at: Option<Mono>,
     disks: Disks,
     followers: Followers,
     evictions: Evictions,
     link: BrokenLink,
+    saturation: Saturation,
     /// The brokers that could not reach this one when it was last unreachable, and the hold-down since then.
     unreachable: (Vec<NodeId>, HoldDown),
     /// Whether the latest sample had [`Verdict::lost_followers`].
@@ -131,14 +135,16 @@ impl Stalls {
 
     /// Schedules the next sample if there is anything to watch. `has_reads` tells whether a read is in flight.
     pub(super) fn schedule(&mut self, has_reads: bool, cx: &mut Context<'_>) {
-        if self.is_scheduled {
+        if self.due_at.is_some() {
             return;
         }
-        let is_idle = self.disks.is_idle() && self.followers.is_idle() && self.evictions.is_idle();
+        let is_idle =
+            self.disks.is_idle() && self.followers.is_idle() && self.evictions.is_idle() && self.saturation.is_idle();
         if has_reads || !is_idle || self.has_lost_followers || !self.findings.is_empty() {
-            self.is_scheduled = true;
             let interval_ms = sample::interval_ms(cx.config.replication.stall_timeout_ms);
-            cx.timers.set(cx.now.mono.plus_ms(interval_ms), Timer::Stalls);
+            let due_at = cx.now.mono.plus_ms(interval_ms);
+            self.due_at = Some(due_at);
+            cx.timers.set(due_at, Timer::Stalls);
         }
     }
 
@@ -154,17 +160,23 @@ impl Stalls {
         let timeout_ms = cx.config.replication.stall_timeout_ms;
         let sample = Sample { number: self.next, now: cx.now.mono, timeout_ms };
         self.next += 1;
-        self.is_scheduled = false;
+        let was_paused = self.due_at.take().is_some_and(|at| at.plus_ms(sample::interval_ms(timeout_ms)) < sample.now);
         // A truncation that has failed on a full disk stays pending between its retries.
         let awaits_space = |it: &DiskProgress| it.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
         let progress_of = |log| disk_progress(shared.replicas.get(log)?, shared).filter(|it| !awaits_space(it));
         // A follower cannot send its next request while this broker's disk holds up the previous one.
-        for follower in reads.iter().filter_map(|read| read.follower) {
-            self.followers.end_silence(follower);
+        let waiting = Vec::from_iter(reads.iter().filter_map(|read| read.follower));
+        for follower in &waiting {
+            self.followers.end_silence(*follower);
         }
         self.disks.sample(sample, progress_of, reads);
         self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
         let exclusions = self.sample_followers(sample, shared, cx);
+        // A node that gets no CPU makes its followers late too.
+        let are_followers_late = !was_paused && self.followers.are_most_late(sample, &waiting);
+        self.saturation.sample(self.disks.has_late_write(sample.number), are_followers_late);
+        self.disks.is_saturated = self.saturation.is_shared();
+        self.followers.is_leader_saturated = self.saturation.is_local();
         self.sample_evictions(sample, shared, cx);
         let is_cut_off =
             |leader: &NodeId| fetchers.has_lost_contact(*leader, cx) && !evicts_others(*leader, shared, cx);
@@ -209,7 +221,9 @@ impl Stalls {
             let is_behind = partition.leader.is_some() && !partition.isr.contains(&node) && !partition.is_lost(node);
             (is_behind && !has_hung && cx.image.is_active(node)).then_some(log_dir)
         };
-        self.evictions.sample(sample, log_dir_of, |log| self.disks.may_hang(log, sample.number));
+        // A hung disk is no reason to give up the other disks.
+        let is_inconclusive = |log| self.disks.may_hang(log, sample.number) || self.saturation.is_shared();
+        self.evictions.sample(sample, log_dir_of, is_inconclusive);
     }
 
     /// Lists everything that is held down.

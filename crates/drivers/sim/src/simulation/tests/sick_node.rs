@@ -284,15 +284,18 @@ fn a_slow_leader_takes_back_the_follower_that_it_has_blamed_and_hands_over() {
 
 #[test]
 fn nothing_moves_if_all_disks_are_slow() {
-    let mut sim = Simulation::quiet();
-    sim.create_liveness_topic();
-    let before = sim.leader_epochs();
-    for (machine, period_us) in sim.machines.iter_mut().zip([900_000, 1_000_000, 1_100_000]) {
-        machine.stall_disk(sim.now, DiskStall { period_us: Some(period_us), ..HANG });
+    // On a saturated disk, a single flush can outlast the stall timeout.
+    for (calls, period_us) in [(Calls::All, SECOND_US), (Calls::Flushes, 7 * SECOND_US)] {
+        let mut sim = Simulation::quiet();
+        sim.create_liveness_topic();
+        let before = sim.leader_epochs();
+        for (machine, percent) in sim.machines.iter_mut().zip([90, 100, 110]) {
+            machine.stall_disk(sim.now, DiskStall { calls, period_us: Some(period_us * percent / 100), ..HANG });
+        }
+        sim.keep_writing(90 * SECOND_US);
+        assert_eq!(sim.leader_epochs(), before, "{calls:?}");
+        assert!(sim.metadata.partitions().all(|(.., partition)| partition.isr.len() == 3), "{calls:?}");
     }
-    sim.keep_writing(90 * SECOND_US);
-    assert_eq!(sim.leader_epochs(), before);
-    assert!(sim.metadata.partitions().all(|(.., partition)| partition.isr.len() == 3));
 }
 
 #[test]

@@ -1,0 +1,44 @@
+//! Tells saturated disks from a sick node.
+//!
+//! If clients write more than the disks can take, a single flush can outlast the stall timeout, on any node in turn.
+//! One sick node leaves the others fast, so what shows saturation is that several nodes are late at the same time.
+
+use super::sample::SAMPLES_PER_TIMEOUT;
+
+/// How many of the samples of a window must have the evidence. A single pause of a disk is not enough.
+const MIN_SAMPLES: u32 = 3;
+
+/// The evidence of the recent samples, one bit each, with the latest in the lowest bit.
+#[derive(Debug, Default)]
+pub(super) struct Saturation {
+    /// A disk job of this node was late.
+    local: u64,
+    /// So were most of its followers.
+    shared: u64,
+}
+
+impl Saturation {
+    /// This window is short, because it delays the reaction to a single sick follower.
+    const LOCAL_WINDOW: u64 = (1 << SAMPLES_PER_TIMEOUT) - 1;
+    /// This one is long, because the followers catch up while this node waits for its own disk.
+    const SHARED_WINDOW: u64 = (1 << (6 * SAMPLES_PER_TIMEOUT)) - 1;
+
+    pub(super) const fn is_idle(&self) -> bool {
+        self.local == 0 && self.shared == 0
+    }
+
+    pub(super) fn sample(&mut self, is_disk_late: bool, are_followers_late: bool) {
+        self.local = ((self.local << 1) | u64::from(is_disk_late)) & Self::LOCAL_WINDOW;
+        self.shared = ((self.shared << 1) | u64::from(is_disk_late && are_followers_late)) & Self::SHARED_WINDOW;
+    }
+
+    /// Returns whether this node's disks are too busy for it to blame a follower for being late.
+    pub(super) const fn is_local(&self) -> bool {
+        self.local.count_ones() >= MIN_SAMPLES || self.is_shared()
+    }
+
+    /// Returns whether its followers are as busy, so that none of them would be a better leader.
+    pub(super) const fn is_shared(&self) -> bool {
+        self.shared.count_ones() >= MIN_SAMPLES
+    }
+}
