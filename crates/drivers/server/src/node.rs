@@ -458,13 +458,12 @@ fn limits(config: &NodeConfig, shares: Shares) -> Limits {
     let receive_buffer_bytes =
         if is_configured(config, "socket.receive.buffer.bytes") { config.socket_receive_buffer_bytes } else { None };
     Limits {
-        max_frame_bytes: config.socket_request_max_bytes as usize,
-        max_memory_bytes: config.request_memory_max_bytes,
+        max_frame_bytes: config.memory.frame_bytes as usize,
+        max_memory_bytes: config.memory.requests_bytes,
         max_idle: config
             .connections_max_idle_ms
             .map_or(NO_IDLE_TIMEOUT, |ms| Duration::from_millis(ms).min(NO_IDLE_TIMEOUT)),
-        max_unauthenticated_frame_bytes: config.security.sasl_max_receive_bytes.min(config.socket_request_max_bytes)
-            as usize,
+        max_unauthenticated_frame_bytes: config.security.sasl_max_receive_bytes.min(config.memory.frame_bytes) as usize,
         authentication_timeout_ms: config.security.authentication_timeout_ms,
         max_page_partitions: config.max_request_partition_size_limit,
         client_descriptors: shares.client_connections,

@@ -1,6 +1,7 @@
 //! Socket, memory and process calls that differ between operating systems: a Linux implementation and a portable
 //! fallback.
 
+use std::path::Path;
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
@@ -27,6 +28,45 @@ pub(crate) fn open_descriptors() -> Option<usize> {
     let path = if cfg!(target_os = "linux") { "/proc/self/fd" } else { "/dev/fd" };
     // Subtract the descriptor that is used to read the directory.
     std::fs::read_dir(path).ok()?.count().checked_sub(1)
+}
+
+/// Returns the memory that this process may use, in bytes: the machine's, or the limit of its cgroup if that is lower.
+pub(crate) fn available_memory_bytes() -> Option<u64> {
+    let cgroup_bytes = cgroup_limit_bytes(|path| std::fs::read_to_string(path).ok());
+    [physical_memory_bytes(), cgroup_bytes].into_iter().flatten().min()
+}
+
+#[allow(unsafe_code, reason = "rustix has no portable call for the size of memory")]
+fn physical_memory_bytes() -> Option<u64> {
+    // SAFETY: `sysconf` takes no pointers, and returns -1 for a name that it does not support.
+    let sysconf = |name| u64::try_from(unsafe { libc::sysconf(name) }).ok();
+    sysconf(libc::_SC_PHYS_PAGES)?.checked_mul(sysconf(libc::_SC_PAGESIZE)?)
+}
+
+/// Returns the lowest memory limit of this process's cgroup and its ancestors, with cgroups v1 or v2.
+///
+/// A container may see the host's path of its cgroup, while that cgroup is mounted as the root. The root is the last
+/// ancestor, so its limit is found too.
+fn cgroup_limit_bytes(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+    let mut limits = Vec::<u64>::new();
+    for line in read(Path::new("/proc/self/cgroup"))?.lines() {
+        let (mount, cgroup, file) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+            [_, "", cgroup] => ("/sys/fs/cgroup", cgroup, "memory.max"),
+            [_, controllers, cgroup] if controllers.split(',').any(|it| it == "memory") => {
+                ("/sys/fs/cgroup/memory", cgroup, "memory.limit_in_bytes")
+            }
+            _ => continue,
+        };
+        for ancestor in Path::new(cgroup.trim_start_matches('/')).ancestors() {
+            // Without a limit, the file is missing or contains `max`.
+            if let Some(text) = read(&Path::new(mount).join(ancestor).join(file))
+                && let Ok(limit) = text.trim().parse()
+            {
+                limits.push(limit);
+            }
+        }
+    }
+    limits.into_iter().min()
 }
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
@@ -122,6 +162,24 @@ mod tests {
 
     use super::portable;
     use crate::platform;
+
+    #[test]
+    fn memory_limit_is_the_lowest_of_the_cgroup_and_its_ancestors() {
+        let limit = |cgroups: &str| {
+            let files = [
+                ("/proc/self/cgroup", cgroups),
+                ("/sys/fs/cgroup/pods/memory.max", "900\n"),
+                ("/sys/fs/cgroup/pods/a/memory.max", "max\n"),
+                ("/sys/fs/cgroup/pods/b:1/memory.max", "200\n"),
+                ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "500\n"),
+            ];
+            platform::cgroup_limit_bytes(|path| files.iter().find(|it| path.as_os_str() == it.0).map(|it| it.1.into()))
+        };
+        assert_eq!(limit("0::/pods/a\n"), Some(900));
+        assert_eq!(limit("0::/pods/b:1\n"), Some(200));
+        assert_eq!(limit("5:cpu:/pods/b:1\n4:memory:/docker/unmounted\n0::/\n"), Some(500));
+        assert_eq!(limit("0::/\n"), None);
+    }
 
     #[test]
     fn buffers_arrive_in_order_and_a_closed_peer_is_an_error() {

@@ -86,11 +86,11 @@ impl NodeConfig {
         changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms("consumer");
         changed.groups.streams.common.assignment_interval_ms = reader.assignment_interval_ms("streams");
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
-        changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();
         changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");
         changed.log_cleaner_threads = reader.unsigned("log.cleaner.threads");
         changed.log_scrub_bytes_per_second = reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs();
         changed.log_scrub_interval_ms = reader.integer("ottla.log.scrub.interval.ms");
+        changed.memory = reader.memory(self.memory.available_bytes);
         changed.producer_id_expiration_ms = reader.integer("producer.id.expiration.ms");
         changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
         changed.replication.has_stall_failover = reader.boolean("ottla.stall.failover.enable");

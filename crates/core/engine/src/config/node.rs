@@ -19,6 +19,7 @@ use super::groups::{GroupsConfig, codec};
 use super::key::Status;
 use super::layers::{ConfigMap, Layers, Properties};
 use super::listener::{self, Listener, controller_names};
+use super::memory::{MemoryConfig, SIMULATED_MEMORY_BYTES};
 use super::reader::Reader;
 use super::registry::RegistryConfig;
 use super::remote_storage::{RemoteStorageConfig, is_plugin_property};
@@ -156,8 +157,6 @@ pub struct NodeConfig {
     pub delete_topic_enable: bool,
     /// `ottla.delete.internal.topic.enable`.
     pub delete_internal_topic_enable: bool,
-    /// `socket.request.max.bytes`.
-    pub socket_request_max_bytes: u32,
     /// `socket.send.buffer.bytes`. `None` uses the OS default.
     pub socket_send_buffer_bytes: Option<u32>,
     /// `socket.receive.buffer.bytes`. `None` uses the OS default.
@@ -168,8 +167,8 @@ pub struct NodeConfig {
     pub connection_limits: ConnectionLimits,
     /// `connections.max.idle.ms`. `None` means no limit.
     pub connections_max_idle_ms: Option<u64>,
-    /// `ottla.request.memory.max.bytes`, or `queued.max.request.bytes` if that is smaller and positive.
-    pub request_memory_max_bytes: u64,
+    /// The memory limit and its budgets.
+    pub memory: MemoryConfig,
     /// `ottla.http.listener`, host and port.
     pub http_listener: Option<(String, u16)>,
     /// `ottla.http.allowed.hosts`.
@@ -198,8 +197,6 @@ pub struct NodeConfig {
     pub log_cleaner_io_max_bytes_per_second: f64,
     /// `log.cleaner.backoff.ms`.
     pub log_cleaner_backoff_ms: i64,
-    /// `log.cleaner.dedupe.buffer.size`, in bytes, shared by all cleaner threads.
-    pub log_cleaner_dedupe_buffer_size: u64,
     /// Group coordinator settings.
     pub groups: GroupsConfig,
     /// The settings with which the broker delivers records to share groups.
@@ -301,13 +298,12 @@ impl NodeConfig {
             auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
             delete_topic_enable: reader.boolean("delete.topic.enable"),
             delete_internal_topic_enable: reader.boolean("ottla.delete.internal.topic.enable"),
-            socket_request_max_bytes: reader.unsigned("socket.request.max.bytes"),
             socket_send_buffer_bytes: u32::try_from(reader.integer("socket.send.buffer.bytes")).ok(),
             socket_receive_buffer_bytes: u32::try_from(reader.integer("socket.receive.buffer.bytes")).ok(),
             socket_listen_backlog_size: reader.unsigned("socket.listen.backlog.size"),
             connection_limits,
             connections_max_idle_ms: u64::try_from(reader.integer("connections.max.idle.ms")).ok(),
-            request_memory_max_bytes: reader.request_memory_max_bytes(),
+            memory: reader.memory(SIMULATED_MEMORY_BYTES),
             http_listener,
             http_allowed_hosts,
             metrics_max_series: reader.unsigned("ottla.metrics.max.series"),
@@ -322,7 +318,6 @@ impl NodeConfig {
             log_scrub_bytes_per_second: reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs(),
             log_scrub_interval_ms: reader.integer("ottla.log.scrub.interval.ms"),
             log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
-            log_cleaner_dedupe_buffer_size: reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs(),
             groups: reader.groups(),
             share_partitions: reader.share_partitions(),
             transactions: reader.transactions(),
@@ -332,6 +327,13 @@ impl NodeConfig {
             security,
             properties,
         })
+    }
+
+    /// Derives the memory budgets from the bytes that the container or the machine has for this node.
+    pub fn set_available_memory(&mut self, available_bytes: u64) {
+        let none = ConfigMap::new();
+        let reader = Reader { layers: Layers { broker: &none, cluster: &none, properties: &self.properties } };
+        self.memory = reader.memory(available_bytes);
     }
 
     /// Returns the name of the listener through which this node connects to controllers.
@@ -453,12 +455,6 @@ impl Reader<'_> {
             offsets_topic_segment_bytes: self.unsigned("offsets.topic.segment.bytes"),
             offsets_topic_compression: codec(self.integer("offsets.topic.compression.codec")),
         }
-    }
-
-    fn request_memory_max_bytes(&self) -> u64 {
-        let own = self.integer("ottla.request.memory.max.bytes").unsigned_abs();
-        let queued_max = self.integer("queued.max.request.bytes");
-        if queued_max > 0 { own.min(queued_max.unsigned_abs()) } else { own }
     }
 
     fn http_allowed_hosts(&self) -> Result<Vec<String>, ConfigError> {

@@ -53,8 +53,6 @@ pub struct RemoteStorageConfig {
     pub store: Option<Store>,
     /// `rsm.config.chunk.size`.
     pub chunk_bytes: u32,
-    /// `ottla.remote.storage.cache.bytes`.
-    pub cache_bytes: u64,
     /// `ottla.remote.storage.read.only`.
     pub is_read_only: bool,
     /// `ottla.backup.interval.ms`, or `None` if there are no backups.
@@ -128,7 +126,6 @@ impl Reader<'_> {
         RemoteStorageConfig {
             store,
             chunk_bytes: self.unsigned("rsm.config.chunk.size"),
-            cache_bytes: self.integer("ottla.remote.storage.cache.bytes").unsigned_abs(),
             is_read_only: self.boolean(REMOTE_STORAGE_READ_ONLY),
             backup_interval_ms: (backup_interval_ms > 0).then_some(backup_interval_ms),
             backup_retention_ms: self.integer(BACKUP_RETENTION),

@@ -187,7 +187,7 @@ fn default_node_listens_on_localhost_9092() {
     assert_eq!((node.listeners[0].name.as_str(), node.listeners[0].port), ("PLAINTEXT", 9092));
     assert_eq!(node.listeners[0].host, "localhost");
     assert_eq!(node.http_listener, Some(("localhost".to_owned(), 9080)));
-    assert_eq!(node.socket_request_max_bytes, 104_857_600);
+    assert_eq!(node.memory.frame_bytes, 104_857_600);
     assert_eq!(node.connections_max_idle_ms, Some(600_000));
     assert_eq!(node.metadata_log.max_record_bytes_between_snapshots, 20_971_520);
     assert_eq!(node.log_dirs, ["/tmp/kafka-logs"]);
@@ -241,8 +241,8 @@ fn extreme_values_are_clamped_or_replaced_by_the_default() {
     let node = |name, value| NodeConfig::from_properties(properties(&[(name, value)])).unwrap();
     assert_eq!(node("default.replication.factor", "40000").default_replication_factor, i16::MAX);
     for unlimited in ["0", "-1"] {
-        let limit = node("queued.max.request.bytes", unlimited).request_memory_max_bytes;
-        assert_eq!(limit, NodeConfig::default().request_memory_max_bytes);
+        let limit = node("queued.max.request.bytes", unlimited).memory.requests_bytes;
+        assert_eq!(limit, NodeConfig::default().memory.requests_bytes);
     }
 }
 
@@ -289,4 +289,19 @@ fn only_unimplemented_replica_selectors_cause_a_warning() {
     let warnings =
         |class: &str| check_properties(&[("replica.selector.class".into(), class.into())].into()).warnings.len();
     assert_eq!(["", value::RACK_AWARE, "com.example.Selector"].map(warnings), [0, 0, 1]);
+}
+
+#[test]
+fn memory_budgets_follow_the_limit_unless_they_are_set() {
+    let budgets_mib = |available_mib: u64, pairs: &[(&str, &str)]| {
+        let properties = pairs.iter().map(|(key, value)| ((*key).into(), (*value).into()));
+        let mut node = NodeConfig::from_properties(properties.collect()).unwrap();
+        node.set_available_memory(available_mib << 20);
+        let it = node.memory;
+        [it.requests_bytes, it.frame_bytes.into(), it.dedupe_buffer_bytes, it.remote_cache_bytes].map(|it| it >> 20)
+    };
+    assert_eq!(budgets_mib(65_536, &[]), [256, 100, 128, 256]);
+    assert_eq!(budgets_mib(256, &[]), [32, 16, 8, 16]);
+    assert_eq!(budgets_mib(65_536, &[("ottla.memory.max.bytes", "268435456")]), [32, 16, 8, 16]);
+    assert_eq!(budgets_mib(256, &[("socket.request.max.bytes", "104857600")]), [32, 100, 8, 16]);
 }

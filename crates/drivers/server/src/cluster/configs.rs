@@ -68,6 +68,7 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
             }
         }
         let mut config = resolve(&node_sources)?.node;
+        config.set_available_memory(config.memory.available_bytes / u64::from(count));
         if let Some((_, port)) = &mut config.registry.listener
             && index > 0
             && !first.registry.is_listener_explicit

@@ -1,10 +1,11 @@
 //! Resolves the merged configuration sources into a node's settings.
 
 use ottla_engine::config::{
-    ConfigError, NodeConfig, Properties, broker, broker_synonym, check_properties, names, unprefixed,
+    ConfigError, MEMORY_MAX_BYTES, NodeConfig, Properties, broker, broker_synonym, check_properties, names, unprefixed,
 };
 
 use super::{Sources, jaas, nearest, providers};
+use crate::platform;
 
 /// A node's validated configuration, with warnings for the operator.
 #[derive(Debug, Clone)]
@@ -42,7 +43,20 @@ pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
         return Err(sources.tls_errors.clone());
     }
     warnings.extend(jaas::apply_file(&mut node, &sources.system_properties.0).map_err(|error| describe(&[error]))?);
+    warnings.extend(apply_available_memory(&mut node));
     Ok(Settings { node, warnings })
+}
+
+/// Fits the memory budgets to the container or the machine. Returns a warning if they may not fit.
+fn apply_available_memory(node: &mut NodeConfig) -> Option<String> {
+    let Some(available_bytes) = platform::available_memory_bytes() else {
+        return Some(format!("the size of this machine's memory is unknown; make sure that {MEMORY_MAX_BYTES} is set"));
+    };
+    node.set_available_memory(available_bytes);
+    if node.memory.max_bytes <= available_bytes {
+        return None;
+    }
+    Some(format!("{MEMORY_MAX_BYTES} exceeds the {available_bytes} bytes of this container or machine; lower it"))
 }
 
 /// Formats an error as `server.properties line 3: log.retention.ms: 'soon' is not a number`, with a suggestion if the
@@ -100,6 +114,16 @@ mod tests {
         }
         let warnings = resolve(&sources_from(&[("retension.ms", "5")])).unwrap().warnings;
         assert!(warnings[0].ends_with("(did you mean log.retention.ms?)"), "{warnings:?}");
+    }
+
+    #[test]
+    fn memory_limit_defaults_to_the_available_memory_and_warns_above_it() {
+        assert_eq!(
+            Some(resolve(&Sources::default()).unwrap().node.memory.max_bytes),
+            platform::available_memory_bytes()
+        );
+        let settings = resolve(&sources_from(&[(MEMORY_MAX_BYTES, &i64::MAX.to_string())])).unwrap();
+        assert!(settings.warnings[0].starts_with("ottla.memory.max.bytes exceeds"), "{:?}", settings.warnings);
     }
 
     #[test]

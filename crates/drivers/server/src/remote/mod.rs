@@ -50,7 +50,7 @@ impl Remote {
             cluster_id: logs.cluster_id().to_owned(),
             node_id: config.node_id,
             chunk_bytes: config.remote_storage.chunk_bytes,
-            cache_bytes: config.remote_storage.cache_bytes,
+            cache_bytes: config.memory.remote_cache_bytes,
         };
         Ok(Self { storage: RemoteStorage::new(config, bucket, Arc::new(Threads(runtime.clone())), logs), runtime })
     }

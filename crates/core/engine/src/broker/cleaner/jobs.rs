@@ -50,7 +50,7 @@ impl Cleaner {
         while let Some(log) = self.begin(threads as usize) {
             let replica = shared.replicas.get(log);
             if replica.is_some_and(|replica| replica.is_online() && replica.config.log.cleanup_policy.compact) {
-                let dedupe_buffer_bytes = cx.config.log_cleaner_dedupe_buffer_size / u64::from(threads.max(1));
+                let dedupe_buffer_bytes = cx.config.memory.dedupe_buffer_bytes / u64::from(threads.max(1));
                 let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes };
                 cx.effects.push(Effect::Disk(DiskJob::Clean(job)));
             } else {

@@ -321,7 +321,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(0),
         ClusterWide,
         Supported,
-        "Memory in bytes for the key-to-offset maps used in compaction, divided evenly among log.cleaner.threads.",
+        "Memory in bytes for the key-to-offset maps used in compaction, divided evenly among log.cleaner.threads. If \
+         unset, at most 1/32 of ottla.memory.max.bytes.",
     ),
     key(
         "log.cleaner.io.buffer.size",

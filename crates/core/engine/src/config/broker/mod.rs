@@ -6,6 +6,7 @@ mod controller;
 mod general;
 mod groups;
 mod log;
+mod memory;
 mod metrics;
 mod network;
 mod ottla;
@@ -46,6 +47,7 @@ const TABLES: &[&[ConfigKey]] = &[
     metrics::KEYS,
     security::KEYS,
     ottla::KEYS,
+    memory::KEYS,
 ];
 
 /// Kafka properties that do not apply to Ottla: Java classes, metrics reporters, and the tuning of tiered storage,

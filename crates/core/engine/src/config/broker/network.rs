@@ -85,7 +85,7 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "Maximum size of a single request frame.",
+        "Maximum size of a single request frame. If unset, at most 1/16 of ottla.memory.max.bytes.",
     ),
     key(
         "socket.send.buffer.bytes",

@@ -230,16 +230,6 @@ pub(super) const KEYS: &[Row] = &[
          controller sets this to false when an operator assigns that topic's replicas.",
     ),
     key(
-        "ottla.request.memory.max.bytes",
-        Long,
-        Some("268435456"),
-        AtLeast(1_048_576),
-        ReadOnly,
-        Supported,
-        "Memory limit for in-flight requests and unsent responses across all connections. At the limit, connections \
-         wait for memory before they read more requests.",
-    ),
-    key(
         "ottla.stall.failover.enable",
         Boolean,
         Some("true"),

@@ -202,7 +202,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "Memory limit for the chunks of remote segments that are cached or being downloaded.",
+        "Memory limit for the chunks of remote segments that are cached or being downloaded. If unset, at most 1/16 \
+         of ottla.memory.max.bytes.",
     ),
     key(
         "ottla.remote.storage.options",

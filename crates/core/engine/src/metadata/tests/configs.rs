@@ -258,7 +258,7 @@ fn dynamic_broker_configs_apply_without_restart() {
     assert_eq!(alter(&mut node, BROKER, "1", &[(SET, "log.cleaner.backoff.ms", Some("8"))]), 0);
     let config = node.settings();
     assert_eq!(
-        (config.log_cleaner_backoff_ms, config.log_cleaner_dedupe_buffer_size, config.log_cleaner_threads),
+        (config.log_cleaner_backoff_ms, config.memory.dedupe_buffer_bytes, config.log_cleaner_threads),
         (8, 5_000_000, 2)
     );
     assert_eq!((config.producer_id_expiration_ms, config.groups.consumer.common.assignment_interval_ms), (9, Some(11)));

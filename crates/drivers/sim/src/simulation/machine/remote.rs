@@ -56,7 +56,7 @@ impl Machine {
             cluster_id: logs.cluster_id().to_owned(),
             node_id: self.node_id(),
             chunk_bytes: config.remote_storage.chunk_bytes,
-            cache_bytes: config.remote_storage.cache_bytes,
+            cache_bytes: config.memory.remote_cache_bytes,
         }
     }
 
