@@ -23,6 +23,9 @@ use crate::segment::{Segment, remove_if_exists};
 const CHECKPOINT_INTERVAL_MS: i64 = 60_000;
 /// For a flushed log, the checkpoint also advances once the active segment has grown by this many bytes.
 const CHECKPOINT_INTERVAL_BYTES: u64 = 64 << 20;
+/// The checkpoint also advances once this many producers have expired. Recovery brings back every producer after the
+/// checkpoint, so it could otherwise need far more memory than the log ever did.
+const CHECKPOINT_EXPIRED_PRODUCERS: usize = 100;
 
 /// The point at which recovery starts. It trails the in-memory recovery point, because the indexes, leader epochs and
 /// producer state must be durable too, not only the batches.
@@ -36,12 +39,14 @@ pub(super) struct RecoveryCheckpoint {
     active_bytes: u64,
     /// The offset of the producer snapshot taken for the checkpoint.
     snapshot: Option<Offset>,
+    /// The number of producers that have expired since that snapshot.
+    pub(super) expired_producers: usize,
 }
 
 impl RecoveryCheckpoint {
     /// Creates the checkpoint of a log that was just opened or reset.
     pub(super) const fn new(offset: Offset, snapshot: Option<Offset>) -> Self {
-        Self { offset, advanced_at: None, active_bytes: 0, snapshot }
+        Self { offset, advanced_at: None, active_bytes: 0, snapshot, expired_producers: 0 }
     }
 
     /// Lowers the checkpoint for a truncation to `end`.
@@ -76,8 +81,8 @@ impl Log {
     }
 
     /// Advances the checkpoint past the sealed segments. Also advances it into the active segment if new data was
-    /// flushed and either `CHECKPOINT_INTERVAL_MS` or `CHECKPOINT_INTERVAL_BYTES` has been reached. Returns whether the
-    /// checkpoint moved.
+    /// flushed and either `CHECKPOINT_INTERVAL_MS` or `CHECKPOINT_INTERVAL_BYTES` has been reached, or after
+    /// `CHECKPOINT_EXPIRED_PRODUCERS`. Returns whether the checkpoint moved.
     pub(crate) fn maybe_advance_checkpoint(&self, now: Timestamp) -> Result<bool, StorageError> {
         let _flushing = self.flushing.read();
         let active = {
@@ -104,7 +109,8 @@ impl Log {
             .advanced_at
             .is_none_or(|at| now < at || now.get().saturating_sub(at.get()) >= CHECKPOINT_INTERVAL_MS);
         let is_due_by_size = active.size_bytes().saturating_sub(checkpoint.active_bytes) >= CHECKPOINT_INTERVAL_BYTES;
-        if self.offsets().recovery_point > checkpoint.offset && (is_due_by_time || is_due_by_size) {
+        let has_flushed = self.offsets().recovery_point > checkpoint.offset;
+        if (has_flushed && (is_due_by_time || is_due_by_size)) || self.has_many_expired_producers(&checkpoint) {
             self.advance_checkpoint(now)?;
             moved = true;
         }
@@ -125,10 +131,17 @@ impl Log {
     }
 
     /// Returns whether the checkpoint is below the recovery point or the active segment's base offset, or the bounds
-    /// have yet to be written.
+    /// have yet to be written, or many producers have expired since.
     pub(crate) fn is_checkpoint_behind(&self) -> bool {
-        let checkpoint = self.recovery_checkpoint.lock().offset;
-        checkpoint < self.active().base || checkpoint < self.offsets().recovery_point || self.bounds_file.is_behind()
+        let checkpoint = *self.recovery_checkpoint.lock();
+        checkpoint.offset < self.active().base
+            || checkpoint.offset < self.offsets().recovery_point
+            || self.bounds_file.is_behind()
+            || self.has_many_expired_producers(&checkpoint)
+    }
+
+    fn has_many_expired_producers(&self, checkpoint: &RecoveryCheckpoint) -> bool {
+        checkpoint.expired_producers >= CHECKPOINT_EXPIRED_PRODUCERS && checkpoint.offset < self.offsets().end
     }
 
     /// Returns the offset to write to `recovery-point-offset-checkpoint`.
@@ -164,6 +177,7 @@ impl Log {
                 offset: end,
                 advanced_at: Some(now),
                 active_bytes: active.size_bytes(),
+                expired_producers: 0,
                 ..*checkpoint
             };
             last

@@ -58,17 +58,20 @@ impl Log {
     /// not blocked for long.
     pub(crate) fn expire_producers(&self, now: Timestamp, expiration_ms: i64) {
         let mut after = None;
+        let mut expired = 0;
         loop {
             let _writer = self.writer.lock();
             let count = self.derived().producer_count();
             after = self.derived.expire_producers(after, now, expiration_ms);
             if self.derived().producer_count() < count {
+                expired += count - self.derived().producer_count();
                 self.mark_modified();
             }
             if after.is_none() {
-                return;
+                break;
             }
         }
+        self.recovery_checkpoint.lock().expired_producers += expired;
     }
 
     fn run_retention_passes(

@@ -421,6 +421,7 @@ impl LogManager {
     pub fn expire_producers(&self, log: LogId, now: Timestamp, expiration_ms: i64) {
         if let Ok((_, log)) = self.find(log) {
             log.expire_producers(now, expiration_ms);
+            self.track_recovery_checkpoint(&log);
         }
     }
 

@@ -1,7 +1,7 @@
 //! The producer state and leader epoch cache that a log shares with the engine.
 
 use ottla_protocol::ids::{LeaderEpoch, ProducerId, Timestamp};
-use ottla_protocol::log::{DerivedState, DiskJob, DiskReport, PendingBatch};
+use ottla_protocol::log::{DerivedState, DiskJob, DiskReport, LogConfig, PendingBatch};
 use ottla_protocol::records::TransactionResult;
 
 use crate::support::*;
@@ -72,4 +72,18 @@ fn retention_job_expires_idle_producers() {
     node.stop(1).unwrap();
     drop(node);
     assert_eq!(ids(&open(&harness.start(), config()).derived), [2]);
+}
+
+#[test]
+fn crash_does_not_bring_back_many_expired_producers() {
+    let harness = Harness::memory();
+    let node = harness.start();
+    let config = || LogConfig { segment_bytes: 1 << 20, ..config() };
+    open(&node, config());
+    append(&node, (0..100).map(|id| idempotent(id, id, 0, 1, false)).collect()).unwrap();
+    node.expire_producers(LOG, Timestamp::new(105), 100);
+    append(&node, vec![idempotent(100, 100, 0, 1, false)]).unwrap();
+    assert_eq!(node.run_housekeeping(Timestamp::new(105)), []);
+    drop(node);
+    assert_eq!(ids(&open(&harness.start(), config()).derived), [100]);
 }
