@@ -117,6 +117,13 @@ pub(crate) const KINDS: &[Kind] = &[
                     segment files by hand.",
     },
     Kind {
+        name: "memory_budget",
+        check: "memory",
+        problem: "is near a memory budget, at which it rejects new state",
+        next_step: "If the named client keeps creating producers, groups or other state, make it reuse them, and \
+                    delete what it has left. Otherwise give the nodes more memory, or raise the named property.",
+    },
+    Kind {
         name: "coordinator_failed",
         check: "coordinators",
         problem: "cannot be loaded, so its groups or transactions are unavailable",

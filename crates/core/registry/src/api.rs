@@ -18,6 +18,7 @@ use crate::config::Mode;
 use crate::decision::Decision;
 use crate::error::{ApiError, ApiResult, Code};
 use crate::node::NodeSettings;
+use crate::record::held_bytes;
 use crate::request::{Operation, Query, Request, SubjectOperation};
 use crate::response::{Response, to_json};
 use crate::state::{Allowance, State, Visibility};
@@ -212,5 +213,21 @@ impl Request {
         let mut decision = result.unwrap_or_else(|error| error.to_response().into());
         decision.response.content_type = self.content_type;
         decision
+    }
+
+    /// Returns the most memory that this request's `decision` adds to the state, in bytes. A deletion counts as 0 even
+    /// if it writes a value, because it is the way to free memory.
+    #[must_use]
+    pub fn growth_bytes(&self, decision: &Decision) -> usize {
+        let adds_state = matches!(
+            self.operation,
+            Operation::Subject(_, SubjectOperation::Register(_) | SubjectOperation::ChangeTags(..))
+                | Operation::UpdateConfig(..)
+                | Operation::SetMode(_, Some(_))
+        );
+        if !adds_state {
+            return 0;
+        }
+        decision.records.iter().map(|record| held_bytes(&record.key, record.value.as_deref())).sum()
     }
 }

@@ -106,7 +106,7 @@ impl<'a> Batch<'a> {
 }
 
 fn tombstones<'a>(state: &'a State, key: &Key) -> impl Iterator<Item = LogRecord> + use<'a> {
-    state.spellings(key).iter().map(|spelling| LogRecord { key: spelling.clone(), value: None })
+    state.spellings(key).iter().map(|spelling| LogRecord { key: spelling.key.clone(), value: None })
 }
 
 fn record_bytes(record: &LogRecord) -> usize {

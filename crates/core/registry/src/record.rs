@@ -17,6 +17,14 @@ use crate::subject::{DEFAULT_CONTEXT, SubjectName, context_name};
 const MAX_ID_SUBJECT: &str = "ottla.max.id";
 const TENANT: &str = "default";
 
+/// The memory that a record with a value takes in the state's maps, in addition to its text.
+const ENTRY_BYTES: usize = 2048;
+
+/// Estimates the memory that a record adds to the state, in bytes. The subject in the key is stored in several maps.
+pub(crate) fn held_bytes(key: &[u8], value: Option<&[u8]>) -> usize {
+    value.map_or(0, |value| ENTRY_BYTES + 4 * key.len() + value.len())
+}
+
 /// A record to append to the topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogRecord {
@@ -41,7 +49,7 @@ impl Change {
     /// # Errors
     /// The key is malformed or of an unknown type, so the record must be skipped. For values, see [`Self::defect`].
     pub fn decode(key: &[u8], value: Option<&[u8]>, timestamp_ms: i64) -> Result<Self, DecodeError> {
-        let spelling = key.to_vec();
+        let spelling = Spelling { key: key.to_vec(), held_bytes: held_bytes(key, value) };
         let Some(key) = Key::decode(key)? else { return Ok(Self(None)) };
         let value =
             value.map(|bytes| Value::decode(&key, bytes).unwrap_or_else(|error| Value::unreadable(bytes, error)));
@@ -60,12 +68,18 @@ impl Change {
 #[derive(Debug)]
 pub(crate) struct Update {
     pub(crate) key: Key,
-    /// The serialized key. The same key can have several serializations ("spellings"), for example with another field
-    /// order.
-    pub(crate) spelling: Vec<u8>,
+    pub(crate) spelling: Spelling,
     /// The variant that corresponds to the key, or `None` for a tombstone.
     pub(crate) value: Option<Value>,
     pub(crate) timestamp_ms: i64,
+}
+
+/// A serialized key. The same key can have several serializations, for example with another field order.
+#[derive(Debug)]
+pub(crate) struct Spelling {
+    pub(crate) key: Vec<u8>,
+    /// The memory that is counted for the record with this key.
+    pub(crate) held_bytes: usize,
 }
 
 /// A decoded record key.
@@ -299,7 +313,7 @@ mod tests {
         let value = r#"{"schema":"\"int\"","id":7,"references":null,"metadata":null}"#;
         let update = decode(key, Some(value)).unwrap().unwrap();
         assert_eq!(update.key, Key::Schema(SubjectName::parse("s", DEFAULT_CONTEXT), 2));
-        assert_eq!(update.spelling, key.as_bytes());
+        assert_eq!(update.spelling.key, key.as_bytes());
         let Some(Value::Schema { id: 7, is_deleted: false, schema }) = update.value else { panic!("wrong value") };
         assert_eq!(schema.guid.to_string(), "ef524ea1-b91e-7317-3d93-8ade36c1db32");
     }

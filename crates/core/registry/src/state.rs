@@ -20,7 +20,7 @@ use ottla_schema::wire::SchemaKey;
 pub(crate) use self::allowance::Allowance;
 pub(crate) use self::context::{Context, Subject, Version, Visibility};
 use crate::config::{Config, Mode};
-use crate::record::Key;
+use crate::record::{Key, Spelling};
 use crate::subject::{DEFAULT_CONTEXT, GLOBAL_CONTEXT, SubjectName};
 
 /// Everything that the registry knows: the result of applying the records of its topic in order.
@@ -34,7 +34,7 @@ pub struct State {
     /// For each subject and version, the versions that reference it, by sequence number. The target need not exist.
     referrers: OrdMap<(SubjectName, i32), OrdMap<u64, Arc<Version>>>,
     /// For each key, the serializations ("spellings") that still have a value in the compacted log.
-    spellings: OrdMap<Key, Vec<Vec<u8>>>,
+    spellings: OrdMap<Key, Vec<Spelling>>,
     /// The keys that a tombstone removed, but which still have a value under another spelling.
     orphans: OrdSet<Key>,
     /// The contexts whose highest id would be lost by compaction.
@@ -54,6 +54,8 @@ pub struct Counts {
     pub subjects: usize,
     /// The number of ids that resolve to a schema.
     pub schemas: usize,
+    /// The approximate memory of the state in bytes, without the cache of parsed schemas.
+    pub held_bytes: usize,
 }
 
 impl State {
@@ -167,7 +169,7 @@ impl State {
     }
 
     /// Returns the byte strings that need a tombstone to remove `key` from the log. Empty if the key has no value.
-    pub(crate) fn spellings(&self, key: &Key) -> &[Vec<u8>] {
+    pub(crate) fn spellings(&self, key: &Key) -> &[Spelling] {
         self.spellings.get(key).map(Vec::as_slice).unwrap_or_default()
     }
 

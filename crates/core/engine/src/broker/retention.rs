@@ -11,6 +11,7 @@ use ottla_protocol::log::{DiskJob, LogId};
 use super::log_dirs::LogDirs;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
+use crate::interface::memory::Usage;
 use crate::primitives::time::Mono;
 use crate::replica::{Replicas, RetentionBy};
 
@@ -34,6 +35,8 @@ pub(super) struct Retention {
     /// When the next slice is due, once the checks have started.
     due: Option<Mono>,
     no_early_round_before: Mono,
+    /// The lowest memory of the producers since they last caused a round, in bytes.
+    lowest_producer_bytes: u64,
 }
 
 impl Retention {
@@ -53,6 +56,21 @@ impl Retention {
         let Some(due) = self.due else { return };
         if self.is_between_rounds() && self.no_early_round_before <= cx.now.mono {
             self.no_early_round_before = cx.now.mono.plus_ms(EARLY_ROUND_INTERVAL_MS);
+            cx.timers.cancel(due, Timer::Retention);
+            self.on_timer(replicas, log_dirs, cx);
+        }
+    }
+
+    /// Starts the next round at once if the producers are above their budget, and have grown by a quarter of it. A
+    /// follower that catches up adds every producer in the log, including those that its leader has long expired.
+    pub(super) fn check_producers(&mut self, replicas: &mut Replicas, log_dirs: &LogDirs, cx: &mut Context<'_>) {
+        let Usage { used_bytes, max_bytes, .. } = replicas.producer_usage(&cx.config.memory);
+        self.lowest_producer_bytes = self.lowest_producer_bytes.min(used_bytes);
+        if used_bytes > max_bytes.max(self.lowest_producer_bytes + max_bytes / 4)
+            && self.is_between_rounds()
+            && let Some(due) = self.due
+        {
+            self.lowest_producer_bytes = used_bytes;
             cx.timers.cancel(due, Timer::Retention);
             self.on_timer(replicas, log_dirs, cx);
         }

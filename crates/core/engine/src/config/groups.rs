@@ -61,8 +61,6 @@ pub struct GroupsConfig {
     pub share: ModernGroupSettings,
     /// Settings for streams groups (KIP-1071).
     pub streams: streams_group::Settings,
-    /// `ottla.group.memory.max.bytes`.
-    pub memory_max_bytes: usize,
     /// `ottla.group.lag.interval.ms`.
     pub lag_interval_ms: i64,
     /// `offset.metadata.max.bytes`, counted in UTF-16 units.

@@ -8,6 +8,73 @@ pub const MEMORY_MAX_BYTES: &str = "ottla.memory.max.bytes";
 /// The memory of a node whose driver has no real machine, in bytes. It lowers no default.
 pub(super) const SIMULATED_MEMORY_BYTES: u64 = 64 << 30;
 
+/// A kind of state that clients can make grow. Each kind has its own memory budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StateKind {
+    /// The state of each producer in each replica.
+    ProducerIds,
+    /// The transaction coordinator's ids.
+    TransactionalIds,
+    /// The members of groups, with their subscriptions and assignments.
+    GroupMembers,
+    /// Committed offsets, and the groups that exist only for them.
+    Offsets,
+    /// Incremental fetch sessions.
+    FetchSessions,
+    /// Topics, partitions and replicas.
+    Partitions,
+    /// The contents of the schema registry.
+    Schemas,
+}
+
+impl StateKind {
+    /// All kinds, in the order of their declaration.
+    pub const ALL: [Self; 7] = [
+        Self::ProducerIds,
+        Self::TransactionalIds,
+        Self::GroupMembers,
+        Self::Offsets,
+        Self::FetchSessions,
+        Self::Partitions,
+        Self::Schemas,
+    ];
+
+    /// Returns the name in metrics, events and health checks.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::ProducerIds => "producer_ids",
+            Self::TransactionalIds => "transactional_ids",
+            Self::GroupMembers => "group_members",
+            Self::Offsets => "offsets",
+            Self::FetchSessions => "fetch_sessions",
+            Self::Partitions => "partitions",
+            Self::Schemas => "schemas",
+        }
+    }
+
+    /// Returns the property that sets the budget.
+    #[must_use]
+    pub const fn property(self) -> &'static str {
+        match self {
+            Self::ProducerIds => "ottla.producer.memory.max.bytes",
+            Self::TransactionalIds => "ottla.transaction.memory.max.bytes",
+            Self::GroupMembers => "ottla.group.memory.max.bytes",
+            Self::Offsets => "ottla.offsets.memory.max.bytes",
+            Self::FetchSessions => "ottla.fetch.session.memory.max.bytes",
+            Self::Partitions => "ottla.partition.memory.max.bytes",
+            Self::Schemas => "ottla.registry.memory.max.bytes",
+        }
+    }
+
+    const fn share_of(self, max_bytes: u64) -> u64 {
+        match self {
+            Self::ProducerIds | Self::Offsets | Self::Partitions => max_bytes / 8,
+            Self::TransactionalIds | Self::GroupMembers | Self::FetchSessions | Self::Schemas => max_bytes / 32,
+        }
+    }
+}
+
 /// The memory limits of a node, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemoryConfig {
@@ -23,6 +90,15 @@ pub struct MemoryConfig {
     pub dedupe_buffer_bytes: u64,
     /// `ottla.remote.storage.cache.bytes`.
     pub remote_cache_bytes: u64,
+    state_bytes: [u64; StateKind::ALL.len()],
+}
+
+impl MemoryConfig {
+    /// Returns the budget of one kind of state, in bytes.
+    #[must_use]
+    pub const fn state_bytes(&self, kind: StateKind) -> u64 {
+        self.state_bytes[kind as usize]
+    }
 }
 
 impl Reader<'_> {
@@ -40,6 +116,7 @@ impl Reader<'_> {
             frame_bytes: u32::try_from(frame_bytes).expect("the property is an int with a default"),
             dedupe_buffer_bytes: self.budget("log.cleaner.dedupe.buffer.size", max_bytes / 32),
             remote_cache_bytes: self.budget("ottla.remote.storage.cache.bytes", max_bytes / 16),
+            state_bytes: StateKind::ALL.map(|kind| self.budget(kind.property(), kind.share_of(max_bytes))),
         }
     }
 

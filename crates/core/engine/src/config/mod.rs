@@ -52,7 +52,7 @@ pub use groups::GroupsConfig;
 pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 pub use layers::{ConfigMap, LayerValue, Layers, Properties, Source, format_value};
 pub use listener::Listener;
-pub use memory::{MEMORY_MAX_BYTES, MemoryConfig};
+pub use memory::{MEMORY_MAX_BYTES, MemoryConfig, StateKind};
 pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use registry::RegistryConfig;

@@ -443,7 +443,6 @@ impl Reader<'_> {
                 },
                 classic,
             },
-            memory_max_bytes: usize::try_from(self.integer("ottla.group.memory.max.bytes")).unwrap_or(usize::MAX),
             lag_interval_ms: self.integer("ottla.group.lag.interval.ms"),
             offset_metadata_max_bytes: self.unsigned("offset.metadata.max.bytes"),
             offsets_commit_timeout_ms: self.integer("offsets.commit.timeout.ms"),

@@ -13,10 +13,12 @@ use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ResponseBody;
 
 use crate::api::authorization::Access;
+use crate::budget::{Budgets, Client, Growth, OverBudget};
 use crate::config::NodeConfig;
 use crate::interface::effect::{Effect, Effects, Response};
-use crate::interface::event::Events;
+use crate::interface::event::{Cause, EventKind, Events};
 use crate::interface::input::RequestId;
+use crate::interface::memory::Usage;
 use crate::metadata::Image;
 use crate::primitives::time::Now;
 
@@ -51,6 +53,7 @@ pub(crate) struct Context<'a> {
     pub(crate) timers: &'a mut Timers,
     pub(crate) requests: &'a mut Requests,
     pub(crate) grants: &'a mut GrantCache,
+    pub(crate) budgets: &'a mut Budgets,
 }
 
 impl Context<'_> {
@@ -86,6 +89,20 @@ impl Context<'_> {
 
     pub(crate) fn respond(&mut self, request: RequestId, body: ResponseBody) {
         self.complete(request, Response::Body(Box::new(body)));
+    }
+
+    /// Calls [`Budget::admit`](crate::budget::Budget::admit), and reports when the budget begins or ceases to reject.
+    pub(crate) fn admit(&mut self, usage: Usage, growth: Growth, client: Client<'_>) -> Result<(), OverBudget> {
+        let node = self.config.node_id;
+        let budget = self.budgets.get_mut(usage.kind);
+        let was_exhausted = budget.is_exhausted();
+        let result = budget.admit(usage, growth, client);
+        if budget.is_exhausted() && !was_exhausted {
+            self.events.report(Cause::Node, || EventKind::MemoryExhausted { node, report: budget.report(usage) });
+        } else if was_exhausted && !budget.is_exhausted() {
+            self.events.report(Cause::Node, || EventKind::MemoryAvailable { node, kind: usage.kind });
+        }
+        result
     }
 }
 

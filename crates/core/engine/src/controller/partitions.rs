@@ -14,13 +14,14 @@ use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
-use crate::metadata::{InternalTopic, names};
+use crate::metadata::{InternalTopic, MetadataCause, names};
 
 impl Controller {
     /// Handles CreatePartitions. Topics succeed or fail independently, and existing partitions do not change.
     pub(super) fn create_partitions(
         &mut self,
         request: &CreatePartitionsRequest,
+        cause: &MetadataCause,
         mut quota: Option<MutationQuota>,
     ) -> CreatePartitionsResponse {
         let duplicates = names::duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
@@ -35,7 +36,7 @@ impl Controller {
                 }
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))
             } else {
-                self.add_partitions(topic, request.validate_only, &mut budget, &mut load, quota.as_mut())
+                self.add_partitions(topic, cause, request.validate_only, &mut budget, &mut load, quota.as_mut())
             };
             let mut result = CreatePartitionsTopicResult { name: topic.name.clone(), ..Default::default() };
             if let Err(error) = outcome {
@@ -50,6 +51,7 @@ impl Controller {
     fn add_partitions(
         &mut self,
         requested: &CreatePartitionsTopic,
+        cause: &MetadataCause,
         validate_only: bool,
         budget: &mut usize,
         load: &mut LogDirLoad,
@@ -82,6 +84,7 @@ impl Controller {
             None => self.place(added, i16::try_from(factor).unwrap_or(i16::MAX))?,
         };
         self.charge(quota, &requested.name, added)?;
+        self.admit_partitions(&requested.name, &assignment, cause)?;
         *budget = remaining;
         if !validate_only {
             let first = i32::try_from(current).expect("a topic's partition count fits in an i32");

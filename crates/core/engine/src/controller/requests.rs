@@ -251,9 +251,9 @@ impl Controller {
         let version = request.version;
         let quota = self.mutation_quota(request, operation.now);
         match body {
-            ControllerBody::CreateTopics(r) => self.create_topics(r, quota).into(),
+            ControllerBody::CreateTopics(r) => self.create_topics(r, &request.cause, quota).into(),
             ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),
-            ControllerBody::CreatePartitions(r) => self.create_partitions(r, quota).into(),
+            ControllerBody::CreatePartitions(r) => self.create_partitions(r, &request.cause, quota).into(),
             ControllerBody::CreateAcls(r) => self.create_acls(r, version).into(),
             ControllerBody::DeleteAcls(r) => self.delete_acls(r, version).into(),
             ControllerBody::AlterUserScramCredentials(r) => self.alter_credentials(r).into(),

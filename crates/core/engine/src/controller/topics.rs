@@ -23,7 +23,7 @@ use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
 use crate::config::{ConfigMap, topic as topic_keys};
 use crate::describe::topic_entries;
-use crate::metadata::{InternalTopic, ResourceType, names};
+use crate::metadata::{InternalTopic, MetadataCause, ResourceType, names};
 
 /// A topic that has passed validation.
 struct NewTopic {
@@ -39,6 +39,7 @@ impl Controller {
     pub(super) fn create_topics(
         &mut self,
         request: &CreateTopicsRequest,
+        cause: &MetadataCause,
         mut quota: Option<MutationQuota>,
     ) -> CreateTopicsResponse {
         let names = request.topics.iter().map(|topic| topic.name.as_str());
@@ -58,7 +59,7 @@ impl Controller {
                 }
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))
             } else {
-                self.check_new_topic(topic, &mut budget, &mut checked, quota.as_mut())
+                self.check_new_topic(topic, cause, &mut budget, &mut checked, quota.as_mut())
             };
             topics.push(match outcome {
                 Ok(new) => {
@@ -82,6 +83,7 @@ impl Controller {
     fn check_new_topic(
         &mut self,
         topic: &CreatableTopic,
+        cause: &MetadataCause,
         budget: &mut usize,
         checked: &mut Option<ConfigMap>,
         quota: Option<&mut MutationQuota>,
@@ -97,6 +99,7 @@ impl Controller {
         let needed = 1 + assignment.len() + overrides.len();
         let remaining = budget.checked_sub(needed).ok_or_else(too_many_partitions)?;
         self.charge(quota, &topic.name, assignment.len())?;
+        self.admit_partitions(&topic.name, &assignment, cause)?;
         *budget = remaining;
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
         Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides })

@@ -3,5 +3,6 @@
 pub mod effect;
 pub mod event;
 pub mod input;
+pub mod memory;
 pub mod peer;
 pub mod problem;

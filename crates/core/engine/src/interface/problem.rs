@@ -6,6 +6,7 @@ use core::ops::Range;
 use ottla_protocol::ids::{Offset, Uuid};
 
 use crate::interface::event::{PartitionName, Stall, StallKind};
+use crate::interface::memory::BudgetReport;
 
 /// A condition of a node that needs attention, or that the node is recovering from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,6 +44,8 @@ pub enum Problem {
     /// A restore would lose more than `ottla.backup.interval.ms` of the cluster's writes, or the backup fails in
     /// another way, for this reason.
     BackupOverdue(Arc<str>),
+    /// One kind of client state is near its memory budget (ADR 0033).
+    MemoryBudget(BudgetReport),
 }
 
 /// A share-partition that has a problem.
@@ -105,6 +108,8 @@ impl Problem {
             }
             // These concern one group. Taking the node out of service would only affect the others too.
             Self::DeadLettersFailing(_) | Self::ShareStateMissing(_) => false,
+            // Established clients keep working, and the other nodes are likely to hold as much state.
+            Self::MemoryBudget(_) => false,
             // The store is the same for all nodes, so the others would not do better.
             Self::RemoteStorageFailing(_) | Self::RemoteStorageReadOnly | Self::Tiering(_) | Self::BackupOverdue(_) => {
                 false

@@ -3,7 +3,9 @@
 use ottla_protocol::ids::Offset;
 
 use super::Node;
+use crate::budget::PartitionFootprint;
 use crate::interface::event::PartitionName;
+use crate::interface::memory::BudgetReport;
 use crate::interface::problem::Problem;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
 use crate::quorum::raft::QuorumStatus;
@@ -51,7 +53,20 @@ impl Node {
         let recovering = self.raft.is_recovering().then_some(Problem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(Problem::MetadataDamaged);
         let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
-        no_controller.into_iter().chain(recovering).chain(damaged).chain(self.broker.problems()).chain(restores)
+        let budgets = self.budgets().filter(|it| it.usage.is_high()).map(Problem::MemoryBudget);
+        let quorum = no_controller.into_iter().chain(recovering).chain(damaged);
+        quorum.chain(self.broker.problems()).chain(restores).chain(budgets)
+    }
+
+    /// Returns the status of the memory budgets, except that of the schema registry, which is outside the engine.
+    pub fn budgets(&self) -> impl Iterator<Item = BudgetReport> {
+        let memory = &self.config.memory;
+        let partitions = PartitionFootprint::of(self.config.node_id, self.image()).usage(memory);
+        let partitions = match &self.controller {
+            Some(controller) => controller.partition_budget().report(partitions),
+            None => self.budgets.report(partitions),
+        };
+        self.broker.memory_usage(memory).into_iter().map(|usage| self.budgets.report(usage)).chain([partitions])
     }
 
     /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.

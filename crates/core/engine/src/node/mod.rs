@@ -45,6 +45,7 @@ use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::log::LogId;
 
 use crate::broker::Broker;
+use crate::budget::Budgets;
 use crate::config::NodeConfig;
 use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::Controller;
@@ -113,6 +114,7 @@ pub struct Node {
     broker: Broker,
     requests: Requests,
     grants: GrantCache,
+    budgets: Budgets,
     /// The origin of the requests that the broker sends to itself.
     local_origin: Arc<Origin>,
     tickets: Tickets,
@@ -155,6 +157,7 @@ impl Node {
             broker: Broker::new(config.clone(), incarnation_id, seed),
             requests: Requests::default(),
             grants: GrantCache::default(),
+            budgets: Budgets::default(),
             local_origin: Arc::new(Origin {
                 connection: ConnectionId::LOCAL,
                 listener: config.replication.listener.as_str().into(),
@@ -391,6 +394,7 @@ impl Node {
             timers: &mut self.timers,
             requests: &mut self.requests,
             grants: &mut self.grants,
+            budgets: &mut self.budgets,
         };
         (&mut self.broker, cx)
     }

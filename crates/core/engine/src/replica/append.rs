@@ -197,6 +197,16 @@ impl Replica {
         self.verifications.cancel(producer, guard);
     }
 
+    /// Returns whether the replica already holds state for a producer, including a pending verification.
+    pub(crate) fn knows_producer(&self, producer: ProducerIdAndEpoch) -> bool {
+        self.verifications.contains(producer) || self.tail.producer(producer.id, &self.derived).is_some()
+    }
+
+    /// Returns the number of producer states in memory. A known producer has a second one during an append.
+    pub(super) fn producer_count(&self) -> usize {
+        self.derived.producer_count() + self.tail.producer_count() + self.verifications.len()
+    }
+
     pub(crate) fn has_verifications(&self) -> bool {
         !self.verifications.is_empty()
     }

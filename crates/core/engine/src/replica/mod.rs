@@ -69,7 +69,7 @@ pub(crate) use leading::IsrProposal;
 pub(crate) use opening::DiskFull;
 pub(crate) use parked_reads::ParkedReads;
 pub(crate) use progress::{Advance, FetchIsolation};
-pub(crate) use replicas::Replicas;
+pub(crate) use replicas::{PRODUCER_BYTES, Replicas};
 pub use report::{LeaderReport, ReplicaReport, ReplicationReport};
 pub(crate) use stalls::ReplicationProgress;
 pub(crate) use state::acks::{Acked, Acks, AppendError, Completion, MarkerSlot, ProduceSlot, Waiter};
@@ -104,6 +104,8 @@ pub(crate) struct Replica {
     log_dir: Option<Uuid>,
     /// The log's producer state and leader epoch cache.
     derived: DerivedState,
+    /// The number of producers when [`Replicas`] last counted them.
+    counted_producers: usize,
     availability: Availability,
     role: Role,
     bounds: LogBounds,
@@ -133,6 +135,7 @@ impl Replica {
             has_unrepairable_damage: false,
             log_dir: hosted.log_dir,
             derived: DerivedState::default(),
+            counted_producers: 0,
             availability: Availability::default(),
             role: Role::new(node, hosted, lag_time_max_ms, now.mono),
             bounds: LogBounds::default(),

@@ -10,6 +10,12 @@ use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
 use super::{IdleFetch, Replica};
+use crate::config::{MemoryConfig, StateKind};
+use crate::interface::memory::Usage;
+
+/// The memory of one producer in one replica, in bytes. It lies between that of a producer with one batch and that of
+/// a producer with five.
+pub(crate) const PRODUCER_BYTES: u64 = 320;
 
 /// All hosted replicas, by log id.
 ///
@@ -20,17 +26,24 @@ pub(crate) struct Replicas {
     /// A `Replica` is large, so it is boxed to avoid wasting memory on the unused slots in the map's nodes.
     map: OrdMap<LogId, Box<Replica>>,
     changed: Vec<LogId>,
+    /// The sum of the replicas' `counted_producers`.
+    producer_count: usize,
 }
 
 impl Replicas {
     pub(crate) fn insert(&mut self, replica: Replica) {
         self.changed.push(replica.log);
-        self.map.insert(replica.log, Box::new(replica));
+        self.producer_count += replica.counted_producers;
+        if let Some(replaced) = self.map.insert(replica.log, Box::new(replica)) {
+            self.producer_count -= replaced.counted_producers;
+        }
     }
 
     pub(crate) fn remove(&mut self, log: LogId) -> Option<Replica> {
         self.changed.push(log);
-        self.map.remove(&log).map(|replica| *replica)
+        let replica = self.map.remove(&log)?;
+        self.producer_count -= replica.counted_producers;
+        Some(*replica)
     }
 
     pub(crate) fn get(&self, log: LogId) -> Option<&Replica> {
@@ -54,9 +67,21 @@ impl Replicas {
         self.map.range((start, Bound::Unbounded)).map(|(_, replica)| replica.as_ref())
     }
 
-    /// Removes and returns a log whose replica may have changed. The same log may be returned several times.
+    /// Removes and returns a log whose replica may have changed, and counts its producers again. The same log may be
+    /// returned several times.
     pub(crate) fn pop_changed(&mut self) -> Option<LogId> {
-        self.changed.pop()
+        let log = self.changed.pop()?;
+        if let Some(replica) = self.map.get_mut(&log) {
+            self.producer_count -= replica.counted_producers;
+            replica.counted_producers = replica.producer_count();
+            self.producer_count += replica.counted_producers;
+        }
+        Some(log)
+    }
+
+    /// Returns the memory of the producers in all replicas. Followers count too, so a failover adds nothing.
+    pub(crate) const fn producer_usage(&self, config: &MemoryConfig) -> Usage {
+        Usage::new(StateKind::ProducerIds, self.producer_count as u64 * PRODUCER_BYTES, config)
     }
 
     /// Records that a follower kept fetching an idle partition. This updates only timestamps, so the replica is not

@@ -10,7 +10,7 @@ use ottla_collections::OrdMap;
 use ottla_schema::wire::SchemaKey;
 
 use super::{Context, State, Version, Visibility};
-use crate::record::{Change, Key, Update, Value};
+use crate::record::{Change, Key, Spelling, Update, Value};
 use crate::stored_schema::StoredSchema;
 use crate::subject::{GLOBAL_CONTEXT, SubjectName};
 
@@ -45,9 +45,12 @@ impl State {
         }
     }
 
-    fn track_spelling(&mut self, key: &Key, spelling: Vec<u8>, value: Option<&Value>) {
+    fn track_spelling(&mut self, key: &Key, spelling: Spelling, value: Option<&Value>) {
         let mut spellings = self.spellings.remove(key).unwrap_or_default();
-        spellings.retain(|known| *known != spelling);
+        if let Some(index) = spellings.iter().position(|known| known.key == spelling.key) {
+            self.counts.held_bytes -= spellings.remove(index).held_bytes;
+        }
+        self.counts.held_bytes += spelling.held_bytes;
         if value.is_some() {
             spellings.reserve_exact(1);
             spellings.push(spelling);

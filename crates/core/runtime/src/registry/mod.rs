@@ -13,6 +13,7 @@
 //! driver may run on other threads. It does nothing until its first request.
 
 mod barrier;
+mod budget;
 mod calls;
 mod effect;
 mod external;
@@ -28,6 +29,7 @@ use ottla_engine::{Mono, Now};
 use ottla_protocol::messages::ResponseBody;
 
 use self::barrier::Barrier;
+pub use self::budget::SchemaBudget;
 pub use self::calls::{CALL_TIMEOUT_MS, Call, Component};
 use self::effect::Context;
 pub use self::effect::{Effect, Notice};

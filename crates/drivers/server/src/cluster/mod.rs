@@ -70,7 +70,7 @@ impl Cluster {
         let first = resolve(&sources).map_err(NodeError::Settings)?;
         first.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let configs = cluster_configs(&sources, &first.node, nodes).map_err(NodeError::Settings)?;
-        let mut cluster = Self::launch(configs, Faults::default(), |_| Router::new()).await?;
+        let mut cluster = Box::pin(Self::launch(configs, Faults::default(), |_| Router::new())).await?;
         cluster.data = Some(data);
         cluster.ready().await?;
         Ok(cluster)

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Weak};
 
 use ottla_engine::Input;
+use ottla_engine::memory::BudgetReport;
 use ottla_runtime::registry::Replica;
 use ottla_runtime::validation::{Deferral, PendingChecks, Tier};
 
@@ -12,6 +13,9 @@ use super::Driver;
 pub(crate) trait SchemaValidator: Send + Sync {
     /// Returns the node's copy of the registry's state, which may be behind.
     fn replica(&self) -> &Replica;
+
+    /// Returns the status of the registry's memory budget.
+    fn budget(&self) -> BudgetReport;
 
     /// Calls `done` once the state includes every schema registered so far, or with the reason why it does not.
     fn catch_up(&self, done: Box<dyn FnOnce(Result<(), String>) + Send>);

@@ -1,6 +1,7 @@
 //! The state machine that the driver steps.
 
 use ottla_engine::group::GroupReport;
+use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, RemoteStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
@@ -36,6 +37,11 @@ pub trait StateMachine: Send {
     /// Returns how far the node has followed the metadata log.
     fn metadata_status(&self) -> MetadataStatus {
         MetadataStatus::default()
+    }
+
+    /// Returns the status of the memory budgets.
+    fn budgets(&self) -> Vec<BudgetReport> {
+        Vec::new()
     }
 
     /// Returns the status of the node's transactions.
@@ -109,6 +115,10 @@ impl StateMachine for Node {
 
     fn metadata_status(&self) -> MetadataStatus {
         Self::metadata_status(self)
+    }
+
+    fn budgets(&self) -> Vec<BudgetReport> {
+        Self::budgets(self).collect()
     }
 
     fn transactions(&self) -> TransactionReport {

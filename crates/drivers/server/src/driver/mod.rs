@@ -40,6 +40,7 @@ use crossbeam_utils::CachePadded;
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::group::GroupReport;
 use ottla_engine::input::{ConnectionId, Request, RequestId};
+use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
@@ -335,7 +336,21 @@ impl Driver {
 
     /// Lists at most `max` of the node's problems, starting with those of the quorum.
     pub(crate) fn problems(self: &Arc<Self>, max: usize) -> Vec<Problem> {
-        self.inspect(|core| core.machine.problems(max))
+        let mut problems = self.inspect(|core| core.machine.problems(max));
+        problems.extend(self.schema_budget().filter(|it| it.usage.is_high()).map(Problem::MemoryBudget));
+        problems.truncate(max);
+        problems
+    }
+
+    /// Returns the status of all memory budgets for client state.
+    pub(crate) fn budgets(self: &Arc<Self>) -> Vec<BudgetReport> {
+        let mut budgets = self.inspect(|core| core.machine.budgets());
+        budgets.extend(self.schema_budget());
+        budgets
+    }
+
+    fn schema_budget(&self) -> Option<BudgetReport> {
+        Some(self.schema_validator.get()?.upgrade()?.budget())
     }
 
     /// Returns the cluster's health, or `None` if this node is not the active controller.

@@ -173,6 +173,7 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::RemoteStorageReadOnly => ("remote_storage_read_only", None, None),
         Problem::Tiering(it) => of_replica("tiering_failing", it),
         Problem::BackupOverdue(reason) => ("backup_overdue", None, Some(reason.to_string())),
+        Problem::MemoryBudget(report) => ("memory_budget", None, Some(report.to_string())),
         Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
             let kind = match outlook {
                 Outlook::Repairing => "damaged_records",

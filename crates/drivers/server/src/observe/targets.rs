@@ -85,8 +85,6 @@ impl Component {
             EventKind::Group { .. }
             | EventKind::OffsetCommitted { .. }
             | EventKind::Share { .. }
-            | EventKind::GroupMemoryExhausted { .. }
-            | EventKind::GroupMemoryAvailable { .. }
             | EventKind::ShareStateLoaded { .. }
             | EventKind::GroupsLoaded { .. } => Self::Group,
             EventKind::Transaction { .. } | EventKind::TransactionsLoaded { .. } => Self::Transaction,

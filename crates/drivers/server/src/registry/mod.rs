@@ -8,9 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use ottla_engine::budget;
 use ottla_engine::config::NodeConfig;
+use ottla_engine::memory::BudgetReport;
 use ottla_registry::{Access, Counts, NodeSettings, Request, Response, State};
-use ottla_runtime::registry::{Replica, RequestId, overloaded};
+use ottla_runtime::registry::{Replica, RequestId, SchemaBudget, overloaded};
 use ottla_runtime::validation::CATCH_UP_TIMEOUT_MS;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
@@ -34,6 +36,7 @@ const STORE_ERROR: u32 = 50001;
 pub struct Registry {
     replica: Replica,
     settings: Arc<NodeSettings>,
+    budget: Arc<SchemaBudget>,
     /// The connection limits bound the length of this queue.
     messages: mpsc::UnboundedSender<Message>,
     next_id: AtomicU64,
@@ -75,7 +78,8 @@ impl Registry {
         let threads = FairSemaphore::new(threads, threads / 2);
         let settings = NodeSettings::new(config.cluster_id.clone(), &config.registry.compatibility_level);
         let settings = Arc::new(settings.expect("the property accepts only the names of levels"));
-        let registry = Arc::new(Self { replica, settings, messages, next_id, clock, threads, counters });
+        let budget = Arc::new(SchemaBudget::new(config.memory));
+        let registry = Arc::new(Self { replica, settings, budget, messages, next_id, clock, threads, counters });
         driver.set_schema_validator(Arc::<Self>::downgrade(&registry));
         let task = Task::new(Arc::clone(&registry), Arc::clone(driver), config.clone(), endpoints);
         tokio::spawn(Box::new(task).run(received, clock).in_current_span());
@@ -98,7 +102,12 @@ impl Registry {
         let remaining_ms = deadline.saturating_duration_since(Instant::now()).as_millis();
         let deadline = self.clock.mono().plus_ms(remaining_ms.try_into().unwrap_or(i64::MAX));
         let settings = Arc::clone(&self.settings);
-        let handler = Arc::new(move |state: &State| request.handle_as(state, &settings, access(&client)));
+        let budget = Arc::clone(&self.budget);
+        let handler = Arc::new(move |state: &State| {
+            let decision = request.handle_as(state, &settings, access(&client));
+            let sender = budget::Client { principal: client.principal(), host: &client.address().to_string(), id: "" };
+            budget.admit(&request, decision, state.counts(), sender)
+        });
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let (responder, response) = oneshot::channel();
         self.send(Message::Handle(id, handler, deadline, responder));
@@ -134,6 +143,10 @@ impl Registry {
 impl SchemaValidator for Registry {
     fn replica(&self) -> &Replica {
         &self.replica
+    }
+
+    fn budget(&self) -> BudgetReport {
+        self.budget.report(self.replica.counts())
     }
 
     fn catch_up(&self, done: Box<dyn FnOnce(Result<(), String>) + Send>) {

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use serde_json::json;
 
 use super::harness::{leader, record, schema, start, start_process};
-use crate::testkit::{Client, Process, TempDir, eventually, exit, wait_until};
+use crate::testkit::{Client, Process, TempDir, eventually, exit, run_json, wait_until};
 
 #[test]
 fn only_a_write_creates_the_topic() {
@@ -87,4 +87,23 @@ fn page_of_another_origin_cannot_write() {
     let origin = &["Origin: http://attacker.example"];
     assert_eq!(eventually(|| registry.attempt("POST /subjects/s/versions", origin, &record("A"))).0, 403);
     assert_eq!(registry.get("/subjects"), json!([]));
+}
+
+#[test]
+fn schemas_stop_at_their_memory_budget_and_the_health_check_names_the_client() {
+    let dir = TempDir::new("budget");
+    let (node, registry) = start_process(&dir, &["--registry-port=0", "--set=ottla.registry.memory.max.bytes=1048576"]);
+    let registry = registry.unwrap();
+    let large = schema("JSON", &json!({"description": "x".repeat(370_000)}).to_string());
+    let register = |subject: &str| registry.send(&format!("POST /subjects/{subject}/versions"), &large).0;
+    assert_eq!(["a", "b", "c", "a"].map(register), [200, 200, 422, 200]);
+
+    assert_eq!(node.metrics().get(r#"ottla_state_rejections_total{kind="schemas"}"#), Some(&1.0));
+    let health = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).1.to_string();
+    assert!(health.contains("ottla.registry.memory.max.bytes; the largest recent growth is from User:"), "{health}");
+
+    for path in ["a/versions/1", "a/versions/1?permanent=true"] {
+        assert_eq!(registry.send(&format!("DELETE /subjects/{path}"), "").0, 200);
+    }
+    assert_eq!(register("c"), 200);
 }

@@ -28,7 +28,7 @@ impl Coordinators {
             return cx.respond(request.id, response(Err(ErrorCode::InvalidRequest)));
         }
         if let Some(id) = &body.transactional_id {
-            return self.transactions.init_producer_id(request, id, body, cx);
+            return self.transactions.init_producer_id(request, id, body, &shared.replicas, cx);
         }
         match self.transactions.shared.producer_ids.take() {
             Some(id) => cx.respond(request.id, response(Ok(id))),

@@ -103,7 +103,7 @@ impl Broker {
             heartbeats: Heartbeats::default(),
             warning_limiter: WarningLimiter::default(),
             produces: Produces::default(),
-            fetches: Fetches::new(static_config.max_incremental_fetch_session_cache_slots, seed),
+            fetches: Fetches::new(&static_config, seed),
             shares: Shares::new(seed),
             queries: Queries::default(),
             markers: MarkerRequests::default(),
@@ -269,6 +269,9 @@ impl Broker {
     pub(crate) fn finish_step(&mut self, metadata_jobs: Option<[DiskProgress; 2]>, cx: &mut Context<'_>) {
         if self.log_dirs.take_has_filled() && !self.is_stopping() {
             self.retention.start_early(&mut self.shared.replicas, &self.log_dirs, cx);
+        }
+        if !self.is_stopping() {
+            self.retention.check_producers(&mut self.shared.replicas, &self.log_dirs, cx);
         }
         self.propagate_replica_changes();
         self.fetchers.send_requests(&mut self.shared, cx);

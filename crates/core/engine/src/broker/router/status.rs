@@ -11,9 +11,10 @@ use ottla_protocol::log::LogId;
 use super::Broker;
 use crate::broker::remote::RemoteStatus;
 use crate::broker::shared::BrokerState;
-use crate::config::NodeConfig;
+use crate::config::{MemoryConfig, NodeConfig};
 use crate::coordinators::group::GroupReport;
 use crate::coordinators::transaction::TransactionReport;
+use crate::interface::memory::Usage;
 use crate::interface::problem::{Outlook, Problem, ReplicaProblem};
 use crate::metadata::Image;
 use crate::partitions::fetch::View;
@@ -43,6 +44,17 @@ impl Broker {
     /// Returns this broker's transaction metrics.
     pub(crate) fn transactions(&self) -> TransactionReport {
         self.coordinators.transactions.report()
+    }
+
+    /// Returns the memory of each kind of state that the broker admits.
+    pub(crate) fn memory_usage(&self, config: &MemoryConfig) -> [Usage; 5] {
+        [
+            self.shared.replicas.producer_usage(config),
+            self.coordinators.transactions.shared.memory.usage(config),
+            self.coordinators.groups.shared.member_memory.usage(config),
+            self.coordinators.groups.shared.offset_memory.usage(config),
+            self.fetches.session_usage(config),
+        ]
     }
 
     /// Returns the leader's view of a partition, or `None` unless this broker leads it.

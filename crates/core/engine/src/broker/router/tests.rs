@@ -76,6 +76,7 @@ impl Leader {
             timers: &mut self.timers,
             requests: &mut Requests::default(),
             grants: &mut Default::default(),
+            budgets: &mut Default::default(),
         };
         action(&mut self.broker, &mut cx);
     }

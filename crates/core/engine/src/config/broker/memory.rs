@@ -3,7 +3,7 @@
 use super::{Row, key};
 use crate::config::ConfigType::Long;
 use crate::config::Status::Supported;
-use crate::config::UpdateMode::ReadOnly;
+use crate::config::UpdateMode::{self, ClusterWide, ReadOnly};
 use crate::config::Validator::AtLeast;
 
 pub(super) const KEYS: &[Row] = &[
@@ -27,4 +27,48 @@ pub(super) const KEYS: &[Row] = &[
         "Memory limit for in-flight requests and unsent responses across all connections. At the limit, connections \
          wait for memory before they read more requests. If unset, at most 1/8 of ottla.memory.max.bytes.",
     ),
+    state_budget(
+        "ottla.producer.memory.max.bytes",
+        ClusterWide,
+        "Memory budget for the state of idempotent and transactional producers in all of this broker's replicas. If \
+         unset, 1/8 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.transaction.memory.max.bytes",
+        ClusterWide,
+        "Memory budget for the transactional ids that this broker coordinates or may take over. If unset, 1/32 of \
+         ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.group.memory.max.bytes",
+        ClusterWide,
+        "Memory budget for the members of the groups that this broker coordinates or may take over. If unset, 1/32 of \
+         ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.offsets.memory.max.bytes",
+        ClusterWide,
+        "Memory budget for the committed offsets of the groups that this broker coordinates or may take over. If \
+         unset, 1/8 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.fetch.session.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for incremental fetch sessions. If unset, 1/32 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.partition.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for the cluster's topics and this node's replicas. The active controller's value decides \
+         whether partitions can be created. If unset, 1/8 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.registry.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for the schema registry's schemas and subjects. If unset, 1/32 of ottla.memory.max.bytes.",
+    ),
 ];
+
+const fn state_budget(name: &'static str, update: UpdateMode, doc: &'static str) -> Row {
+    key(name, Long, None, AtLeast(1_048_576), update, Supported, doc)
+}

@@ -60,16 +60,6 @@ pub(super) const KEYS: &[Row] = &[
         "Interval at which the node measures consumer group lag and diagnoses its cause.",
     ),
     key(
-        "ottla.group.memory.max.bytes",
-        Long,
-        Some("268435456"),
-        AtLeast(1_048_576),
-        ReadOnly,
-        Supported,
-        "Memory limit for the members of all groups that this broker coordinates. Above three quarters of the limit, \
-         new members are rejected with a retriable error.",
-    ),
-    key(
         "ottla.group.rebalance.heartbeat.interval.ms",
         Long,
         Some("500"),

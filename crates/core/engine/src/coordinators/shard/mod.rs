@@ -19,6 +19,7 @@
 
 mod append;
 mod loading;
+mod memory;
 mod runtime;
 mod writes;
 
@@ -38,6 +39,7 @@ use crate::interface::event::Cause;
 use crate::primitives::deadlines::Deadlines;
 use crate::primitives::time::Now;
 
+pub(crate) use memory::ShardMemory;
 pub(crate) use runtime::Runtime;
 pub(crate) use writes::{Write, WriteKind};
 

@@ -13,6 +13,7 @@
 mod admin;
 mod execution;
 mod markers;
+mod memory;
 mod operation;
 mod producer_ids;
 mod record;
@@ -25,9 +26,10 @@ mod tests;
 
 use ottla_protocol::messages::AddPartitionsToTxnResponse;
 
+use crate::config::StateKind;
 use crate::context::PartialResponses;
 use crate::coordinators::leader_calls::LeaderCalls;
-use crate::coordinators::shard::{Runtime, ShardHandle};
+use crate::coordinators::shard::{Runtime, ShardHandle, ShardMemory};
 use crate::interface::input::RequestId;
 
 pub use report::TransactionReport;
@@ -43,9 +45,10 @@ pub(crate) type TransactionCoordinator = Runtime<TransactionShard>;
 type Transactions<'a> = ShardHandle<'a, TransactionShard>;
 
 /// The state that is not specific to a shard.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) producer_ids: ProducerIdPool,
+    pub(crate) memory: ShardMemory,
     markers: LeaderCalls<PendingMarker>,
     /// The AddPartitionsToTxn requests in progress. From version 4, one request can have several transactions.
     additions: PartialResponses<RequestId, AddPartitionsToTxnResponse>,
@@ -53,6 +56,11 @@ pub(crate) struct Shared {
 
 impl TransactionCoordinator {
     pub(crate) fn new() -> Self {
-        Self::with_shared(Shared::default())
+        Self::with_shared(Shared {
+            producer_ids: ProducerIdPool::default(),
+            memory: ShardMemory::new(StateKind::TransactionalIds),
+            markers: LeaderCalls::default(),
+            additions: PartialResponses::default(),
+        })
     }
 }

@@ -22,6 +22,7 @@ use crate::context::Context;
 use crate::interface::event::Caller;
 use crate::interface::input::Request;
 use crate::metadata::{Image, OFFSETS_TOPIC, TopicRef, coordinator_log, is_internal, locate};
+use crate::replica::Replicas;
 
 /// The first version of AddPartitionsToTxn and EndTxn in which the producer uses `transaction.version` 2 (KIP-890).
 const FIRST_VERSION_WITH_EPOCH_BUMP: i16 = 5;
@@ -33,13 +34,19 @@ impl TransactionCoordinator {
         request: &Request,
         id: &str,
         body: &InitProducerIdRequest,
+        replicas: &Replicas,
         cx: &mut Context<'_>,
     ) {
         let timeout_ms = body.transaction_timeout_ms;
         let own = (body.producer_id != -1).then(|| ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch));
         let is_valid = (1..=cx.config.transactions.max_timeout_ms).contains(&timeout_ms);
-        let action =
-            if is_valid { Ok(Action::Init { own, timeout_ms }) } else { Err(ErrorCode::InvalidTransactionTimeout) };
+        let action = if !is_valid {
+            Err(ErrorCode::InvalidTransactionTimeout)
+        } else if self.admit_id(request, id, replicas, cx).is_err() {
+            Err(ErrorCode::CoordinatorNotAvailable)
+        } else {
+            Ok(Action::Init { own, timeout_ms })
+        };
         self.submit(request, id, action, ReplyKind::InitProducerId, cx);
     }
 

@@ -61,6 +61,8 @@ pub(super) struct Entry {
     pub(super) is_fencing_reported: bool,
     /// Whether the timeout of the open transaction has been reported. Its abort may take several attempts.
     is_timeout_reported: bool,
+    /// The bytes charged to the [`memory`](super::memory) budget for this id.
+    pub(super) charged_bytes: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,6 +95,7 @@ impl Shard for TransactionShard {
     }
 
     fn on_loaded(shard: &mut Transactions<'_>, took_us: u64, cx: &mut Context<'_>) {
+        shard.shared.memory.on_loaded(shard.log, cx);
         let ids: Vec<_> = shard.state.entries.keys().cloned().collect();
         ids.iter().for_each(|id| shard.enter_state(id, cx));
         let partition = shard.log.partition;
@@ -150,6 +153,7 @@ impl Shard for TransactionShard {
 
     fn on_unloaded(shard: &mut Transactions<'_>, cx: &mut Context<'_>) {
         let log = shard.log;
+        shard.shared.memory.on_unloaded(log);
         shard.shared.markers.remove_where(|marker| marker.shard == log);
         for (_, operation) in core::mem::take(shard.state).entries.into_values().flat_map(|entry| entry.parked) {
             shard.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
@@ -193,6 +197,7 @@ impl Transactions<'_> {
 
     /// Starts the work that an id's newly committed or loaded state requires.
     fn enter_state(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
+        self.charge(id);
         let entry = self.state.entries.get(id).expect("the caller has looked the id up");
         if entry.committed.as_ref().is_some_and(|it| is_open(it.state)) {
             self.state.open.insert(id.clone());

@@ -120,8 +120,8 @@ impl EventKind {
             Self::FetchCompleted { .. } => "fetch.response",
             Self::Group { change, .. } => group::name(change),
             Self::OffsetCommitted { .. } => "commit.stored",
-            Self::GroupMemoryExhausted { .. } => "groups.full",
-            Self::GroupMemoryAvailable { .. } => "groups.open",
+            Self::MemoryExhausted { .. } => "memory.full",
+            Self::MemoryAvailable { .. } => "memory.available",
             Self::GroupsLoaded { .. } => "groups.loaded",
             Self::Transaction { change, .. } => change.name(),
             Self::TransactionsLoaded { .. } => "txns.loaded",
@@ -174,7 +174,7 @@ impl EventKind {
             | Self::Group { change: GroupChange::Modern(modern_group::Change::PatternFailed { .. }), .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::InitializationFailed { .. }), .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::ShutdownRequested { .. }), .. }
-            | Self::GroupMemoryExhausted { .. }
+            | Self::MemoryExhausted { .. }
             | Self::CoordinatorLoadFailed { .. }
             | Self::InvariantViolated { .. } => Level::Alarm,
             Self::Metadata(
@@ -199,7 +199,7 @@ impl EventKind {
             | Self::LogDirWritable { .. }
             | Self::StallEnded { .. }
             | Self::ReplicaRestored { .. }
-            | Self::GroupMemoryAvailable { .. } => Level::Notice,
+            | Self::MemoryAvailable { .. } => Level::Notice,
             Self::Metadata(_)
             | Self::BrokerStopping { .. }
             | Self::LogRolled { .. }
@@ -230,9 +230,9 @@ impl EventKind {
             | Self::LogsScrubbed { node, .. }
             | Self::StallBegan { node, .. }
             | Self::StallEnded { node, .. }
-            | Self::GroupMemoryExhausted { node, .. }
+            | Self::MemoryExhausted { node, .. }
             | Self::Remote { part: None, node, .. }
-            | Self::GroupMemoryAvailable { node } => {
+            | Self::MemoryAvailable { node, .. } => {
                 format!("broker:{node}")
             }
             Self::LogAppended { part, node, .. }
@@ -281,11 +281,14 @@ impl EventKind {
                 visit("node", Integer(node.get().into()));
                 visit("reason", Text(reason));
             }
-            Self::GroupMemoryExhausted { held_bytes, max_bytes, .. } => {
-                visit("held_bytes", unsigned(*held_bytes as u64));
-                visit("max_bytes", unsigned(*max_bytes as u64));
+            Self::MemoryExhausted { report, .. } => {
+                visit("budget", Text(report.usage.kind.name()));
+                visit("used_bytes", unsigned(report.usage.used_bytes));
+                visit("max_bytes", unsigned(report.usage.max_bytes));
+                visit("client", report.top_client.as_deref().map_or(Null, Text));
             }
-            Self::LogDirWritable { node, .. } | Self::BrokerStopping { node } | Self::GroupMemoryAvailable { node } => {
+            Self::MemoryAvailable { kind, .. } => visit("budget", Text(kind.name())),
+            Self::LogDirWritable { node, .. } | Self::BrokerStopping { node } => {
                 visit("node", Integer(node.get().into()))
             }
             Self::LogAppended { base, last, leo, bytes, segment, producer_id, .. } => {

@@ -15,6 +15,8 @@ use super::remote::RemoteChange;
 use super::stall::Stall;
 use super::transaction::TransactionChange;
 use super::{classic_group, modern_group};
+use crate::config::StateKind;
+use crate::interface::memory::BudgetReport;
 
 /// A partition, identified by topic name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -400,20 +402,20 @@ pub enum EventKind {
         /// The committed offset, which is the next offset to consume.
         offset: Offset,
     },
-    /// Group memory is exhausted, so new members are rejected (`groups.full`). Not reported again until memory has
-    /// become available.
-    GroupMemoryExhausted {
-        /// The coordinator's node id.
+    /// A memory budget has begun to reject new state (`memory.full`). Not reported again until memory has become
+    /// available.
+    MemoryExhausted {
+        /// The node.
         node: NodeId,
-        /// The memory used by all groups, in bytes.
-        held_bytes: usize,
-        /// `ottla.group.memory.max.bytes`.
-        max_bytes: usize,
+        /// The status of the budget.
+        report: BudgetReport,
     },
-    /// Group memory is available again, so new members are accepted (`groups.open`).
-    GroupMemoryAvailable {
-        /// The coordinator's node id.
+    /// At most half of an exhausted memory budget is still in use (`memory.available`).
+    MemoryAvailable {
+        /// The node.
         node: NodeId,
+        /// The kind of state.
+        kind: StateKind,
     },
     /// The coordinator loaded a partition of `__consumer_offsets` (`groups.loaded`).
     GroupsLoaded {

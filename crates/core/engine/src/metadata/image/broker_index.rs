@@ -33,6 +33,11 @@ impl BrokerIndex {
         self.replicas_by_log_dir.get(&(node, log_dir)).copied().unwrap_or(0)
     }
 
+    pub(super) fn replica_count_on(&self, node: NodeId) -> usize {
+        let log_dirs = self.replicas_by_log_dir.range((node, Uuid::default())..);
+        log_dirs.take_while(|((owner, _), _)| *owner == node).map(|(_, count)| count).sum()
+    }
+
     pub(super) fn has_leader_on(&self, node: NodeId) -> bool {
         self.leaderships.contains_key(&node)
     }

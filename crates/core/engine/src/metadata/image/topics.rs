@@ -106,6 +106,11 @@ impl Topics {
         self.by_broker.replica_count(node, log_dir)
     }
 
+    /// Returns the number of replicas in all log directories of a broker.
+    pub(crate) fn replica_count_on(&self, node: NodeId) -> usize {
+        self.by_broker.replica_count_on(node)
+    }
+
     /// Returns the number of topics.
     #[must_use]
     pub fn len(&self) -> usize {

@@ -46,7 +46,11 @@ fn join(m: &mut TestNode, group: usize, bytes: usize) -> JoinGroupResponse {
 
 fn memory_events(m: &mut TestNode) -> Vec<&'static str> {
     let events = core::mem::take(&mut m.events);
-    events.iter().map(|event| event.kind.name()).filter(|name| ["groups.full", "groups.open"].contains(name)).collect()
+    events
+        .iter()
+        .map(|event| event.kind.name())
+        .filter(|name| ["memory.full", "memory.available"].contains(name))
+        .collect()
 }
 
 #[test]
@@ -56,7 +60,7 @@ fn memory_limit_rejects_new_members_and_keeps_existing_groups() {
     let not_available = ErrorCode::CoordinatorNotAvailable.code();
     let responses: Vec<_> = (0..20).map(|group| join(&mut m, group, 100 * KIB).error_code).collect();
     assert_eq!(responses, [vec![0; 7], vec![not_available; 13]].concat(), "new members fill only 3/4 of the limit");
-    assert_eq!(memory_events(&mut m), ["groups.full"], "reported once");
+    assert_eq!(memory_events(&mut m), ["memory.full"], "reported once");
 
     let mut send_heartbeat = |group: &str, topics| {
         let request = ConsumerGroupHeartbeatRequest {
@@ -80,7 +84,7 @@ fn memory_limit_rejects_new_members_and_keeps_existing_groups() {
     // The members of the `hog-*` groups never send SyncGroup, so they are removed.
     m.advance(20_000);
     assert_eq!(join(&mut m, 20, 100 * KIB).error_code, 0);
-    assert_eq!(memory_events(&mut m), ["groups.open"]);
+    assert_eq!(memory_events(&mut m), ["memory.available"]);
 }
 
 /// Assignments and later subscription changes count towards the limit, like the metadata sent on joining.

@@ -2,6 +2,7 @@
 
 mod alter_log_dirs;
 mod authorization;
+mod budgets;
 mod cleaning;
 mod consumer_groups;
 mod deferred_work;

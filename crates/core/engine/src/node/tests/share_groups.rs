@@ -196,13 +196,14 @@ fn a_compacted_log_yields_the_same_group() {
 #[test]
 fn groups_without_members_count_towards_the_memory_limit() {
     let mut m = start(&[("ottla.group.memory.max.bytes", "1048576")]);
-    let id = |index: usize| format!("{index:030000}");
+    // Long ids take most of the budget, and short ones the rest.
+    let id = |index: usize| if index < 12 { format!("{index:030000}") } else { format!("{index}") };
     m.request(6, FindCoordinatorRequest { key_type: 2, ..Default::default() });
     let mut create = |index| {
         first_error(&m.request(0, AlterShareGroupOffsetsRequest { group_id: id(index), ..alter_request(0, 0) }))
     };
     assert_eq!(
-        (0..50).map(&mut create).find(|code| *code != ErrorCode::None),
+        (0..200).map(&mut create).find(|code| *code != ErrorCode::None),
         Some(ErrorCode::CoordinatorNotAvailable)
     );
     assert_eq!(create(0), ErrorCode::None);

@@ -35,9 +35,12 @@ use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
+use crate::budget::Growth;
+use crate::config::{MemoryConfig, NodeConfig, StateKind};
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::interface::input::{Request, RequestId};
+use crate::interface::memory::Usage;
 use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
 use crate::replica::{Advance, ParkedReads, Replicas, Throttle};
@@ -49,7 +52,7 @@ use readers::{Reader, Readers};
 use remote::RemoteReads;
 use request::{Fetch, Read};
 use requester::FetchRequester;
-use session_cache::{SessionCache, SessionUse};
+use session_cache::{PARTITION_BYTES, SessionCache, SessionUse};
 
 /// How long to park a request that should complete soon. An immediate response could make the client repeat a costly
 /// request in a busy loop.
@@ -72,13 +75,14 @@ pub(crate) struct Fetches {
 }
 
 impl Fetches {
-    pub(crate) fn new(session_slots: u32, seed: u128) -> Self {
+    pub(crate) fn new(config: &NodeConfig, seed: u128) -> Self {
+        let session_bytes = config.memory.state_bytes(StateKind::FetchSessions);
         Self {
             pending: OrdMap::new(),
             by_ticket: IdMap::default(),
             parked: ParkedReads::default(),
             awaiting: OrdMap::new(),
-            sessions: SessionCache::new(session_slots, seed),
+            sessions: SessionCache::new(config.max_incremental_fetch_session_cache_slots, session_bytes, seed),
             readers: Readers::default(),
             remote: RemoteReads::default(),
             throttle: Throttle::default(),
@@ -97,6 +101,9 @@ impl Fetches {
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(u64::from(cx.config.fetch_max_bytes));
         let min_bytes = u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes);
         let max_wait_ms = i64::from(body.max_wait_ms).max(0);
+        if body.session_epoch == 0 && requester.follower.is_none() {
+            self.admit_session(request, &mut body, cx);
+        }
         let (session, partitions) = match self.sessions.resolve(request.id, body, &requester, cx.now.mono) {
             Ok(resolved) => resolved,
             Err(code) => {
@@ -248,6 +255,19 @@ impl Fetches {
     /// Returns when a client last received records from a log, if it is among the recent readers.
     pub(crate) fn last_delivery(&self, log: LogId, client_id: &str, host: &str) -> Option<Mono> {
         self.readers.last_delivery(log, client_id, host)
+    }
+
+    /// Turns a request for a new session into a full fetch without one, if there is no memory for it (KIP-227).
+    fn admit_session(&self, request: &Request, body: &mut FetchRequest, cx: &mut Context<'_>) {
+        let partitions: usize = body.topics.iter().map(|topic| topic.partitions.len()).sum();
+        let growth = Growth::New(partitions as u64 * PARTITION_BYTES);
+        if cx.admit(self.session_usage(&cx.config.memory), growth, request.into()).is_err() {
+            body.session_epoch = -1;
+        }
+    }
+
+    pub(crate) const fn session_usage(&self, config: &MemoryConfig) -> Usage {
+        Usage::new(StateKind::FetchSessions, self.sessions.held_bytes(), config)
     }
 
     /// Closes abandoned fetch sessions.

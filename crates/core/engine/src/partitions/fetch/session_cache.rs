@@ -36,8 +36,8 @@ const EVICTION_MS: i64 = 120_000;
 /// A session that is unused for longer than this is closed even if the cache has room. It equals the default of
 /// `connections.max.idle.ms`, so a slow consumer keeps its session for as long as its connection.
 const EXPIRATION_MS: i64 = 600_000;
-/// The maximum number of partitions across all sessions, which bounds the cache's memory.
-const MAX_PARTITIONS: usize = 1_000_000;
+/// The memory of a partition in a session and in its indexes, in bytes.
+pub(super) const PARTITION_BYTES: u64 = 384;
 
 /// How a request uses a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +68,7 @@ impl SessionUse {
 #[derive(Debug)]
 pub(super) struct SessionCache {
     slots: usize,
+    max_bytes: u64,
     sessions: OrdMap<i32, Session>,
     idle: IdleIndex,
     partition_count: usize,
@@ -75,14 +76,19 @@ pub(super) struct SessionCache {
 }
 
 impl SessionCache {
-    pub(super) fn new(slots: u32, seed: u128) -> Self {
+    pub(super) fn new(slots: u32, max_bytes: u64, seed: u128) -> Self {
         Self {
             slots: usize::try_from(slots).unwrap_or(usize::MAX),
+            max_bytes,
             sessions: OrdMap::new(),
             idle: IdleIndex::default(),
             partition_count: 0,
             random: Random::stream(seed, "fetch sessions"),
         }
+    }
+
+    pub(super) const fn held_bytes(&self) -> u64 {
+        self.partition_count as u64 * PARTITION_BYTES
     }
 
     /// Creates, closes or continues the request's session, and returns the partitions to visit.
@@ -184,7 +190,7 @@ impl SessionCache {
             Some(**id) != existing && (is_outranked || session.last_used.plus_ms(EVICTION_MS) < now)
         };
         while (existing.is_none() && self.sessions.len() >= self.slots)
-            || self.partition_count.saturating_add(partitions) > MAX_PARTITIONS
+            || self.held_bytes() + partitions as u64 * PARTITION_BYTES > self.max_bytes
         {
             let oldest = self.sessions.iter().filter(is_evictable).min_by_key(|(_, session)| session.last_used);
             let Some((&id, _)) = oldest else { return false };
@@ -287,8 +293,8 @@ fn current(sessions: &mut OrdMap<i32, Session>, used: SessionUse) -> Option<&mut
     sessions.get_mut(&id).filter(|session| session.request == request)
 }
 
-/// Returns whether any topic name is too long to be valid. Such names must not be cached, because the cache limits only
-/// its partition count, not its size in bytes.
+/// Returns whether any topic name is too long to be valid. Such names must not be cached, because the cache counts the
+/// same size for every partition.
 fn has_overlong_name(requests: &[PartitionRequest]) -> bool {
     requests.iter().any(|request| matches!(&request.topic, TopicKey::Name(name) if name.len() > MAX_NAME_BYTES))
 }

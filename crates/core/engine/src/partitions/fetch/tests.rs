@@ -96,7 +96,7 @@ fn idle_round(cache: &mut SessionCache, request: FetchRequest) -> (i32, Vec<i32>
 
 #[test]
 fn restarted_follower_closes_only_its_own_earlier_sessions() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let sessions = [(2, 5), (3, 5), (2, 6), (2, 6)].map(|(node, epoch)| {
         let follower = Some(Follower { node: NodeId::new(node), broker_epoch: Some(BrokerEpoch::new(epoch)) });
         cache.resolve(REQUEST, request(0, 0, &[0]), &FetchRequester { follower, ..consumer() }, NOW).unwrap().0
@@ -106,7 +106,7 @@ fn restarted_follower_closes_only_its_own_earlier_sessions() {
 
 #[test]
 fn request_visits_only_changed_and_listed_partitions() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (id, _) = idle_round(&mut cache, request(0, 0, &[0, 1, 2, 3]));
     assert_eq!(idle_round(&mut cache, request(id, 1, &[])).1, [0; 0]);
     assert_eq!(cache.activate_where(log(2), |_, _| false), []);
@@ -117,7 +117,7 @@ fn request_visits_only_changed_and_listed_partitions() {
 
 #[test]
 fn request_with_other_parameters_visits_all_partitions() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (id, _) = idle_round(&mut cache, request(0, 0, &[0, 1]));
     let other = FetchRequester { isolation: Isolation::ReadCommitted, ..consumer() };
     assert_eq!(cache.resolve(REQUEST, request(id, 1, &[]), &other, NOW).unwrap().1.len(), 2);
@@ -125,7 +125,7 @@ fn request_with_other_parameters_visits_all_partitions() {
 
 #[test]
 fn closed_session_leaves_no_idle_partitions_behind() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (id, _) = idle_round(&mut cache, request(0, 0, &[0, 1]));
     cache.resolve(REQUEST, request(id, -1, &[]), &consumer(), NOW).unwrap();
     assert_eq!(cache.idle_partitions().count(), 0);
@@ -133,7 +133,7 @@ fn closed_session_leaves_no_idle_partitions_behind() {
 
 #[test]
 fn active_partitions_take_turns_if_they_do_not_fit_in_one_request() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let limit = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap();
     let mut round = |request| {
         let (used, requests) = cache.resolve(REQUEST, request, &follower(), NOW).unwrap();
@@ -147,7 +147,7 @@ fn active_partitions_take_turns_if_they_do_not_fit_in_one_request() {
 
 #[test]
 fn session_of_a_consumer_cannot_outgrow_one_request() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let limit = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap();
     let (id, _) = idle_round(&mut cache, request(0, 0, &Vec::from_iter(0..limit)));
     let code = cache.resolve(REQUEST, request(id, 1, &[limit]), &consumer(), NOW).unwrap_err();
@@ -156,7 +156,7 @@ fn session_of_a_consumer_cannot_outgrow_one_request() {
 
 #[test]
 fn follower_evicts_a_consumer_from_a_full_cache() {
-    let mut cache = SessionCache::new(1, 1);
+    let mut cache = SessionCache::new(1, u64::MAX, 1);
     let mut gets_session =
         |it: &FetchRequester| cache.resolve(REQUEST, request(0, 0, &[0]), it, NOW).unwrap().0.id() != 0;
     let results = [&consumer(), &consumer(), &follower(), &follower(), &consumer()].map(&mut gets_session);
@@ -165,7 +165,7 @@ fn follower_evicts_a_consumer_from_a_full_cache() {
 
 #[test]
 fn partitions_that_returned_records_move_to_the_end() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (session, order, _) = round(&mut cache, request(0, 0, &[0, 1, 2]), &[0]);
     assert_eq!(order, [0, 1, 2]);
     let id = session.id();
@@ -177,7 +177,7 @@ fn partitions_that_returned_records_move_to_the_end() {
 
 #[test]
 fn partition_is_included_again_after_an_error() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (session, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
     let failed = |_| PartitionData { error_code: 6, high_watermark: -1, ..data(false) };
     assert_eq!(round_with(&mut cache, request(session.id(), 1, &[]), failed, |_| false).2, [0]);
@@ -190,7 +190,7 @@ fn partition_is_included_again_after_an_error() {
 /// A follower ignores the high watermark in a response with a diverging epoch, so the next response must repeat it.
 #[test]
 fn high_watermark_is_resent_after_diverging_epoch() {
-    let mut cache = SessionCache::new(10, 1);
+    let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (session, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 3, ..Default::default() };
     let diverging = |_| PartitionData { diverging_epoch: diverging_epoch.clone(), ..data(false) };
@@ -201,7 +201,7 @@ fn high_watermark_is_resent_after_diverging_epoch() {
 
 #[test]
 fn full_fetch_replaces_the_existing_session() {
-    let mut cache = SessionCache::new(1, 1);
+    let mut cache = SessionCache::new(1, u64::MAX, 1);
     let (first, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
     let (second, ..) = round(&mut cache, request(first.id(), 0, &[1]), &[]);
     assert!(second.id() > 0, "the old session's slot is reused");
@@ -216,7 +216,7 @@ proptest! {
     fn client_and_cache_agree_on_session_partitions(
         steps in proptest::collection::vec((proptest::collection::btree_set(0i32..6, 0..4), any::<bool>()), 1..20),
     ) {
-        let mut cache = SessionCache::new(10, 1);
+        let mut cache = SessionCache::new(10, u64::MAX, 1);
         let mut known = ottla_collections::OrdSet::from([0]);
         let (session, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
         for (index, (partitions, forget)) in steps.into_iter().enumerate() {

@@ -14,6 +14,7 @@
 //!
 //! Partitions succeed or fail independently.
 
+mod memory;
 mod response;
 mod restore;
 mod transactions;
@@ -34,6 +35,7 @@ use ottla_protocol::records::{CheckedBatch, ValidationError};
 use crate::context::{Context, Timer};
 use crate::coordinators::verifier::{Verdicts, Verifier};
 use crate::interface::effect::Effect;
+use crate::interface::event::Caller;
 use crate::interface::input::{ConnectionId, Request, RequestId};
 use crate::metadata::Viewer;
 use crate::primitives::id_map::IdMap;
@@ -72,6 +74,7 @@ struct Slot {
 #[derive(Debug)]
 struct PendingProduce {
     id: RequestId,
+    caller: Caller,
     connection: ConnectionId,
     listener: Arc<str>,
     version: i16,
@@ -173,6 +176,7 @@ impl Produces {
             let pending = self.pending.get_mut(&id).expect("a request leaves `order` before it can end");
             let Stage::Checked(results) = &mut pending.stage else { return };
             let results = core::mem::take(results);
+            pending.admit_producers(&results, replicas, cx);
             if let Some(verification) = pending.prepare_transaction(&results, replicas, cx) {
                 pending.stage = Stage::Verifying(results);
                 return verifier.submit(verification);
@@ -198,7 +202,7 @@ impl Produces {
         let mut done = Vec::new();
         for (slot, result) in core::mem::take(&mut pending.jobs).into_iter().zip(results) {
             match result {
-                // The transaction checks have already rejected the partition.
+                // The memory budget or the transaction checks have already rejected the partition.
                 _ if !pending.slots[slot].is_open => {}
                 Err(error) => pending.reject_records(slot, error, replicas, cx),
                 Ok(batch) => pending.append(ProduceSlot { request: id, slot }, batch, replicas, &mut done, cx),

@@ -94,11 +94,15 @@ impl PendingProduce {
     /// Fails a partition so that the producer retries. Kafka uses NOT_ENOUGH_REPLICAS for this, because every client
     /// retries that error without refreshing its metadata. But if this broker may have been fenced, only a refresh
     /// finds its successor.
-    pub(super) fn reject_unverified(&mut self, slot: usize, reason: ErrorCode, cx: &mut Context<'_>) {
+    pub(super) fn reject_for_retry(&mut self, slot: usize, message: &str, cx: &mut Context<'_>) {
         let code = if cx.may_be_fenced { ErrorCode::NotLeaderOrFollower } else { ErrorCode::NotEnoughReplicas };
         self.reject(slot, code, cx);
+        self.set_error_message(slot, Some(message));
+    }
+
+    pub(super) fn reject_unverified(&mut self, slot: usize, reason: ErrorCode, cx: &mut Context<'_>) {
         let message = format!("Unable to verify that the partition is in the transaction: {}", reason.name());
-        self.set_error_message(slot, Some(&message));
+        self.reject_for_retry(slot, &message, cx);
     }
 
     fn reject_all(&mut self, code: ErrorCode, cx: &mut Context<'_>) -> Option<Verification> {

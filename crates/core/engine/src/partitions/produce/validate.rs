@@ -10,7 +10,7 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
+use ottla_protocol::messages::{ApiKey, ProduceRequest, ProduceResponse};
 use ottla_protocol::records::{
     MAX_DECOMPRESSED_BYTES, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition,
 };
@@ -20,6 +20,7 @@ use crate::config::TopicConfig;
 use crate::config::topic::restore::PREVIOUS_END_TAG;
 use crate::context::Context;
 use crate::interface::effect::CheckJob;
+use crate::interface::event::Caller;
 use crate::interface::input::Request;
 use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal, locate_for};
 use crate::replica::{Acks, Replicas, TransactionCheck};
@@ -38,6 +39,7 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
     let partition_count = body.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
     let mut pending = PendingProduce {
         id: request.id,
+        caller: Caller { api: ApiKey::Produce, ..Caller::from_request(request) },
         connection: request.origin.connection,
         listener: request.origin.listener.clone(),
         version: request.version,

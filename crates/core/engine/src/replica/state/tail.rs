@@ -63,6 +63,11 @@ impl LogTail {
         self.unwritten.producer(id, log)
     }
 
+    /// Returns the number of producers with appends in flight.
+    pub(crate) fn producer_count(&self) -> usize {
+        self.unwritten.producer_count()
+    }
+
     /// Checks a batch against `state`, the result of [`Self::producer`]. A new batch gets the offsets up to `end`, and
     /// is then in flight.
     ///

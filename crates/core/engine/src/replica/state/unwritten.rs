@@ -32,6 +32,10 @@ impl Unwritten {
         self.producers.get(&id).map(|assigned| assigned.state.clone()).or_else(|| log.producer(id))
     }
 
+    pub(super) fn producer_count(&self) -> usize {
+        self.producers.len()
+    }
+
     /// Checks a batch's producer epoch and sequence. `state` is the result of [`Self::producer`]. A new batch is
     /// recorded at `offsets`. For a transaction marker, `marker` holds the batch's content.
     ///

@@ -137,6 +137,14 @@ impl Verifications {
         }
     }
 
+    pub(crate) fn contains(&self, producer: ProducerIdAndEpoch) -> bool {
+        self.pending.contains_key(&(producer.id, producer.epoch))
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.pending.len()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }

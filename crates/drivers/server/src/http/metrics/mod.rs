@@ -6,6 +6,7 @@
 mod cluster;
 mod definition;
 mod groups;
+mod memory;
 mod network;
 mod node;
 mod page;
@@ -38,6 +39,7 @@ pub(super) use scrape::Sources;
 /// All metrics by subject, in the order in which `/metrics` lists them.
 pub const METRICS: &[(&str, &[Metric])] = &[
     ("Node and process", node::METRICS),
+    ("Memory budgets", memory::METRICS),
     ("Core lock and threads", threads::METRICS),
     ("Controller and metadata", cluster::METRICS),
     ("Replication", replication::METRICS),

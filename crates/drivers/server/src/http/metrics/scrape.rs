@@ -6,6 +6,7 @@ use std::time::SystemTime;
 
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
+use ottla_engine::memory::BudgetReport;
 use ottla_engine::node::{
     ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, ReplicationReport, TransactionReport,
 };
@@ -44,6 +45,7 @@ pub(super) struct Scrape {
     pub(super) node: Arc<Sources>,
     pub(super) net: NetStats,
     pub(super) memory: Option<Memory>,
+    pub(super) budgets: Vec<BudgetReport>,
     /// `None` unless this node is the active controller.
     pub(super) cluster: Option<ClusterHealth>,
     pub(super) metadata: MetadataStatus,
@@ -86,6 +88,7 @@ impl Scrape {
         Self {
             net: node.net.stats(),
             memory: platform::memory(),
+            budgets: node.driver.budgets(),
             cluster: node.driver.cluster_health(),
             metadata: node.driver.metadata_status(),
             problems: node.driver.problems(usize::MAX),

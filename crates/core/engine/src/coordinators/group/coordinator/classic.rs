@@ -32,9 +32,7 @@ pub(super) fn join(
     if !is_known && !body.member_id.is_empty() {
         return Err(ErrorCode::UnknownMemberId);
     }
-    if !groups.has_memory_for(&MemberRequest::Join(body), request, cx) {
-        return Err(ErrorCode::CoordinatorNotAvailable);
-    }
+    groups.admit_member(&MemberRequest::Join(body), request, cx).map_err(|error| error.code)?;
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
     group.note_sender(Some(&body.protocol_type), request, cx);
     let mut new_uuid = || groups.shared.new_member_uuid();
@@ -71,8 +69,8 @@ pub(super) fn sync(
     cx: &mut Context<'_>,
 ) -> Result<(), ErrorCode> {
     // Only the leader sends assignments.
-    if !body.assignments.is_empty() && !groups.has_memory_for(&MemberRequest::Assignments(body), request, cx) {
-        return Err(ErrorCode::CoordinatorNotAvailable);
+    if !body.assignments.is_empty() {
+        groups.admit_member(&MemberRequest::Assignments(body), request, cx).map_err(|error| error.code)?;
     }
     groups.with_group(
         request,

@@ -21,8 +21,10 @@ pub(super) struct Group {
     /// rebalance moves.
     pub(super) owners: Owners,
     pub(super) history: History,
-    /// The bytes charged to the coordinator's [`memory`](super::memory) budget for this group.
+    /// The bytes charged to the coordinator's [`memory`](super::memory) budget for members.
     pub(super) held_bytes: usize,
+    /// The bytes charged to the budget for offsets.
+    pub(super) offset_bytes: usize,
     /// When a member last showed that it [may be a schema registry](super::registries).
     pub(super) registry_seen_at: Option<Mono>,
 }
@@ -38,6 +40,7 @@ impl Group {
             owners: Owners::new(),
             history: History::default(),
             held_bytes: 0,
+            offset_bytes: 0,
             registry_seen_at: Some(now.mono),
         }
     }

@@ -1,62 +1,52 @@
-//! The memory budget for group members (`ottla.group.memory.max.bytes`).
+//! Limits the memory of group members and of committed offsets (ADR 0033).
 //!
 //! One client can create any number of members. Each member stays until its session times out, which by default can be
-//! up to half an hour after the client disconnects. Member memory is therefore limited:
+//! up to half an hour after the client disconnects. Offsets stay for a week.
 //!
-//! | memory in use | accepted joins |
-//! |---|---|
-//! | up to three quarters of the budget | all |
-//! | above three quarters | existing members only, so that groups can complete rebalances |
-//! | the whole budget | existing members whose request needs no additional memory |
-//!
-//! The assignments that a group leader sends also count towards the budget. A group may always use as much memory for
+//! The assignments that a group leader sends also count as members. A group may always use as much memory for
 //! assignments as for its members, so that its rebalance can finish. A rejected client gets COORDINATOR_NOT_AVAILABLE
-//! and retries. Groups loaded from the log are never rejected.
+//! and retries.
 
+use ottla_protocol::ErrorCode;
+use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{JoinGroupRequest, SyncGroupRequest};
 
 use super::Groups;
 use super::group::Group;
 use super::members::Members;
+use crate::api::ApiError;
+use crate::budget::Growth;
 use crate::context::Context;
 use crate::coordinators::group::classic::ClassicGroup;
 use crate::coordinators::group::modern::Header;
+use crate::coordinators::group::offsets::Offsets;
 use crate::coordinators::group::{STRING_OVERHEAD_BYTES, text_bytes};
-use crate::interface::event::{Cause, EventKind};
 use crate::interface::input::Request;
 
-/// Tracks the memory used by the members of all groups.
-#[derive(Debug, Default)]
-pub(super) struct MemoryBudget {
-    held_bytes: usize,
-    /// Whether clients are being rejected. An event is reported whenever this changes.
-    is_full: bool,
-}
-
-impl MemoryBudget {
-    pub(super) const fn held_bytes(&self) -> usize {
-        self.held_bytes
-    }
-
-    /// Changes a group's charge from `*before` to `now` bytes, and stores `now` in `before`.
-    pub(super) const fn update(&mut self, before: &mut usize, now: usize) {
-        self.held_bytes = self.held_bytes + now - *before;
-        *before = now;
-    }
-}
-
 impl Group {
-    /// Returns the bytes to charge to the budget. The charge is 0 for an empty group at generation 0. It is also 0 for
-    /// an empty group that has offsets: such a group is kept only for its offsets, which the budget does not cover.
+    /// Returns the bytes to charge to the budget for members. The charge is 0 for an empty group at generation 0. It is
+    /// also 0 for an empty group that has offsets, because such a group is kept only for its offsets.
     pub(super) fn memory_bytes(&self, id: &str) -> usize {
         let members = self.members.held_bytes();
         if members == 0 && (self.members.generation() == 0 || !self.offsets.is_empty()) {
             return 0;
         }
-        // The id is stored twice: in the shard's map, and in the group.
-        size_of::<Self>() + size_of::<ClassicGroup>() + 2 * id.len() + self.history.held_bytes() + members
+        empty_group_bytes(id) + self.history.held_bytes() + members
     }
+
+    /// Returns the bytes to charge to the budget for offsets. They include the group, which outlives its members.
+    pub(super) fn offset_memory_bytes(&self, id: &str) -> usize {
+        if self.offsets.is_empty() {
+            return 0;
+        }
+        empty_group_bytes(id) + self.history.held_bytes() + self.offsets.held_bytes()
+    }
+}
+
+const fn empty_group_bytes(id: &str) -> usize {
+    // The id is stored twice: in the shard's map, and in the group. The map can be half empty.
+    2 * size_of::<Group>() + size_of::<ClassicGroup>() + 2 * id.len()
 }
 
 impl Members {
@@ -129,38 +119,45 @@ impl MemberRequest<'_> {
 }
 
 impl Groups<'_> {
-    /// Returns whether the budget allows a request. Reports an event at the first rejection, and another when memory is
-    /// available again.
-    pub(super) fn has_memory_for(&mut self, sent: &MemberRequest<'_>, request: &Request, cx: &mut Context<'_>) -> bool {
-        let held_bytes = self.shared.memory.held_bytes;
-        let max_bytes = cx.config.groups.memory_max_bytes;
-        let node = cx.config.node_id;
-        let sent_bytes = sent.bytes(request.client_id.as_deref());
-        if held_bytes + sent_bytes <= max_bytes - max_bytes / 4 {
-            // Report available memory only once usage has dropped to half of the budget, so that the events do not
-            // flap.
-            if self.shared.memory.is_full && held_bytes <= max_bytes / 2 {
-                self.shared.memory.is_full = false;
-                cx.events.report(Cause::Request(request.id), || EventKind::GroupMemoryAvailable { node });
-            }
-            return true;
-        }
+    /// Admits the memory that a member's request adds.
+    pub(super) fn admit_member(
+        &self,
+        sent: &MemberRequest<'_>,
+        request: &Request,
+        cx: &mut Context<'_>,
+    ) -> Result<(), ApiError> {
+        let usage = self.shared.member_memory.usage(&cx.config.memory);
+        let sent_bytes = sent.bytes(request.client_id.as_deref()) as u64;
+        let growth =
+            if usage.is_low_with(sent_bytes) { Growth::New(sent_bytes) } else { self.member_growth(sent, sent_bytes) };
+        let result = cx.admit(usage, growth, request.into());
+        result.map_err(|error| ApiError::new(ErrorCode::CoordinatorNotAvailable, error.message()))
+    }
+
+    fn member_growth(&self, sent: &MemberRequest<'_>, sent_bytes: u64) -> Growth {
         let group = self.state.groups.get(sent.group_id());
-        let replaced_bytes = group.and_then(|group| group.members.bytes_replaced_by(sent));
-        let grows_by = replaced_bytes.map(|replaced_bytes| sent_bytes.saturating_sub(replaced_bytes));
-        // If a non-member sends anything other than a join, the group will reject the request, so no memory is needed.
-        let grows_by = grows_by.or((!sent.is_join()).then_some(0));
-        let is_allowed = grows_by.is_some_and(|more| more == 0 || held_bytes + more <= max_bytes);
-        // With at most half of the budget in use, a rejection means that this one request is too large. Do not report
-        // that as an exhausted budget.
-        if !is_allowed && !self.shared.memory.is_full && held_bytes > max_bytes / 2 {
-            self.shared.memory.is_full = true;
-            cx.events.report(Cause::Request(request.id), || EventKind::GroupMemoryExhausted {
-                node,
-                held_bytes,
-                max_bytes,
-            });
+        match group.and_then(|group| group.members.bytes_replaced_by(sent)) {
+            Some(replaced_bytes) => Growth::Existing(sent_bytes.saturating_sub(replaced_bytes as u64)),
+            // If a non-member sends anything other than a join, the group will reject the request.
+            None if !sent.is_join() => Growth::New(0),
+            None if group.is_some() => Growth::New(sent_bytes),
+            None => Growth::New(sent_bytes + empty_group_bytes(sent.group_id()) as u64),
         }
-        is_allowed
+    }
+
+    /// Admits the memory that the records of an offset commit add to the group `id`.
+    pub(super) fn admit_offsets(
+        &self,
+        id: &str,
+        records: &[GroupRecord],
+        request: &Request,
+        cx: &mut Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let growth = match self.state.groups.get(id) {
+            Some(group) if !group.offsets.is_empty() => Growth::Existing(group.offsets.growth_bytes(records) as u64),
+            Some(_) | None => Growth::New((empty_group_bytes(id) + Offsets::default().growth_bytes(records)) as u64),
+        };
+        let usage = self.shared.offset_memory.usage(&cx.config.memory);
+        cx.admit(usage, growth, request.into()).map_err(|_| ErrorCode::CoordinatorNotAvailable)
     }
 }

@@ -38,14 +38,14 @@ use ottla_protocol::messages::DeleteGroupsResponse;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 
 use crate::api::{Api, GroupBody};
+use crate::config::StateKind;
 use crate::context::{Context, PartialResponses};
-use crate::coordinators::shard::{Runtime, ShardHandle};
+use crate::coordinators::shard::{Runtime, ShardHandle, ShardMemory};
 use crate::coordinators::verifier::Verifier;
 use crate::interface::input::{Request, RequestId};
 use crate::primitives::random::Random;
 use crate::replica::{MarkerSlot, Replicas};
 
-use memory::MemoryBudget;
 use reads::DeferredRead;
 use shard::GroupShard;
 use share_changes::ShareChanges;
@@ -70,7 +70,8 @@ pub(crate) struct Shared {
     unverified: OrdMap<RequestId, UnverifiedCommit>,
     /// The results of transaction marker writes, kept until the broker collects them.
     marker_results: Vec<(MarkerSlot, Result<(), ErrorCode>)>,
-    memory: MemoryBudget,
+    pub(crate) member_memory: ShardMemory,
+    pub(crate) offset_memory: ShardMemory,
     /// A streams group and the internal topics that it needs, kept until the broker collects them.
     topics_to_create: Option<(Arc<str>, Vec<CreatableTopic>)>,
     share_changes: ShareChanges,
@@ -93,7 +94,8 @@ impl GroupCoordinator {
             reads: PartialResponses::default(),
             unverified: OrdMap::new(),
             marker_results: Vec::new(),
-            memory: MemoryBudget::default(),
+            member_memory: ShardMemory::new(StateKind::GroupMembers),
+            offset_memory: ShardMemory::new(StateKind::Offsets),
             topics_to_create: None,
             share_changes: ShareChanges::default(),
             lag: LagQueries::default(),

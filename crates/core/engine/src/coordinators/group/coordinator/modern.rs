@@ -103,7 +103,7 @@ impl Groups<'_> {
             Some(P::replaced_bytes(group, group.durable.find_member(header.member_id, header.instance_id)?, body))
         };
         let sent = MemberRequest::Heartbeat { header, bytes: P::request_bytes(body), replaced_bytes: &replaced_bytes };
-        if let Err(error) = self.check_heartbeat(&sent, request, cx) {
+        if let Err(error) = self.admit_member(&sent, request, cx) {
             return cx.respond(request.id, body.error_response(request.version, &error).into());
         }
         let mut environment = Environment::of(cx);
@@ -140,20 +140,6 @@ impl Groups<'_> {
             }
         });
         self.apply_modern_outcome(&id, out, Cause::Request(request.id), cx);
-    }
-
-    pub(super) fn check_heartbeat(
-        &mut self,
-        sent: &MemberRequest<'_>,
-        request: &Request,
-        cx: &mut Context<'_>,
-    ) -> Result<(), ApiError> {
-        if !self.has_memory_for(sent, request, cx) {
-            let message = "The coordinator has reached its group memory limit (ottla.group.memory.max.bytes). Retry \
-                 later, or raise the limit.";
-            return Err(ApiError::new(ErrorCode::CoordinatorNotAvailable, message));
-        }
-        Ok(())
     }
 
     /// Executes the outcome of a modern group's step: queues its records, and sends its responses once the records are

@@ -75,6 +75,7 @@ impl Groups<'_> {
         if records.is_empty() {
             cx.respond(request.id, response.into());
         } else {
+            self.admit_offsets(&body.group_id, &records, request, cx)?;
             let completion = Completion::OffsetCommit(request.id, Box::new(response));
             self.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
         }

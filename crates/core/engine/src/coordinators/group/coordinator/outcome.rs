@@ -65,7 +65,9 @@ impl Groups<'_> {
         let Some(group) = self.state.groups.get_mut(id) else { return };
         let is_unused = group.is_unused();
         let memory_bytes = if is_unused { 0 } else { group.memory_bytes(id) };
-        self.shared.memory.update(&mut group.held_bytes, memory_bytes);
+        self.shared.member_memory.charge(self.log, &mut group.held_bytes, memory_bytes);
+        let offset_bytes = group.offset_memory_bytes(id);
+        self.shared.offset_memory.charge(self.log, &mut group.offset_bytes, offset_bytes);
         match group.members.next_deadline() {
             Some(at) if !is_unused => self.timers.set(Timer::Group(id.clone()), at),
             Some(_) | None => self.timers.cancel(&Timer::Group(id.clone())),

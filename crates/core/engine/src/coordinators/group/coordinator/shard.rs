@@ -72,6 +72,8 @@ impl Shard for GroupShard {
     }
 
     fn on_loaded(groups: &mut Groups<'_>, took_us: u64, cx: &mut Context<'_>) {
+        groups.shared.member_memory.on_loaded(groups.log, cx);
+        groups.shared.offset_memory.on_loaded(groups.log, cx);
         groups.activate(took_us, cx);
     }
 
@@ -101,9 +103,10 @@ impl Shard for GroupShard {
 
     fn on_unloaded(groups: &mut Groups<'_>, cx: &mut Context<'_>) {
         groups.cancel_changes(cx);
+        groups.shared.member_memory.on_unloaded(groups.log);
+        groups.shared.offset_memory.on_unloaded(groups.log);
         let mut out = classic::Outcome::default();
         for mut group in core::mem::take(groups.state).groups.into_values() {
-            groups.shared.memory.update(&mut group.held_bytes, 0);
             if let Some(group) = group.members.classic_mut() {
                 group.unload(ErrorCode::NotCoordinator, &mut out);
             }
@@ -116,7 +119,9 @@ impl Shard for GroupShard {
 
     fn check_invariants(coordinator: &GroupCoordinator) {
         let groups = coordinator.shards().flat_map(|(_, shard)| shard.groups.values());
-        assert_eq!(coordinator.shared.memory.held_bytes(), groups.map(|group| group.held_bytes).sum::<usize>());
+        let charged_bytes: usize = groups.map(|group| group.held_bytes + group.offset_bytes).sum();
+        let Shared { member_memory, offset_memory, .. } = &coordinator.shared;
+        assert_eq!(member_memory.total_bytes() + offset_memory.total_bytes(), charged_bytes as u64);
     }
 }
 

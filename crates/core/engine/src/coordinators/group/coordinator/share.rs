@@ -144,7 +144,7 @@ pub(super) fn alter_offsets(
         let header = Header { group_id: &body.group_id, member_id: "", instance_id: None, member_epoch: 0 };
         let bytes = body.topics.iter().map(|topic| text_bytes(&topic.topic_name)).sum();
         let sent = MemberRequest::Heartbeat { header, bytes, replaced_bytes: &|_| None };
-        groups.check_heartbeat(&sent, request, cx)?;
+        groups.admit_member(&sent, request, cx)?;
     }
     let mut out = Outcome::default();
     let group = created.as_deref_mut().or_else(|| groups.share_group_mut(&body.group_id).map(|(_, group)| group));

@@ -150,6 +150,7 @@ impl Groups<'_> {
             cx.respond(request.id, to_response(response, request.version).into());
             return Ok(());
         }
+        self.admit_offsets(&body.group_id, &records, request, cx)?;
         let producer = ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch);
         let completion = Completion::TxnOffsetCommit(request.id, request.version, Box::new(response));
         let write = Write::new(records, Some(completion), Cause::Request(request.id));

@@ -13,6 +13,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 
 use ottla_collections::OrdMap;
+use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
 use ottla_protocol::records::TransactionResult;
@@ -58,17 +59,36 @@ impl Committed {
 /// Offsets by topic name and partition. Every topic in the map has at least one partition.
 type Table = OrdMap<Arc<str>, OrdMap<PartitionId, Committed>>;
 
-fn insert(table: &mut Table, topic: &str, partition: PartitionId, committed: Committed) {
-    match table.get_mut(topic) {
-        Some(partitions) => drop(partitions.insert(partition, committed)),
-        None => drop(table.insert(topic.into(), OrdMap::from([(partition, committed)]))),
+/// The memory of a topic in a [`Table`], without its name and its offsets. It includes the maps' minimum capacity.
+const TOPIC_BYTES: usize = 512;
+/// The memory of an offset in a [`Table`], without its metadata.
+const OFFSET_BYTES: usize = 128;
+/// Metadata counts as at least this long, so that an ordinary change of its length cannot be rejected as growth.
+const MIN_METADATA_BYTES: usize = 32;
+
+const fn topic_bytes(topic: &str) -> usize {
+    TOPIC_BYTES + topic.len()
+}
+
+fn offset_bytes(metadata: &str) -> usize {
+    OFFSET_BYTES + metadata.len().max(MIN_METADATA_BYTES)
+}
+
+fn insert(table: &mut Table, held_bytes: &mut usize, topic: &str, partition: PartitionId, committed: Committed) {
+    *held_bytes += offset_bytes(&committed.metadata);
+    if let Some(partitions) = table.get_mut(topic) {
+        *held_bytes -= partitions.insert(partition, committed).map_or(0, |old| offset_bytes(&old.metadata));
+    } else {
+        *held_bytes += topic_bytes(topic);
+        table.insert(topic.into(), OrdMap::from([(partition, committed)]));
     }
 }
 
-fn remove(table: &mut Table, topic: &str, partition: PartitionId) {
+fn remove(table: &mut Table, held_bytes: &mut usize, topic: &str, partition: PartitionId) {
     if let Some(partitions) = table.get_mut(topic) {
-        partitions.remove(&partition);
+        *held_bytes -= partitions.remove(&partition).map_or(0, |old| offset_bytes(&old.metadata));
         if partitions.is_empty() {
+            *held_bytes -= topic_bytes(topic);
             table.remove(topic);
         }
     }
@@ -80,6 +100,8 @@ pub struct Offsets {
     committed: Table,
     /// The offsets in each producer's open transaction. They take effect when that transaction commits (KIP-98).
     pending: OrdMap<ProducerId, Table>,
+    /// The memory of all tables.
+    held_bytes: usize,
 }
 
 impl Offsets {
@@ -88,11 +110,17 @@ impl Offsets {
     pub fn replay(&mut self, key: &OffsetCommitKey, value: Option<OffsetCommitValue>, record_offset: Offset) {
         let partition = PartitionId::new(key.partition);
         if let Some(value) = value {
-            return insert(&mut self.committed, &key.topic, partition, Committed::new(value, record_offset));
+            return insert(
+                &mut self.committed,
+                &mut self.held_bytes,
+                &key.topic,
+                partition,
+                Committed::new(value, record_offset),
+            );
         }
-        remove(&mut self.committed, &key.topic, partition);
+        remove(&mut self.committed, &mut self.held_bytes, &key.topic, partition);
         self.pending.retain(|_, table| {
-            remove(table, &key.topic, partition);
+            remove(table, &mut self.held_bytes, &key.topic, partition);
             !table.is_empty()
         });
     }
@@ -106,7 +134,13 @@ impl Offsets {
         record_offset: Offset,
     ) {
         let table = self.pending.entry(producer_id).or_default();
-        insert(table, &key.topic, PartitionId::new(key.partition), Committed::new(value, record_offset));
+        insert(
+            table,
+            &mut self.held_bytes,
+            &key.topic,
+            PartitionId::new(key.partition),
+            Committed::new(value, record_offset),
+        );
     }
 
     /// Applies a producer's transaction marker. Calls `on_commit` for each offset that takes effect.
@@ -120,17 +154,40 @@ impl Offsets {
         mut on_commit: impl FnMut(&Arc<str>, PartitionId, Offset),
     ) {
         let Some(pending) = self.pending.remove(&producer_id) else { return };
-        if result != TransactionResult::Commit {
-            return;
-        }
         for (topic, partitions) in pending {
+            self.held_bytes -= topic_bytes(&topic);
             for (partition, pending) in partitions {
-                if self.get(&topic, None, partition).is_none_or(|it| it.record_offset < pending.record_offset) {
+                self.held_bytes -= offset_bytes(&pending.metadata);
+                if result == TransactionResult::Commit
+                    && self.get(&topic, None, partition).is_none_or(|it| it.record_offset < pending.record_offset)
+                {
                     on_commit(&topic, partition, pending.offset);
-                    insert(&mut self.committed, &topic, partition, pending);
+                    insert(&mut self.committed, &mut self.held_bytes, &topic, partition, pending);
                 }
             }
         }
+    }
+
+    /// Returns the approximate memory of the committed and pending offsets, in bytes.
+    pub(crate) const fn held_bytes(&self) -> usize {
+        self.held_bytes
+    }
+
+    /// Returns by how many bytes the committed offsets grow, at most, once `records` have taken effect.
+    pub(crate) fn growth_bytes(&self, records: &[GroupRecord]) -> usize {
+        let mut bytes = 0;
+        let mut last_new_topic = None;
+        for record in records {
+            let GroupRecord::OffsetCommit(key, Some(value)) = record else { continue };
+            let partitions = self.of_topic(&key.topic);
+            if partitions.is_none() && last_new_topic != Some(&key.topic) {
+                last_new_topic = Some(&key.topic);
+                bytes += topic_bytes(&key.topic);
+            }
+            let old = partitions.and_then(|it| it.get(&PartitionId::new(key.partition)));
+            bytes += offset_bytes(&value.metadata).saturating_sub(old.map_or(0, |it| offset_bytes(&it.metadata)));
+        }
+        bytes
     }
 
     /// Returns whether an open transaction may still change a partition's offset (KIP-447).

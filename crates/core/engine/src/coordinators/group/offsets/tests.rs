@@ -10,8 +10,10 @@ use ottla_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use ottla_protocol::messages::{
-    MetadataRecord, OffsetCommitRequest, OffsetFetchRequest, OffsetFetchResponse, PartitionRecord, TopicRecord,
+    MetadataRecord, OffsetCommitKey, OffsetCommitRequest, OffsetCommitValue, OffsetFetchRequest, OffsetFetchResponse,
+    PartitionRecord, TopicRecord,
 };
+use ottla_protocol::records::TransactionResult;
 
 use super::{Admission, Offsets, Retention, admit, fetch_response};
 use crate::api::Api as _;
@@ -249,4 +251,21 @@ fn offsets_expire_according_to_retention() {
     let ended = left.tombstones("billing");
     replayed(&mut left, ended);
     assert!(left.is_empty());
+}
+
+#[test]
+fn pending_offsets_release_their_memory_however_the_transaction_ends() {
+    let key = OffsetCommitKey { topic: "orders".into(), ..Default::default() };
+    let value = OffsetCommitValue { metadata: "m".repeat(100), ..Default::default() };
+    let bytes = Offsets::default().growth_bytes(&[GroupRecord::OffsetCommit(key.clone(), Some(value.clone()))]);
+    for (result, remaining_bytes) in [(TransactionResult::Commit, bytes), (TransactionResult::Abort, 0)] {
+        let mut offsets = Offsets::default();
+        for id in [1, 2] {
+            offsets.replay_pending(ProducerId::new(id), &key, value.clone(), Offset::new(id));
+        }
+        offsets.end_transaction(ProducerId::new(1), result, |_, _, _| {});
+        assert_eq!(offsets.held_bytes(), bytes + remaining_bytes);
+        offsets.replay(&key, None, Offset::new(3));
+        assert_eq!(offsets.held_bytes(), 0);
+    }
 }

@@ -1,0 +1,40 @@
+//! Estimates the memory that topics take on a node.
+
+use ottla_protocol::ids::NodeId;
+
+use crate::config::{MemoryConfig, StateKind};
+use crate::interface::memory::Usage;
+use crate::metadata::Image;
+
+/// A topic in the metadata images and their indexes.
+const TOPIC_BYTES: u64 = 2048;
+/// A partition in the metadata images.
+const PARTITION_BYTES: u64 = 1024;
+/// A replica with its open log. `bench/run scale` measures it together with its partition.
+const REPLICA_BYTES: u64 = 7168;
+
+/// What a node holds of some topics: the metadata of all their partitions, and its own replicas.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PartitionFootprint {
+    pub(crate) topics: usize,
+    pub(crate) partitions: usize,
+    pub(crate) replicas: usize,
+}
+
+impl PartitionFootprint {
+    /// Returns what `node` holds of all topics.
+    pub(crate) fn of(node: NodeId, image: &Image) -> Self {
+        let topics = &image.topics;
+        Self { topics: topics.len(), partitions: topics.partition_count(), replicas: topics.replica_count_on(node) }
+    }
+
+    pub(crate) const fn bytes(self) -> u64 {
+        self.topics as u64 * TOPIC_BYTES
+            + self.partitions as u64 * PARTITION_BYTES
+            + self.replicas as u64 * REPLICA_BYTES
+    }
+
+    pub(crate) const fn usage(self, config: &MemoryConfig) -> Usage {
+        Usage::new(StateKind::Partitions, self.bytes(), config)
+    }
+}

@@ -1,0 +1,48 @@
+//! Limits the number of partitions to what fits into the nodes' memory (ADR 0033).
+
+use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+
+use super::Controller;
+use crate::api::ApiError;
+use crate::budget::{Budget, Growth, PartitionFootprint};
+use crate::metadata::{InternalTopic, MetadataCause};
+
+impl Controller {
+    pub(crate) const fn partition_budget(&self) -> &Budget {
+        &self.partition_budget
+    }
+
+    /// Admits a client's new partitions of `topic`, given the replicas of each. Internal topics always fit.
+    ///
+    /// Brokers do not register their memory. A controller that is also a broker assumes that the others have as much as
+    /// it has. A dedicated controller may be much smaller than the brokers, so it counts only the metadata.
+    pub(super) fn admit_partitions(
+        &mut self,
+        topic: &str,
+        assignment: &[Vec<NodeId>],
+        cause: &MetadataCause,
+    ) -> Result<(), ApiError> {
+        let MetadataCause::Request(caller) = cause else { return Ok(()) };
+        if InternalTopic::by_name(topic, &self.config).is_some() {
+            return Ok(());
+        }
+        let mut new_replicas = OrdMap::<NodeId, usize>::new();
+        if self.config.is_broker {
+            for node in assignment.iter().flatten() {
+                *new_replicas.entry(*node).or_default() += 1;
+            }
+        }
+        let fullest =
+            new_replicas.into_iter().max_by_key(|(node, new)| self.image.topics.replica_count_on(*node) + new);
+        let (node, replicas) = fullest.unwrap_or((self.config.node_id, 0));
+        let topics = usize::from(self.image.topics.by_name(topic).is_none());
+        let added = PartitionFootprint { topics, partitions: assignment.len(), replicas };
+        let usage = PartitionFootprint::of(node, &self.image).usage(&self.config.memory);
+        let result = self.partition_budget.admit(usage, Growth::New(added.bytes()), caller.as_ref().into());
+        result.map_err(|error| ApiError::new(ErrorCode::PolicyViolation, error.message()))
+    }
+}

@@ -1,0 +1,164 @@
+//! Floods of each kind of client state. The members of groups are in `group_memory`.
+
+use alloc::string::ToString as _;
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
+use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
+use ottla_protocol::messages::create_topics_request::CreatableTopic;
+use ottla_protocol::messages::{
+    CreatePartitionsRequest, CreateTopicsRequest, FetchRequest, FindCoordinatorRequest, InitProducerIdRequest,
+};
+use ottla_protocol::records::ProducerBatch;
+
+use super::driver::{TestNode, batch};
+use super::groups::{code, code_of, commit_of, committed, delete};
+use super::{fetch, fetched, partitions, produce, produced};
+use crate::config::StateKind;
+use crate::interface::problem::Problem;
+
+/// Starts a node that has 1 MiB for `kind`.
+fn test_node(kind: StateKind) -> TestNode {
+    let mut m = TestNode::with(&[
+        (kind.property(), "1048576"),
+        ("offsets.topic.num.partitions", "2"),
+        ("transaction.state.log.num.partitions", "2"),
+        ("transactional.id.expiration.ms", "1000"),
+    ]);
+    m.create_topic("orders", 1, &[]);
+    for key_type in [0, 1] {
+        m.request(4, FindCoordinatorRequest { key_type, coordinator_keys: vec!["any".into()], ..Default::default() });
+    }
+    m.client_id = "leaky";
+    m
+}
+
+fn used_bytes(m: &TestNode, kind: StateKind) -> u64 {
+    m.node.budgets().find(|it| it.usage.kind == kind).unwrap().usage.used_bytes
+}
+
+/// Creates numbered items until `is_rejected` holds, and checks the node's report.
+fn flood(m: &mut TestNode, kind: StateKind, is_rejected: impl Fn(&mut TestNode, i64) -> bool) {
+    assert_eq!(m.node.problems().count(), 0);
+    assert!((0..3000).any(|number| is_rejected(m, number)));
+    let problems: Vec<_> = m.node.problems().collect();
+    let [Problem::MemoryBudget(report)] = &problems[..] else { panic!("{problems:?}") };
+    assert_eq!((report.usage.kind, report.rejections), (kind, 1));
+    assert!(report.usage.used_bytes <= 768 * 1024, "{report}");
+    assert!(report.to_string().ends_with("client leaky of User:ANONYMOUS at 127.0.0.1"), "{report}");
+}
+
+/// Writes one record, and returns its offset.
+fn write(m: &mut TestNode, id: i64, sequence: i32) -> Result<i64, ErrorCode> {
+    let base_sequence = Some(Sequence::new(sequence));
+    let producer = ProducerBatch { id: ProducerId::new(id), epoch: ProducerEpoch::new(0), base_sequence };
+    let response = &produced(m.request(9, produce(1, "orders", vec![(0, batch(&["x"], Some(producer)))])))[0];
+    if response.error_code == 0 { Ok(response.base_offset) } else { Err(code(response.error_code)) }
+}
+
+fn init(m: &mut TestNode, id: &str) -> ErrorCode {
+    let request =
+        InitProducerIdRequest { transactional_id: Some(id.into()), transaction_timeout_ms: 1000, ..Default::default() };
+    code(m.call(4, request).error_code)
+}
+
+#[test]
+fn producer_flood_keeps_known_producers_idempotent_and_new_ones_in_order() {
+    let kind = StateKind::ProducerIds;
+    let retry = Err(ErrorCode::NotEnoughReplicas);
+    let m = &mut test_node(kind);
+    flood(m, kind, |m, id| write(m, id, 0) == retry);
+    assert_eq!(write(m, 0, 0), Ok(0), "a duplicate");
+    assert!(write(m, 0, 1).is_ok());
+    assert_eq!(init(m, "new"), ErrorCode::CoordinatorNotAvailable);
+
+    // Only the second batch of this producer finds memory.
+    assert_eq!(write(m, 5000, 0), retry);
+    m.client_id = "billing";
+    assert_eq!(write(m, 5000, 1), retry);
+    m.client_id = "leaky";
+    assert!(write(m, 5000, 0).unwrap() < write(m, 5000, 1).unwrap());
+
+    let before = used_bytes(m, kind);
+    m.restart();
+    assert_eq!(used_bytes(m, kind), before);
+    m.delete_topic("orders");
+    assert_eq!(used_bytes(m, kind), 0);
+}
+
+#[test]
+fn producers_above_their_budget_are_checked_for_expiry_at_once() {
+    let kind = StateKind::ProducerIds;
+    let m = &mut test_node(kind);
+    m.configure_brokers(kind.property(), "2097152");
+    (0..3300).for_each(|id| assert_eq!(write(m, id, 0), Ok(id)));
+    m.configure_brokers("producer.id.expiration.ms", "1");
+    m.advance(10);
+    assert!(used_bytes(m, kind) > 1 << 20);
+    m.configure_brokers(kind.property(), "1048576");
+    assert!(used_bytes(m, kind) < 1 << 20);
+}
+
+#[test]
+fn transactional_id_flood_spares_existing_ids_and_other_clients() {
+    let kind = StateKind::TransactionalIds;
+    let m = &mut test_node(kind);
+    flood(m, kind, |m, number| init(m, &format!("id-{number}")) == ErrorCode::CoordinatorNotAvailable);
+    assert_eq!(init(m, "id-1"), ErrorCode::None);
+    m.client_id = "billing";
+    assert_eq!(init(m, "payments"), ErrorCode::None);
+    m.restart();
+    assert_eq!(m.node.problems().count(), 1);
+    m.advance(2000);
+    assert_eq!(used_bytes(m, kind), 0);
+}
+
+#[test]
+fn offset_flood_spares_existing_groups_and_other_clients() {
+    let kind = StateKind::Offsets;
+    let m = &mut test_node(kind);
+    let commit = |m: &mut TestNode, group: &str, offset| code_of(&m.request(8, commit_of(group, offset)));
+    flood(m, kind, |m, number| commit(m, &format!("group-{number}"), 1) == ErrorCode::CoordinatorNotAvailable);
+    let before = used_bytes(m, kind);
+    assert_eq!(commit(m, "group-0", 2), ErrorCode::None);
+    m.client_id = "billing";
+    assert_eq!(commit(m, "readers", 1), ErrorCode::None);
+    delete(m, &["readers"]);
+    assert_eq!(used_bytes(m, kind), before);
+    m.restart();
+    assert_eq!((used_bytes(m, kind), committed(m, "group-0")), (before, Ok(2)));
+    m.delete_topic("orders");
+    assert_eq!(used_bytes(m, kind), 0);
+}
+
+#[test]
+fn session_flood_is_served_without_sessions() {
+    let kind = StateKind::FetchSessions;
+    let offsets: Vec<_> = (0..100).map(|partition| (partition, 0)).collect();
+    flood(&mut test_node(kind), kind, |m, _| {
+        let response = fetched(m.request(12, FetchRequest { session_epoch: 0, ..fetch(0, 0, "orders", &offsets) }));
+        assert_eq!(partitions(&response).len(), 100);
+        response.session_id == 0
+    });
+}
+
+#[test]
+fn topic_flood_spares_other_clients() {
+    let kind = StateKind::Partitions;
+    let m = &mut test_node(kind);
+    flood(m, kind, |m, number| {
+        let name = format!("topic-{number}");
+        let topics = vec![CreatableTopic { name, num_partitions: 1, replication_factor: 1, ..Default::default() }];
+        let response = m.call(7, CreateTopicsRequest { topics, ..Default::default() });
+        code(response.topics[0].error_code) == ErrorCode::PolicyViolation
+    });
+    for (client_id, expected) in [("leaky", ErrorCode::PolicyViolation), ("admin", ErrorCode::None)] {
+        m.client_id = client_id;
+        let topics =
+            vec![CreatePartitionsTopic { name: "orders".into(), count: 3, assignments: None, ..Default::default() }];
+        let response = m.call(3, CreatePartitionsRequest { topics, ..Default::default() });
+        assert_eq!(code(response.results[0].error_code), expected);
+    }
+}
