@@ -144,9 +144,14 @@ class Ottla(Broker):
 
     def metric(self, name):
         """Returns the value of a metric without labels."""
+        return self.metrics()[name]
+
+    def metrics(self):
+        """Returns the value of each series, by its name and labels."""
         with urllib.request.urlopen(f"http://{self.address('http')}/metrics") as page:
             lines = page.read().decode().splitlines()
-        return next(float(line.split()[1]) for line in lines if line.startswith(f"{name} "))
+        series = (line.rsplit(" ", 1) for line in lines if line and not line.startswith("#"))
+        return {name: float(value) for name, value in series}
 
     @staticmethod
     def prepare():

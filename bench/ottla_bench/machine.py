@@ -1,7 +1,9 @@
 """Prepares and observes the machine that runs the benchmarks."""
 
+import contextlib
 import os
 import pathlib
+import re
 
 from harness import paths
 
@@ -32,6 +34,25 @@ def warm_memory():
         buffer = bytearray(1 << 20)
         while remaining > 0 and f.readinto(buffer):
             remaining -= len(buffer)
+
+
+@contextlib.contextmanager
+def memory_cgroup(name, limit_bytes):
+    """Creates a cgroup with a memory limit and no swap, and yields a launcher that runs a command in it."""
+    if own := re.search(r":memory:/(.*)", pathlib.Path("/proc/self/cgroup").read_text()):
+        path = pathlib.Path("/sys/fs/cgroup/memory", own[1], name)
+        settings = {"memory.limit_in_bytes": limit_bytes, "memory.swappiness": 0}
+    else:
+        # In version 2, only the root can have both processes and limited children.
+        path = pathlib.Path("/sys/fs/cgroup", name)
+        settings = {"memory.max": limit_bytes, "memory.swap.max": 0}
+    path.mkdir()
+    try:
+        for file, value in settings.items():
+            (path / file).write_text(str(value))
+        yield ("sh", "-c", 'echo $$ > "$0" && exec "$@"', path / "cgroup.procs")
+    finally:
+        path.rmdir()
 
 
 def written_to_disk():

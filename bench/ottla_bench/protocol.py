@@ -7,12 +7,14 @@ from harness import connection
 from harness.connection import array, crc32c, string
 from harness.paths import HarnessError
 
+NO_PRODUCER = (-1, -1, -1)  # the producer id, epoch and sequence of a batch
+
 
 class Connection(connection.Connection):
     """A minimal client for setting up measurements. Uses old, non-flexible API versions."""
 
-    def __init__(self, port, timeout=120):
-        super().__init__(port, timeout=timeout, client_id="bench")
+    def __init__(self, port, timeout=120, client_id="bench"):
+        super().__init__(port, timeout=timeout, client_id=client_id)
 
     def metadata(self):
         return self.call(3, 1, struct.pack(">i", 0))
@@ -68,17 +70,17 @@ def produce_body(topic, batches):
     return struct.pack(">hhii", -1, -1, 30000, 1) + string(topic) + array(rows)
 
 
-def batch(codec, records):
+def batch(codec, records, producer=NO_PRODUCER):
     """Wraps one encoded record, already compressed with `codec`, in a batch."""
     now = int(time.time() * 1000)
-    tail = struct.pack(">hiqqqhii", codec, 0, now, now, -1, -1, -1, 1) + records
+    tail = struct.pack(">hiqqqhii", codec, 0, now, now, *producer, 1) + records
     return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
 
 
-def one_record(value=b"first"):
+def one_record(value=b"first", producer=NO_PRODUCER):
     """Returns an uncompressed batch with one record."""
     inner = b"\0\0\0\1" + varint(len(value) << 1) + value + b"\0"
-    return batch(0, varint(len(inner) << 1) + inner)
+    return batch(0, varint(len(inner) << 1) + inner, producer)
 
 
 def varint(n):
