@@ -184,6 +184,10 @@ tests:
       - {series: 'ottla_core_lock_held_seconds_total{instance="ok"}', values: 0+30x40}
       - {series: 'ottla_connections_waiting_for_memory{instance="bad"}', values: 4x40}
       - {series: 'ottla_connections_waiting_for_memory{instance="ok"}', values: 0x38 4 4}
+      - {series: 'ottla_state_memory_bytes{instance="bad", kind="offsets"}', values: 70x40}
+      - {series: 'ottla_state_memory_bytes{instance="ok", kind="offsets"}', values: 60x40}
+      - {series: 'ottla_state_memory_max_bytes{instance="bad", kind="offsets"}', values: 100x40}
+      - {series: 'ottla_state_memory_max_bytes{instance="ok", kind="offsets"}', values: 100x40}
       - {series: 'ottla_connections{instance="bad"}', values: 95x40}
       - {series: 'ottla_connections{instance="ok"}', values: 85x40}
       - {series: 'ottla_connections_max{instance="bad"}', values: 100x40}
@@ -196,6 +200,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="OttlaCoreSaturated", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaRequestMemoryExhausted", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaStateMemoryHigh", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaConnectionsNearLimit", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaFileDescriptorsExhausted", instance="bad"}', value: 1}
 

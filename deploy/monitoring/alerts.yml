@@ -242,6 +242,13 @@ groups:
         annotations:
           summary: "Connections to {{ $labels.instance }} are waiting for request memory"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlarequestmemoryexhausted
+      - alert: OttlaStateMemoryHigh
+        expr: ottla_state_memory_bytes / ottla_state_memory_max_bytes > 2 / 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.kind }} use {{ $value | humanizePercentage }} of their budget on {{ $labels.instance }}"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlastatememoryhigh
       - alert: OttlaConnectionsNearLimit
         expr: ottla_connections / ottla_connections_max > 0.9
         for: 5m
