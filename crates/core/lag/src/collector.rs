@@ -157,13 +157,14 @@ impl Collector {
 }
 
 impl Collection {
-    /// Starts measuring every group that the leaders of `__consumer_offsets` list, leaving out the time lag.
+    /// Starts measuring the groups that the leaders of `__consumer_offsets` monitor, leaving out the time lag.
     #[must_use]
-    pub fn all_groups(cluster: &dyn Cluster) -> Self {
+    pub fn monitored_groups(cluster: &dyn Cluster) -> Self {
         let offsets_topic = cluster.topic(OFFSETS_TOPIC);
         let mut queries = Queries::new();
         if let Some(topic) = &offsets_topic {
-            queries.extend(topic.leaders.iter().filter_map(|it| it.node).map(|it| (it, GroupQuery::all(it, topic))));
+            let coordinators = topic.leaders.iter().filter_map(|it| it.node);
+            queries.extend(coordinators.map(|it| (it, GroupQuery::monitored(it, topic))));
         }
         Self::new(Step::Groups(queries), Measurement { offsets_topic, ..Measurement::default() })
     }
@@ -190,7 +191,7 @@ impl Collection {
     fn add_described_groups(&mut self, cluster: &dyn Cluster) {
         let Self { step: Step::Groups(queries), topics, measurement, .. } = self else { return };
         for (&broker, query) in queries {
-            measurement.listed.extend(query.has_listed.then_some(broker));
+            measurement.listed.extend(query.unmonitored.map(|count| (broker, count)));
             for (id, result) in take(&mut query.results) {
                 match result {
                     Ok((description, offsets)) => {
@@ -209,7 +210,7 @@ impl Collection {
     fn add_unreachable_groups(&mut self, tracker: &Tracker, cluster: &dyn Cluster) {
         let Self { topics, measurement, .. } = self;
         for group in tracker.groups().cloned() {
-            if measurement.errors.contains_key(&*group.id) || !measurement.covers(&group.id) {
+            if measurement.errors.contains_key(&*group.id) || !measurement.has_reached_coordinator(&group.id) {
                 let coordinator = measurement.offsets_topic.as_ref().and_then(|topic| topic.coordinator(&group.id));
                 let partitions = topics.partitions(&group, cluster);
                 measurement.groups.push(GroupLag { group, coordinator, is_current: false, partitions });

@@ -1,6 +1,6 @@
 //! The result of a collection, and what a user may see of it.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -16,30 +16,55 @@ use crate::topic::Topic;
 #[derive(Debug, Default)]
 pub struct Measurement {
     /// The groups, sorted by id. A group that was measured before stays here, with unknown lag, until it is known to
-    /// be deleted.
+    /// be deleted or no longer monitored.
     pub groups: Vec<GroupLag>,
     /// Why a group that was named or listed could not be read.
     pub errors: BTreeMap<String, ErrorCode>,
     /// `__consumer_offsets`, if it exists and its leaders were to list their groups.
     pub(crate) offsets_topic: Option<Topic>,
-    /// The brokers that listed their groups.
-    pub(crate) listed: BTreeSet<NodeId>,
+    /// The brokers that listed their groups, each with the number of groups that it does not monitor.
+    pub(crate) listed: BTreeMap<NodeId, u64>,
 }
 
 impl Measurement {
-    /// Returns whether every coordinator listed its groups, and each of them was read. Otherwise, the affected groups
-    /// that were measured before are kept with unknown lag, and the others are missing.
+    /// Returns whether every group of the cluster was read.
     #[must_use]
     pub fn is_complete(&self) -> bool {
+        self.has_all_monitored() && self.unmonitored() == 0
+    }
+
+    /// Returns whether every coordinator listed its monitored groups, and each of them was read. Otherwise, the
+    /// affected groups that were measured before are kept with unknown lag, and the others are missing.
+    #[must_use]
+    pub fn has_all_monitored(&self) -> bool {
         self.offsets_topic.iter().flat_map(|topic| &*topic.leaders).all(|leader| self.has_listed(leader.node))
             && !self.errors.keys().any(|id| self.is_unread(id))
+    }
+
+    /// Returns the number of groups without members that their coordinators have left out.
+    #[must_use]
+    pub fn unmonitored(&self) -> u64 {
+        self.listed.values().copied().fold(0, u64::saturating_add)
+    }
+
+    /// Returns the coordinator of a group that may be missing only because it is not monitored.
+    #[must_use]
+    pub fn unmonitored_on(&self, group_id: &str) -> Option<NodeId> {
+        let coordinator = self.offsets_topic.as_ref()?.coordinator(group_id)?;
+        let is_missing = self.groups.binary_search_by(|lag| (*lag.group.id).cmp(group_id)).is_err();
+        (is_missing && *self.listed.get(&coordinator)? > 0).then_some(coordinator)
     }
 
     /// Returns whether this measurement would include the group if it existed.
     #[must_use]
     pub fn covers(&self, group_id: &str) -> bool {
-        self.offsets_topic.as_ref().is_none_or(|topic| self.has_listed(topic.coordinator(group_id)))
-            && !self.is_unread(group_id)
+        self.has_reached_coordinator(group_id) && self.unmonitored_on(group_id).is_none()
+    }
+
+    /// Returns whether this is a measurement of the monitored groups, or a part of one, rather than of named groups.
+    #[must_use]
+    pub const fn is_of_monitored(&self) -> bool {
+        self.offsets_topic.is_some()
     }
 
     /// Returns a copy with only the groups whose id passes `filter`.
@@ -50,13 +75,18 @@ impl Measurement {
         Self { groups, errors, offsets_topic: self.offsets_topic.clone(), listed: self.listed.clone() }
     }
 
+    pub(crate) fn has_reached_coordinator(&self, group_id: &str) -> bool {
+        self.offsets_topic.as_ref().is_none_or(|topic| self.has_listed(topic.coordinator(group_id)))
+            && !self.is_unread(group_id)
+    }
+
     /// A share group cannot be read while its share coordinator is unavailable, although its coordinator lists it.
     fn is_unread(&self, group_id: &str) -> bool {
         self.errors.get(group_id).is_some_and(|error| *error != ErrorCode::GroupIdNotFound)
     }
 
     fn has_listed(&self, broker: Option<NodeId>) -> bool {
-        broker.is_some_and(|broker| self.listed.contains(&broker))
+        broker.is_some_and(|broker| self.listed.contains_key(&broker))
     }
 }
 

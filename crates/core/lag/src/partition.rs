@@ -38,7 +38,7 @@ pub struct PartitionLag {
     /// The time lag: the age in ms of the next record to consume. It is 0 if there is no such record, and `None` if
     /// unknown or not measured.
     pub age_ms: Option<u64>,
-    /// Whether the lag is shrinking or growing; `None` if `bounds` is `None`.
+    /// Whether the lag is shrinking or growing; `None` if `bounds` is `None`, or the group is not monitored.
     pub trend: Option<Trend>,
     /// The offset advances from which `trend` was computed; `None` until two commits have been seen at least 4 s apart,
     /// and while commits have stalled.

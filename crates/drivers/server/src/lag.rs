@@ -1,5 +1,5 @@
-//! Measures the lag of every consumer group in the cluster, for the HTTP API, the metrics and the web explorer's live
-//! view.
+//! Measures the lag of the cluster's monitored groups, and of other groups on request, for the HTTP API, the metrics
+//! and the web explorer's live view.
 //!
 //! The monitor is a Kafka client of all brokers, including its own node. [`ottla_lag`] decides what to send. This
 //! module adds the connections, the timer and a rate limit.
@@ -29,6 +29,8 @@ use crate::peers::{Endpoints, Reconnecting};
 /// How long a measurement is reused, counted from its start. The value is just under the one-second refresh interval of
 /// the web explorer's live view. A slow measurement is reused for longer.
 const MAX_AGE: Duration = Duration::from_millis(900);
+/// The minimum time between measurements of unmonitored groups, each of which opens connections.
+const UNMONITORED_SPACING: Duration = Duration::from_millis(50);
 /// Bounds how long a broker that is frozen or lost can delay an HTTP request, because each measurement connects again.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -39,6 +41,8 @@ pub struct LagMonitor {
     driver: Arc<Driver>,
     endpoints: Endpoints,
     state: tokio::sync::Mutex<State>,
+    /// When the next measurement of an unmonitored group may start. Locked during such a measurement.
+    next_unmonitored: tokio::sync::Mutex<Instant>,
     /// The groups that this node coordinated at the last periodic measurement.
     coordinated: parking_lot::Mutex<Arc<Vec<GroupLag>>>,
     measured: watch::Sender<()>,
@@ -57,14 +61,16 @@ impl LagMonitor {
     pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, interval_ms: i64) -> Arc<Self> {
         let state = State { collector: Collector::new(ScanPolicy::Lazy), last: None };
         let (coordinated, measured) = Default::default();
-        let monitor = Arc::new(Self { driver, endpoints, state: state.into(), coordinated, measured });
+        let next_unmonitored = Instant::now().into();
+        let monitor =
+            Arc::new(Self { driver, endpoints, state: state.into(), next_unmonitored, coordinated, measured });
         let interval = Duration::from_millis(interval_ms.unsigned_abs());
         tokio::spawn(Arc::clone(&monitor).run(interval).in_current_span());
         monitor
     }
 
-    /// Measures the lag of every group in records only, leaving out the time lag. Concurrent callers share one
-    /// measurement, and a recent one is reused (see `MAX_AGE`).
+    /// Measures the lag of every monitored group in records only, leaving out the time lag. Concurrent callers share
+    /// one measurement, and a recent one is reused (see `MAX_AGE`).
     pub async fn measure(&self) -> Arc<Measurement> {
         let arrived = Instant::now();
         let mut state = self.state.lock().await;
@@ -72,7 +78,7 @@ impl LagMonitor {
             return Arc::clone(last);
         }
         let started = Instant::now();
-        let measurement = Arc::new(self.collect(&mut state.collector, Collection::all_groups(self)).await);
+        let measurement = Arc::new(self.collect(&mut state.collector, Collection::monitored_groups(self)).await);
         // Rate limit: however often it is called, the monitor spends at most half of its time measuring.
         state.last = Some((Arc::clone(&measurement), started + MAX_AGE.max(started.elapsed() * 2)));
         measurement
@@ -83,12 +89,15 @@ impl LagMonitor {
         self.state.lock().await.last = None;
     }
 
-    /// Measures the groups whose id passes `filter`, including their time lag.
-    pub async fn measure_with_time_lag(&self, filter: impl Fn(&str) -> bool) -> Measurement {
-        let selected = self.measure().await.select(filter);
-        let collector = &mut self.state.lock().await.collector;
-        let collection = collector.time_lag(selected);
-        self.collect(collector, collection).await
+    /// Measures the monitored groups, or `only` one group even if it is not monitored, including the time lag.
+    pub async fn measure_with_time_lag(&self, only: Option<&str>) -> Measurement {
+        let monitored = self.measure().await;
+        if let Some(id) = only
+            && let Some(coordinator) = monitored.unmonitored_on(id)
+        {
+            return self.measure_unmonitored(id, coordinator).await;
+        }
+        self.add_time_lag(monitored.select(|id| only.is_none_or(|only| only == id))).await
     }
 
     /// The groups that this node coordinated at the last periodic measurement, sorted by id.
@@ -113,11 +122,34 @@ impl LagMonitor {
                 NodeState::Ready => {}
                 NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
             }
-            let own: BTreeSet<_> = self.driver.groups().into_iter().map(|group| group.id).collect();
-            let groups = self.measure_with_time_lag(|id| own.contains(id)).await.groups;
+            let measurement = self.measure().await;
+            let own = BTreeSet::from_iter(self.driver.monitored_groups().into_ids());
+            let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
             *self.coordinated.lock() = Arc::new(groups);
             self.measured.send_replace(());
         }
+    }
+
+    async fn add_time_lag(&self, measurement: Measurement) -> Measurement {
+        let collector = &mut self.state.lock().await.collector;
+        let collection = collector.time_lag(measurement);
+        self.collect(collector, collection).await
+    }
+
+    /// Measures one group without keeping anything. The verdict of a group without members needs no history.
+    async fn measure_unmonitored(&self, id: &str, coordinator: NodeId) -> Measurement {
+        let mut next = self.next_unmonitored.lock().await;
+        tokio::time::sleep_until((*next).into()).await;
+        let started = Instant::now();
+        let collector = &mut Collector::new(ScanPolicy::Eager);
+        let measurement = self.collect(collector, Collection::named_groups([(id.to_owned(), coordinator)])).await;
+        let collection = collector.time_lag(measurement);
+        let mut measurement = self.collect(collector, collection).await;
+        for lag in measurement.groups.iter_mut().flat_map(|group| &mut group.partitions) {
+            lag.trend = None;
+        }
+        *next = started + UNMONITORED_SPACING.max(started.elapsed() * 2);
+        measurement
     }
 
     /// Runs a collection on connections of its own.

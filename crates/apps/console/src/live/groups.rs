@@ -37,7 +37,8 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
             omitted += usize::from(rows > 0 || snapshot.metadata.omitted_topics > 0);
         }
     }
-    (shown, omitted)
+    let unmonitored = snapshot.lag.as_ref().map_or(0, |measurement| measurement.unmonitored());
+    (shown, omitted.saturating_add(unmonitored.try_into().unwrap_or(usize::MAX)))
 }
 
 fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Group {

@@ -94,3 +94,29 @@ fn every_node_reports_every_group_and_unknown_lag_is_null() {
     wait_for_json(&second, "/api/v1/groups", &json!({ "complete": false, "groups": [unknown, unknown] }));
     assert_eq!(second.get("/api/v1/groups/other").0, 503);
 }
+
+#[test]
+fn abandoned_groups_are_measured_only_on_request_and_do_not_hide_a_stopped_group() {
+    let settings = [
+        "offsets.topic.num.partitions=1",
+        "ottla.group.lag.interval.ms=1000",
+        "ottla.group.lag.max.empty.groups=3",
+        "ottla.metrics.max.series=2",
+    ];
+    let node = Node::start_empty(&settings.map(|setting| ["--set", setting]).concat());
+    let mut client = Client::connect(node.kafka);
+    client.create_topic("orders", &[]);
+    produce(&node, "orders", 1);
+    find_coordinator(&mut client, "billing");
+    for group in ["billing", "app-1", "app-2", "app-3", "app-4"] {
+        commit_offset(&mut client, group, "orders", 0);
+    }
+    let groups = json!([{ "id": "app-1" }, { "id": "app-4" }, { "id": "billing" }]);
+    wait_for_json(&node, "/api/v1/groups", &json!({ "complete": false, "truncated": true, "groups": groups }));
+    let expected = json!({ "lag_records": 2, "verdict": "no_members", "partitions": [{ "trend": null }] });
+    assert_eq!(whole_hours(&wait_for_json(&node, "/api/v1/groups/app-2", &expected)), Some(1));
+    assert_eq!(node.get("/api/v1/groups/other").0, 404);
+    wait_until(|| samples(&node, "lag_sum_records") == [r#"group="app-4"} 2"#, r#"group="billing"} 2"#]);
+    let metrics = node.metrics();
+    assert_eq!([metrics["ottla_groups"], metrics["ottla_groups_unmonitored"]], [5.0, 2.0]);
+}

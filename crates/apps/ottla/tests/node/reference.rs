@@ -163,8 +163,9 @@ Every node serves these metrics at `/metrics` on its HTTP port, in the Prometheu
 [Monitoring](../monitoring.md) explains which ones to alert on.
 
 **Series limit.** A node exports at most `ottla.metrics.max.series` series of each metric with a `topic` or `group`
-label: the first ones in the order of their names. `ottla_metrics_series_omitted` counts the rest. All other metrics are
-always complete. A node exports the topics and partitions that it has a replica of, and the groups that it coordinates.
+label: the first ones in the order of their names, except that [similar empty groups](../lag.md#many-empty-groups) come
+last. `ottla_metrics_series_omitted` counts the rest. All other metrics are always complete. A node exports the topics
+and partitions that it has a replica of, and the monitored groups that it coordinates.
 
 **JMX.** The last column names the closest MBean of Apache Kafka, with the attribute in parentheses where it matters.
 Where Kafka has a rate, such as `BytesInPerSec`, apply `rate()` to the counter. Durations are in seconds.

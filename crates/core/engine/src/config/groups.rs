@@ -63,6 +63,8 @@ pub struct GroupsConfig {
     pub streams: streams_group::Settings,
     /// `ottla.group.lag.interval.ms`.
     pub lag_interval_ms: i64,
+    /// `ottla.group.lag.max.empty.groups`.
+    pub lag_max_empty_groups: u32,
     /// `offset.metadata.max.bytes`, counted in UTF-16 units.
     pub offset_metadata_max_bytes: u32,
     /// `offsets.commit.timeout.ms`.

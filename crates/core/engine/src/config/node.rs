@@ -444,6 +444,7 @@ impl Reader<'_> {
                 classic,
             },
             lag_interval_ms: self.integer("ottla.group.lag.interval.ms"),
+            lag_max_empty_groups: self.unsigned("ottla.group.lag.max.empty.groups"),
             offset_metadata_max_bytes: self.unsigned("offset.metadata.max.bytes"),
             offsets_commit_timeout_ms: self.integer("offsets.commit.timeout.ms"),
             offsets_retention_ms: self.integer("offsets.retention.minutes").saturating_mul(60_000),

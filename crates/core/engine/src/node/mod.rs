@@ -49,7 +49,7 @@ use crate::budget::Budgets;
 use crate::config::NodeConfig;
 use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::Controller;
-use crate::coordinators::group::GroupReport;
+use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::interface::effect::{Effect, Effects, Response};
 use crate::interface::event::{self, Events, Observer};
 use crate::interface::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
@@ -349,10 +349,16 @@ impl Node {
         self.broker.find_lost_wakeup(self.image(), &self.config)
     }
 
-    /// Describes all groups that this node coordinates.
+    /// Selects the groups to monitor among those that this node coordinates.
     #[must_use]
-    pub fn groups(&self) -> Vec<GroupReport> {
-        self.broker.groups()
+    pub fn monitored_groups(&self) -> MonitoredGroups {
+        self.broker.monitored_groups(self.config.groups.lag_max_empty_groups)
+    }
+
+    /// Describes all groups that this node coordinates.
+    #[cfg(test)]
+    fn groups(&self) -> Vec<GroupReport> {
+        self.broker.monitored_groups(u32::MAX).into_ids().iter().map(|id| self.group(id).unwrap()).collect()
     }
 
     /// Describes one group, or returns `None` unless this node coordinates it.

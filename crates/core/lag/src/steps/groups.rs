@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::activity::MONITORED_GROUPS_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ListGroupsRequest, ResponseBody};
 
@@ -24,8 +25,9 @@ pub(crate) struct GroupQuery {
     broker: NodeId,
     /// A stack, so that one batch of groups is finished before the next is described.
     tasks: Vec<Task>,
-    /// False if the broker has not responded to ListGroups, or is still loading its groups.
-    pub(crate) has_listed: bool,
+    /// The number of groups that the broker has left out of its list. `None` if it has not responded to ListGroups, or
+    /// is still loading its groups.
+    pub(crate) unmonitored: Option<u64>,
     /// The groups that are finished. Each named or listed group gets a result.
     pub(crate) results: Results<(GroupDescription, Offsets)>,
 }
@@ -33,7 +35,7 @@ pub(crate) struct GroupQuery {
 /// The work for one request.
 #[derive(Debug)]
 enum Task {
-    /// Lists the groups that the broker coordinates according to this `__consumer_offsets`.
+    /// Lists the monitored groups that the broker coordinates according to this `__consumer_offsets`.
     List(Topic),
     /// Describes groups as the type at this index of [`GroupType::ALL`].
     Describe(usize, Vec<String>),
@@ -42,22 +44,29 @@ enum Task {
 }
 
 impl GroupQuery {
-    pub(crate) fn all(broker: NodeId, offsets_topic: &Topic) -> Self {
+    pub(crate) fn monitored(broker: NodeId, offsets_topic: &Topic) -> Self {
         let tasks = [Task::List(offsets_topic.clone())].into();
-        Self { broker, tasks, has_listed: false, results: Results::new() }
+        Self { broker, tasks, unmonitored: None, results: Results::new() }
     }
 
     pub(crate) fn named(broker: NodeId, ids: &[String]) -> Self {
         let tasks = describe(0, ids).collect();
-        Self { broker, tasks, has_listed: false, results: Results::new() }
+        Self { broker, tasks, unmonitored: None, results: Results::new() }
     }
 
     fn on_listed(&mut self, offsets_topic: &Topic, reply: Reply) {
         let Ok(ResponseBody::ListGroups(response)) = reply else { return };
-        self.has_listed = response.error_code == 0;
+        if response.error_code != 0 {
+            return;
+        }
+        self.unmonitored = match response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MONITORED_GROUPS_TAG) {
+            Some((_, count)) => count[..].try_into().ok().map(u64::from_be_bytes),
+            // Apache Kafka lists all its groups.
+            None => Some(0),
+        };
         let mut groups = Vec::from_iter(response.groups.into_iter().map(GroupListing::from));
         // Skip the groups that another broker coordinates now, because a former coordinator may still list them.
-        groups.retain(|group| self.has_listed && offsets_topic.coordinator(&group.id) == Some(self.broker));
+        groups.retain(|group| self.unmonitored.is_some() && offsets_topic.coordinator(&group.id) == Some(self.broker));
         for (index, group_type) in GroupType::ALL.into_iter().enumerate() {
             let ids = groups.extract_if(.., |group| group.group_type == group_type.name()).map(|group| group.id);
             self.tasks.extend(describe(index, &Vec::from_iter(BTreeSet::from_iter(ids))));
@@ -126,7 +135,11 @@ impl GroupQuery {
 impl Query for GroupQuery {
     fn next_request(&mut self, _: Now) -> Option<VersionedRequest> {
         Some(match self.tasks.last()? {
-            Task::List(_) => ListGroupsRequest::default().into(),
+            Task::List(_) => {
+                let mut request = ListGroupsRequest::default();
+                request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Default::default());
+                request.into()
+            }
             Task::Describe(index, ids) => GroupType::ALL[*index].describe(ids.clone()),
             Task::FetchOffsets(groups) => requests::offset_fetch(groups.keys().cloned().collect()),
             Task::FetchShareOffsets(groups) => {

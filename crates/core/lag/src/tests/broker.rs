@@ -7,7 +7,7 @@ use core::ops::Range;
 
 use ottla_client_core::{Diagnostic, GroupType, MemberDescription};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::Fetching;
+use ottla_protocol::activity::{Fetching, MONITORED_GROUPS_TAG};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
 use ottla_protocol::messages::*;
 use ottla_protocol::records::{BatchBuilder, NewRecord};
@@ -21,6 +21,8 @@ const NOW: Timestamp = Timestamp::new(1_000);
 
 pub(super) struct Broker {
     pub(super) group_ids: Vec<String>,
+    /// The tagged field of the ListGroups response.
+    pub(super) unmonitored: Option<Vec<u8>>,
     pub(super) group_type: GroupType,
     pub(super) member_id: &'static str,
     /// The committed offsets, in partition order.
@@ -60,6 +62,7 @@ impl Harness {
     pub(super) fn new(committed: &[i64]) -> Self {
         let broker = Broker {
             group_ids: vec!["billing".into()],
+            unmonitored: None,
             group_type: GroupType::Consumer,
             share_lags: [Ok(-1); 2],
             delivery: None,
@@ -84,7 +87,7 @@ impl Harness {
 
     pub(super) fn measure(&mut self) -> Measurement {
         self.now_us += INTERVAL_US;
-        self.run(Collection::all_groups(&self.broker))
+        self.run(Collection::monitored_groups(&self.broker))
     }
 
     pub(super) fn run(&mut self, mut collection: Collection) -> Measurement {
@@ -136,7 +139,12 @@ impl Broker {
                 let group_type = if self.is_old { "" } else { self.group_type.name() };
                 let group =
                     |id| list_groups_response::ListedGroup { group_id: id, group_type: group_type.into(), ..default() };
-                ListGroupsResponse { groups: self.group_ids.iter().cloned().map(group).collect(), ..default() }.into()
+                let groups = self.group_ids.iter().cloned().map(group).collect();
+                let mut response = ListGroupsResponse { groups, ..default() };
+                if let Some(count) = self.unmonitored.clone() {
+                    response.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, count.into());
+                }
+                response.into()
             }
             RequestBody::ConsumerGroupDescribe(_)
             | RequestBody::ShareGroupDescribe(_)

@@ -105,6 +105,21 @@ fn groups_are_read_in_batches_and_a_failed_broker_gets_no_more_requests() {
 }
 
 #[test]
+fn unmonitored_group_is_forgotten_but_not_reported_as_deleted() {
+    let mut harness = Harness::new(&[40, 100]);
+    assert!(harness.measure().is_complete());
+    harness.broker.group_ids = ["audit".into()].into();
+    harness.broker.unmonitored = Some(7_u64.to_be_bytes().into());
+    let measurement = harness.measure();
+    assert_eq!((measurement.groups.len(), measurement.unmonitored()), (1, 7));
+    assert!(measurement.has_all_monitored() && !measurement.is_complete());
+    assert!(measurement.covers("audit") && !measurement.covers("billing"));
+    assert_eq!(["audit", "billing"].map(|id| measurement.unmonitored_on(id)), [None, Some(BROKER)]);
+    harness.broker.unmonitored = Some([0].into());
+    assert!(!harness.measure().has_all_monitored(), "the count is malformed");
+}
+
+#[test]
 fn named_groups_are_read_from_an_old_broker() {
     let mut harness = Harness::new(&[40, 100]);
     harness.broker.is_old = true;

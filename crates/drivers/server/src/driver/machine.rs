@@ -1,6 +1,6 @@
 //! The state machine that the driver steps.
 
-use ottla_engine::group::GroupReport;
+use ottla_engine::group::{GroupReport, MonitoredGroups};
 use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, RemoteStatus, ReplicaReport, TransactionReport};
@@ -74,9 +74,9 @@ pub trait StateMachine: Send {
         Vec::new()
     }
 
-    /// Returns every group that the node coordinates.
-    fn groups(&self) -> Vec<GroupReport> {
-        Vec::new()
+    /// Selects the groups to monitor among those that the node coordinates.
+    fn monitored_groups(&self) -> MonitoredGroups {
+        MonitoredGroups::default()
     }
 
     /// Returns a group, or `None` if the node is not its coordinator.
@@ -145,8 +145,8 @@ impl StateMachine for Node {
         Self::share_partitions(self, now)
     }
 
-    fn groups(&self) -> Vec<GroupReport> {
-        Self::groups(self)
+    fn monitored_groups(&self) -> MonitoredGroups {
+        Self::monitored_groups(self)
     }
 
     fn group(&self, id: &str) -> Option<GroupReport> {

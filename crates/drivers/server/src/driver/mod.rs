@@ -38,7 +38,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use crossbeam_utils::CachePadded;
 use ottla_engine::effect::{Deferred, Response};
-use ottla_engine::group::GroupReport;
+use ottla_engine::group::{GroupReport, MonitoredGroups};
 use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
@@ -358,11 +358,17 @@ impl Driver {
         self.inspect(|core| core.machine.cluster_health())
     }
 
-    /// Returns every consumer group that this node coordinates, sorted by id.
-    #[must_use]
-    pub fn groups(self: &Arc<Self>) -> Vec<GroupReport> {
-        let mut groups = self.inspect(|core| core.machine.groups());
-        groups.sort_unstable_by(|a, b| a.id.cmp(&b.id));
+    /// Selects the groups to monitor among those that this node coordinates.
+    pub(crate) fn monitored_groups(self: &Arc<Self>) -> MonitoredGroups {
+        self.inspect(|core| core.machine.monitored_groups())
+    }
+
+    /// Describes those of the groups that this node coordinates. The core lock is released between chunks.
+    pub(crate) fn groups(self: &Arc<Self>, ids: &[Arc<str>]) -> Vec<GroupReport> {
+        let mut groups = Vec::new();
+        for chunk in ids.chunks(512) {
+            self.inspect(|core| groups.extend(chunk.iter().filter_map(|id| core.machine.group(id))));
+        }
         groups
     }
 

@@ -17,13 +17,19 @@ use super::HttpState;
 use crate::net::rebalance_to_json;
 use crate::security::http::Client;
 
-/// `GET api/v1/groups`: every group of the cluster that the client may describe.
+/// `GET api/v1/groups`: every monitored group of the cluster that the client may describe.
 pub(super) async fn list(State(http_state): State<HttpState>, Extension(client): Extension<Client>) -> Response {
     let Some(measurement) = measure(&http_state, &client, None).await else { return shutting_down() };
-    let reports = http_state.driver.groups();
+    let ids = Vec::from_iter(measurement.groups.iter().map(|lag| Arc::clone(&lag.group.id)));
+    let reports = http_state.driver.groups(&ids);
     let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
     let groups = measurement.groups.iter().map(|lag| summary(lag, reports.get(&lag.group.id).copied()));
-    Json(json!({ "complete": measurement.is_complete(), "groups": groups.collect::<Value>() })).into_response()
+    let page = json!({
+        "complete": measurement.is_complete(),
+        "truncated": measurement.unmonitored() > 0,
+        "groups": groups.collect::<Value>(),
+    });
+    Json(page).into_response()
 }
 
 /// `GET api/v1/groups/{id}`: one group, with per-partition details.
@@ -55,8 +61,8 @@ pub(super) async fn describe(
 /// the lag monitor's limit on how often it measures.
 async fn measure(http_state: &HttpState, client: &Client, only: Option<String>) -> Option<Measurement> {
     let monitor = Arc::clone(&http_state.lag);
-    let filter = move |id: &str| only.as_deref().is_none_or(|only| only == id);
-    let mut measurement = tokio::spawn(async move { monitor.measure_with_time_lag(filter).await }).await.ok()?;
+    let measuring = tokio::spawn(async move { monitor.measure_with_time_lag(only.as_deref()).await });
+    let mut measurement = measuring.await.ok()?;
     if client.is_restricted() {
         redact(&mut measurement.groups, |resource_type, name| client.may(Operation::Describe, resource_type, name));
     }

@@ -85,7 +85,7 @@ async fn measure(user: User, only: Option<String>) -> Result<(User, i64, Listing
     };
     let mut groups = groups?;
     if let Some(brokers) = missing_brokers(user.admin()) {
-        match groups.warnings.first_mut() {
+        match groups.warnings.iter_mut().find(|warning| *warning != monitor::TRUNCATED) {
             Some(warning) if !warning.contains(&brokers) => *warning = format!("{warning}: {brokers}"),
             Some(_) => {}
             None => groups.warnings.push(brokers),
@@ -106,7 +106,10 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         None => ApiError::new(Code::NotFound, format!("group {id} does not exist")),
     })?;
     let mut history = user.api.groups.history(&id).unwrap_or_else(|| {
-        warnings.push(format!("the lag history is kept for only {} groups", History::GROUPS_MAX));
+        warnings.push(format!(
+            "the lag history is kept for only {} groups, and only while they are monitored",
+            History::GROUPS_MAX
+        ));
         Default::default()
     });
     if !history.topics().all(|topic| user.may(Operation::Describe, ResourceType::Topic, topic)) {

@@ -1,4 +1,4 @@
-//! Measures all groups periodically, because verdicts and charts need a history from before a page was opened.
+//! Measures groups periodically, because verdicts and charts need a history from before a page was opened.
 //!
 //! A node already has a lag monitor, whose measurements are shared by all users and must be redacted for each of them.
 //! `ottla console` has only one identity, and measures lag as a Kafka client, starting at the first request.
@@ -19,6 +19,8 @@ use crate::api::{ApiError, Code, Result, User};
 const CLIENT_INTERVAL: Duration = Duration::from_secs(10);
 /// How long `ottla console` reuses a measurement for later requests.
 const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
+pub(super) const TRUNCATED: &str = "some groups without members are not listed, because there are more than \
+    ottla.group.lag.max.empty.groups; the command `ottla group list` shows them all";
 
 /// The source of lag measurements, and their history.
 #[derive(Debug)]
@@ -95,19 +97,28 @@ impl GroupMonitor {
     }
 
     async fn measure_on_node(self: Arc<Self>, node: &NodeView, only: Option<String>) -> Result<Listing<GroupLag>> {
-        let measurement = node.lag.measure_with_time_lag(|id| only.as_deref().is_none_or(|only| only == id)).await;
+        let measurement = node.lag.measure_with_time_lag(only.as_deref()).await;
         let warning = match &only {
             Some(id) => (!measurement.covers(id)).then_some("the group's coordinator is unavailable"),
-            None => (!measurement.is_complete())
+            None => (!measurement.has_all_monitored())
                 .then_some("a group coordinator is unavailable, so its groups are missing or their lag is unknown"),
         };
+        let is_monitored = only.is_none() || measurement.is_of_monitored();
+        let is_truncated = only.is_none() && measurement.unmonitored() > 0;
         let groups = Listing { items: measurement.groups, warnings: Vec::from_iter(warning.map(str::to_owned)) };
+        if !is_monitored {
+            return Ok(groups);
+        }
         // Record on a blocking thread. With thousands of groups, this would delay the Kafka requests on this thread.
         let recording = tokio::task::spawn_blocking(move || {
             self.record(&groups, only.is_none());
             groups
         });
-        recording.await.map_err(|_| shutting_down())
+        let mut groups = recording.await.map_err(|_| shutting_down())?;
+        if is_truncated {
+            groups.warnings.push(TRUNCATED.to_owned());
+        }
+        Ok(groups)
     }
 
     async fn measure_as_client(self: &Arc<Self>, admin: &Admin) -> ottla_client::Result<Listing<GroupLag>> {

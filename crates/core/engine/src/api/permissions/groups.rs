@@ -91,6 +91,8 @@ impl Authorize for ListGroupsRequest {
         if check.guard.access.may_on_cluster(Describe) {
             return Ok(None);
         }
+        // The number of unmonitored groups would include those that the client may not describe.
+        self.unknown_tagged_fields = Default::default();
         amend(|it: &mut Self::Response, access| it.groups.retain(|group| access.may(Describe, Group, &group.group_id)))
     }
 }

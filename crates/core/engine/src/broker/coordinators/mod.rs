@@ -146,8 +146,8 @@ impl Coordinators {
         each!(self, |it| it.next_deadline()).into_iter().flatten().min()
     }
 
-    pub(super) fn tick(&mut self, cx: &mut Context<'_>) {
-        each!(self, |it| it.tick(cx));
+    pub(super) fn tick(&mut self, replicas: &Replicas, cx: &mut Context<'_>) {
+        each!(self, |it| it.tick(replicas, cx));
     }
 
     pub(super) fn stop(&mut self, cx: &mut Context<'_>) {

@@ -162,7 +162,7 @@ impl Broker {
 
     /// Runs all expired timers.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
-        self.coordinators.tick(cx);
+        self.coordinators.tick(&self.shared.replicas, cx);
         self.shares.tick(cx);
         while let Some(timer) = cx.timers.take_due(cx.now.mono) {
             match timer {

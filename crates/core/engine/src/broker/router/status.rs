@@ -12,7 +12,7 @@ use super::Broker;
 use crate::broker::remote::RemoteStatus;
 use crate::broker::shared::BrokerState;
 use crate::config::{MemoryConfig, NodeConfig};
-use crate::coordinators::group::GroupReport;
+use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::coordinators::transaction::TransactionReport;
 use crate::interface::memory::Usage;
 use crate::interface::problem::{Outlook, Problem, ReplicaProblem};
@@ -67,9 +67,9 @@ impl Broker {
         Some(report)
     }
 
-    /// Describes all groups that this broker coordinates.
-    pub(crate) fn groups(&self) -> Vec<GroupReport> {
-        self.coordinators.groups.reports()
+    /// Selects the groups to monitor, of which at most `max_empty` have no members.
+    pub(crate) fn monitored_groups(&self, max_empty: u32) -> MonitoredGroups {
+        self.coordinators.groups.monitored(max_empty)
     }
 
     /// Describes one group, or returns `None` unless this broker coordinates it.

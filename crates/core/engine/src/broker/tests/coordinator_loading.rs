@@ -32,12 +32,16 @@ struct Loading {
 
 impl Loading {
     fn new() -> Self {
+        Self::with_groups(GROUPS)
+    }
+
+    fn with_groups(groups: i64) -> Self {
         let mut cluster = Cluster::with(&[2, 3], &[("min.insync.replicas", "2")]);
         cluster.node.holds_logs = true;
         cluster.node.send(7, create_topics_request(OFFSETS_TOPIC, &[&[1, 2, 3]]));
         let topic_id = cluster.node.image().topics.by_name(OFFSETS_TOPIC).unwrap().id;
         let log = LogId { topic_id, partition: PartitionId::new(0) };
-        let end = Offset::new(GROUPS);
+        let end = Offset::new(groups);
         let state = LogState { log_end_offset: end, high_watermark: end, ..Disk::default().state() };
         cluster.node.step(Input::Disk(DiskReport::Opened(log, Ok(state))));
         Self { cluster, log }
@@ -103,6 +107,22 @@ fn read_from_before_leadership_was_lost_and_regained_is_not_replayed() {
         assert_eq!(loading.cluster.state(OFFSETS_TOPIC, 0).0, Some(1));
         assert_eq!(loading.finish_and_count_groups(), GROUPS, "after {completed_reads} reads");
     }
+}
+
+#[test]
+fn large_read_is_replayed_and_activated_over_several_steps() {
+    let groups = 2_500;
+    let Loading { mut cluster, log } = Loading::with_groups(groups);
+    let batches: Vec<_> = (0..groups).map(|offset| commit_at(Offset::new(offset))).collect();
+    cluster.node.step(Input::Disk(DiskReport::RecordsLoaded(log, Ok(batches.concat().into()))));
+    // The replay takes 1.25 times the budget of a step, and the activation 2.5 times.
+    for step in 1..4 {
+        let list = cluster.node.call(5, ListGroupsRequest::default());
+        assert_eq!(list.error_code, ErrorCode::CoordinatorLoadInProgress.code(), "after step {step}");
+        cluster.node.advance(1);
+    }
+    assert_eq!(cluster.node.node.monitored_groups().into_ids().len(), 500);
+    assert_eq!(cluster.node.call(5, ListGroupsRequest::default()).groups.len(), batches.len());
 }
 
 #[test]

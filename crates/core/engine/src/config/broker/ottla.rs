@@ -60,6 +60,16 @@ pub(super) const KEYS: &[Row] = &[
         "Interval at which the node measures consumer group lag and diagnoses its cause.",
     ),
     key(
+        "ottla.group.lag.max.empty.groups",
+        Int,
+        Some("500"),
+        AtLeast(0),
+        ReadOnly,
+        Supported,
+        "Maximum number of groups without members that are monitored, of those that this node coordinates. The others \
+         have no metrics, and their lag is measured only on request.",
+    ),
+    key(
         "ottla.group.rebalance.heartbeat.interval.ms",
         Long,
         Some("500"),

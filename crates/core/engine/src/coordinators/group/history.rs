@@ -88,6 +88,11 @@ impl History {
         last.members = members;
     }
 
+    /// Returns when the last rebalance started.
+    pub(crate) fn last_began_at(&self) -> Option<Timestamp> {
+        self.rebalances.back().map(|rebalance| rebalance.began_at)
+    }
+
     /// Returns the history's memory use in bytes.
     pub(crate) fn held_bytes(&self) -> usize {
         self.rebalances.len() * size_of::<Rebalance>() + self.id_bytes

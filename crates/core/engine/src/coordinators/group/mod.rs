@@ -12,7 +12,7 @@ pub mod offsets;
 mod share;
 mod streams;
 
-pub use coordinator::report::GroupReport;
+pub use coordinator::report::{GroupReport, MonitoredGroups};
 pub use group_type::GroupType;
 pub use history::Rebalance;
 

@@ -8,6 +8,7 @@ use ottla_collections::entry::Entry;
 use ottla_protocol::log::{DiskJob, LogId, StorageError};
 use ottla_protocol::records::{BatchView, ControlType, RecordIter, TransactionResult, batches};
 
+use super::pacer::Pacer;
 use super::runtime::{Loader, PendingRead, Phase, Slot};
 use super::{LogEntry, Record as _, Runtime, Shard};
 use crate::context::Context;
@@ -16,9 +17,8 @@ use crate::interface::event::{Cause, EventKind};
 use crate::primitives::time::{Mono, Now};
 use crate::replica::{Replica, Replicas};
 
-/// The size of each read of the log, in bytes. It limits how much one step replays, because all other requests wait
-/// while a step runs.
-const LOAD_BUFFER_BYTES: u32 = 1024 * 1024;
+/// The size of each read of the log, in bytes. Every shard that is loading holds one such buffer.
+const LOAD_BUFFER_BYTES: u32 = 256 * 1024;
 
 /// The maximum decompressed size of a batch, in bytes.
 const MAX_BATCH_BYTES: u64 = 256 * 1024 * 1024;
@@ -60,14 +60,21 @@ impl<S: Shard> Runtime<S> {
         self.reads.keys().copied()
     }
 
-    /// Reads the next chunk of a shard's log, or activates the shard if the whole log is read and committed. Must be
-    /// called when the high watermark advances or the log is truncated.
+    /// Replays what has been read of a shard's log. Then reads the next chunk, or activates the shard if the whole log
+    /// is replayed and committed. Must be called when the high watermark advances or the log is truncated.
     pub(crate) fn continue_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         if self.is_stopping {
             return;
         }
         let Some(slot) = self.slots.get_mut(&log) else { return };
-        let Phase::Loading(Loader { next, end, started_at }) = slot.phase else { return };
+        let Phase::Loading(loader) = &mut slot.phase else { return };
+        if let Err(reason) = loader.replay(&mut slot.state, &mut self.pacer, cx.now) {
+            return slot.fail_loading(reason, log, replicas, cx);
+        }
+        if !loader.buffered.is_empty() {
+            return;
+        }
+        let Loader { next, end, started_at, .. } = *loader;
         if next < end {
             if let Entry::Vacant(read) = self.reads.entry(log) {
                 read.insert(PendingRead::Current);
@@ -77,7 +84,8 @@ impl<S: Shard> Runtime<S> {
         }
         // The end offset may include appends that failed for lack of disk space after loading began. Those will never
         // be committed, so do not wait for them.
-        if replicas.get(log).is_some_and(|replica| replica.high_watermark() >= end.min(replica.next_offset())) {
+        let is_committed = replicas.get(log).is_some_and(|it| it.high_watermark() >= end.min(it.next_offset()));
+        if is_committed && slot.state.prepare(&mut self.pacer, cx) {
             slot.phase = Phase::Active;
             self.visit(log, cx, |shard, cx| S::on_loaded(shard, cx.now.mono.since_us(started_at), cx));
             if cfg!(debug_assertions) {
@@ -98,38 +106,44 @@ impl<S: Shard> Runtime<S> {
         if self.reads.remove(&log) != Some(PendingRead::Current) {
             return self.continue_loading(log, replicas, cx);
         }
-        let Some(Slot { phase, state, .. }) = self.slots.get_mut(&log) else { return };
-        let Phase::Loading(loader) = phase else { unreachable!("a reload marks the pending read as stale") };
-        let bytes = result.as_ref().map_err(|error| error.detail.clone());
-        match bytes.and_then(|bytes| loader.replay(bytes, state, cx.now)) {
-            Ok(()) => self.continue_loading(log, replicas, cx),
-            Err(reason) => {
-                *phase = Phase::Failed(reason.clone());
-                *state = S::default();
-                let part = replicas
-                    .get(log)
-                    .map(|replica| replica.name.clone())
-                    .expect("a shard is unloaded when its replica is deleted");
-                cx.events.report(Cause::Storage, || EventKind::CoordinatorLoadFailed { part, reason });
-            }
+        let Some(slot) = self.slots.get_mut(&log) else { return };
+        let Phase::Loading(loader) = &mut slot.phase else { unreachable!("a reload marks the pending read as stale") };
+        match result {
+            // Compaction or retention has removed all remaining records.
+            Ok(bytes) if bytes.is_empty() => loader.next = loader.end,
+            Ok(bytes) => loader.buffered = bytes.clone(),
+            Err(error) => return slot.fail_loading(error.detail.clone(), log, replicas, cx),
         }
+        self.continue_loading(log, replicas, cx);
+    }
+}
+
+impl<S: Shard> Slot<S> {
+    fn fail_loading(&mut self, reason: String, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        self.phase = Phase::Failed(reason.clone());
+        self.state = S::default();
+        let part = replicas.get(log).expect("a shard is unloaded when its replica is deleted").name.clone();
+        cx.events.report(Cause::Storage, || EventKind::CoordinatorLoadFailed { part, reason });
     }
 }
 
 impl Loader {
     /// Creates a loader for the whole log, including in-flight appends and uncommitted records.
     pub(super) const fn new(replica: &Replica, now: Mono) -> Self {
-        Self { next: replica.log_start_offset(), end: replica.next_offset(), started_at: now }
+        Self { next: replica.log_start_offset(), buffered: Bytes::new(), end: replica.next_offset(), started_at: now }
     }
 
-    /// Replays the batches in `bytes`. Returns an error message if a batch cannot be decoded.
-    fn replay<S: Shard>(&mut self, bytes: &[u8], state: &mut S, now: Now) -> Result<(), String> {
-        if bytes.is_empty() {
-            // Compaction or retention has removed all remaining records.
-            self.next = self.end;
-        }
-        for batch in batches(bytes) {
+    /// Replays as many buffered batches as `pacer` allows. Returns an error message if a batch cannot be decoded.
+    fn replay<S: Shard>(&mut self, state: &mut S, pacer: &mut Pacer<S>, now: Now) -> Result<(), String> {
+        let bytes = core::mem::take(&mut self.buffered);
+        let mut replayed_bytes = 0;
+        for batch in batches(&bytes) {
             let batch = batch.map_err(|error| error.to_string())?;
+            if pacer.spend(batch.header().record_count.unsigned_abs() as usize, now.mono).is_err() {
+                self.buffered = bytes.slice(replayed_bytes..);
+                break;
+            }
+            replayed_bytes += batch.bytes().len();
             let next = batch.header().next_offset();
             replay_batch(&batch, state, now).map_err(|why| format!("batch before offset {next}: {why}"))?;
             self.next = next;

@@ -20,6 +20,7 @@
 mod append;
 mod loading;
 mod memory;
+mod pacer;
 mod runtime;
 mod writes;
 
@@ -40,6 +41,7 @@ use crate::primitives::deadlines::Deadlines;
 use crate::primitives::time::Now;
 
 pub(crate) use memory::ShardMemory;
+pub(crate) use pacer::Pacer;
 pub(crate) use runtime::Runtime;
 pub(crate) use writes::{Write, WriteKind};
 
@@ -61,6 +63,12 @@ pub(crate) trait Shard: Debug + Default {
 
     /// Applies an entry of the log during loading. Earlier records of a key may have been compacted or pruned.
     fn replay(&mut self, entry: LogEntry<Self::Record>, now: Now);
+
+    /// Does the work for [`Self::on_loaded`] that is too much for one step. Called after the replay, until it returns
+    /// `true`. It may return `false` only if `pacer` has postponed some work.
+    fn prepare(&mut self, _pacer: &mut Pacer<Self>, _cx: &Context<'_>) -> bool {
+        true
+    }
 
     /// Called when the whole log has been replayed and the shard becomes active. `took_us` is the load time.
     fn on_loaded(shard: &mut ShardHandle<'_, Self>, took_us: u64, cx: &mut Context<'_>);
@@ -134,6 +142,7 @@ pub(crate) struct ShardHandle<'a, S: Shard> {
     pub(crate) shared: &'a mut S::Shared,
     pub(crate) timers: &'a mut Deadlines<S::Timer>,
     pub(crate) writes: &'a mut WriteQueue<S>,
+    pub(crate) pacer: &'a mut Pacer<S>,
     pub(crate) log: LogId,
     /// The leader epoch of the partition, which is the coordinator epoch.
     pub(crate) epoch: LeaderEpoch,

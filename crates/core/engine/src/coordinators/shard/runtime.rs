@@ -3,11 +3,13 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
 
+use super::pacer::Pacer;
 use super::writes::WriteQueue;
 use super::{Shard, ShardHandle};
 use crate::context::Context;
@@ -48,6 +50,7 @@ pub(crate) struct Runtime<S: Shard> {
     pub(super) last_batch: u64,
     /// The earliest timer or write timeout of each shard.
     deadlines: Deadlines<LogId>,
+    pub(super) pacer: Pacer<S>,
     pub(super) is_stopping: bool,
 }
 
@@ -60,6 +63,7 @@ impl<S: Shard> Runtime<S> {
             unflushed: OrdSet::new(),
             last_batch: 0,
             deadlines: Deadlines::default(),
+            pacer: Pacer::default(),
             is_stopping: false,
         }
     }
@@ -147,8 +151,8 @@ impl<S: Shard> Runtime<S> {
         action: impl FnOnce(&mut ShardHandle<'_, S>, &mut Context<'_>) -> T,
     ) -> Option<T> {
         let Slot { state, writes, timers, epoch, .. } = self.slots.get_mut(&log)?;
-        let result =
-            action(&mut ShardHandle { state, shared: &mut self.shared, timers, writes, log, epoch: *epoch }, cx);
+        let Self { shared, pacer, .. } = self;
+        let result = action(&mut ShardHandle { state, shared, timers, writes, pacer, log, epoch: *epoch }, cx);
         if writes.needs_flush() {
             self.unflushed.insert(log);
         }
@@ -162,11 +166,16 @@ impl<S: Shard> Runtime<S> {
 
     /// Returns when [`Self::tick`] must be called next.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.deadlines.next()
+        [self.deadlines.next(), self.pacer.resume_at()].into_iter().flatten().min()
     }
 
-    /// Runs the timers that are due, and times out writes.
-    pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
+    /// Continues paused loads, runs the timers that are due, and times out writes.
+    pub(crate) fn tick(&mut self, replicas: &Replicas, cx: &mut Context<'_>) {
+        if self.pacer.resume(cx.now.mono) {
+            for log in self.slots.keys().copied().collect::<Vec<_>>() {
+                self.continue_loading(log, replicas, cx);
+            }
+        }
         while let Some(log) = self.deadlines.pop_due(cx.now.mono) {
             self.visit(log, cx, |shard, cx| {
                 while let Some(timer) = shard.timers.pop_due(cx.now.mono) {
@@ -258,6 +267,8 @@ pub(super) enum PendingRead {
 #[derive(Debug)]
 pub(super) struct Loader {
     pub(super) next: Offset,
+    /// The batches from `next` on that have been read, and wait for the [`Pacer`].
+    pub(super) buffered: Bytes,
     /// The log end offset at the start of loading. The shard becomes active only once all records below this offset are
     /// committed, because the previous leader may have acknowledged those records.
     pub(super) end: Offset,

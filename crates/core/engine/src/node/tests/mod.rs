@@ -11,6 +11,7 @@ mod disks;
 mod driver;
 mod fetching;
 mod group_memory;
+mod group_monitoring;
 mod group_writes;
 mod groups;
 mod lifecycle;

@@ -9,8 +9,15 @@ use super::page::{Page, Sample};
 use super::scrape::Scrape;
 
 pub(super) const METRICS: &[Metric] = &[
-    gauge("ottla_groups", "Consumer groups that this node coordinates", |s, out| out.value(s.groups.len()))
-        .jmx("kafka.coordinator.group:type=GroupMetadataManager,name=NumGroups"),
+    gauge("ottla_groups", "Consumer groups that this node coordinates", |s, out| {
+        out.value(s.groups.len() + s.unmonitored_groups)
+    })
+    .jmx("kafka.coordinator.group:type=GroupMetadataManager,name=NumGroups"),
+    gauge(
+        "ottla_groups_unmonitored",
+        "Groups without members that have no metrics because of ottla.group.lag.max.empty.groups",
+        |s, out| out.value(s.unmonitored_groups),
+    ),
     gauge(
         "ottla_groups_rebalancing",
         "Consumer groups that this node coordinates and that are rebalancing",

@@ -60,8 +60,9 @@ pub(super) struct Scrape {
     pub(super) topics: BTreeMap<Arc<str>, TopicUsage>,
     pub(super) remote: RemoteStatus,
     pub(super) transactions: TransactionReport,
-    /// The groups that this node coordinates, sorted by id.
+    /// The monitored groups that this node coordinates, in the order in which the series limit admits them.
     pub(super) groups: Vec<GroupReport>,
+    pub(super) unmonitored_groups: usize,
     measured_groups: Arc<Vec<GroupLag>>,
     /// The share-partitions that this node has loaded, sorted by group and partition.
     pub(super) share_partitions: Vec<SharePartitionStatus>,
@@ -85,6 +86,7 @@ impl Scrape {
         let topics = topics(&replicas, &log_sizes, &node.counters);
         replicas.retain(|replica| replica.is_online);
         replicas.sort_by(|a, b| a.name.cmp(&b.name));
+        let monitored = node.driver.monitored_groups();
         Self {
             net: node.net.stats(),
             memory: platform::memory(),
@@ -99,7 +101,8 @@ impl Scrape {
             topics,
             remote: node.driver.remote_status(),
             transactions: node.driver.transactions(),
-            groups: node.driver.groups(),
+            unmonitored_groups: monitored.unmonitored,
+            groups: node.driver.groups(&monitored.into_ids()),
             measured_groups: node.lag.coordinated(),
             share_partitions: node.driver.share_partitions(),
             node,
@@ -113,7 +116,10 @@ impl Scrape {
 
     /// Returns the lag of the groups, except those that have moved to another coordinator since they were measured.
     pub(super) fn group_lags(&self) -> impl Iterator<Item = &GroupLag> {
-        self.measured_groups.iter().filter(|lag| self.groups.binary_search_by(|it| it.id.cmp(&lag.group.id)).is_ok())
+        let measured = &self.measured_groups;
+        self.groups
+            .iter()
+            .filter_map(|it| measured.get(measured.binary_search_by(|lag| lag.group.id.cmp(&it.id)).ok()?))
     }
 }
 

@@ -2,8 +2,12 @@
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::activity::MONITORED_GROUPS_TAG;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::describe_groups_response::DescribedGroup;
 use ottla_protocol::messages::list_groups_response::ListedGroup;
@@ -55,8 +59,20 @@ impl GroupCoordinator {
         }
         let is_selected =
             |filter: &[String], name: &str| filter.is_empty() || filter.iter().any(|it| it.eq_ignore_ascii_case(name));
-        let all = self.shards().flat_map(|(_, shard)| &shard.groups);
-        let groups = all
+        let mut response = ListGroupsResponse::default();
+        let find = |(_, id): (usize, Arc<str>)| self.find(&id, cx.image).ok()?.1.groups.get_key_value(&id);
+        let candidates: Vec<_> = if body.unknown_tagged_fields.iter().any(|(tag, _)| tag == MONITORED_GROUPS_TAG) {
+            let monitored = self.monitored(cx.config.groups.lag_max_empty_groups);
+            let unmonitored = (monitored.unmonitored as u64).to_be_bytes();
+            response.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Bytes::copy_from_slice(&unmonitored));
+            monitored.groups.into_iter().filter_map(find).collect()
+        } else if [State::Empty, State::Dead].iter().any(|state| is_selected(&body.states_filter, state.name())) {
+            self.shards().flat_map(|(_, shard)| &shard.groups).collect()
+        } else {
+            self.monitored(0).groups.into_iter().filter_map(find).collect()
+        };
+        let groups = candidates
+            .into_iter()
             .filter(|(_, group)| !group.is_hidden_from(request, cx))
             .filter_map(|(id, group)| Some((id, group.listing()?)))
             .filter(|(_, it)| {
@@ -69,8 +85,8 @@ impl GroupCoordinator {
                 group_type: listing.group_type.to_string(),
                 ..Default::default()
             });
-        let groups = groups.collect();
-        cx.respond(request.id, ListGroupsResponse { groups, ..Default::default() }.into());
+        response.groups = groups.collect();
+        cx.respond(request.id, response.into());
     }
 
     pub(super) fn delete_groups(&mut self, request: &Request, body: &DeleteGroupsRequest, cx: &mut Context<'_>) {

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Timestamp, TopicId};
 
@@ -41,13 +42,15 @@ impl Groups<'_> {
     }
 
     /// Removes the offsets of topics that were deleted while the shard was not active on any node. Must be called after
-    /// the shard is loaded.
+    /// the shard is loaded, with the `topics` that it has offsets for.
     ///
     /// This node's metadata image is at least as recent as the previous coordinator's, because the image includes the
     /// record that made this node the leader. A topic that is missing from the image has therefore been deleted.
-    pub(super) fn remove_orphaned_offsets(&mut self, cx: &Context<'_>) {
+    pub(super) fn remove_orphaned_offsets(&mut self, topics: &OrdSet<TopicId>, cx: &Context<'_>) {
         let exists = |topic_id| cx.image.topics.by_id(topic_id).is_some();
-        self.write_tombstones(|id, group| group.offsets.orphan_tombstones(id, exists), cx);
+        if !topics.iter().copied().all(exists) {
+            self.write_tombstones(|id, group| group.offsets.orphan_tombstones(id, exists), cx);
+        }
         self.remove_orphaned_share_topics(cx);
     }
 
@@ -64,6 +67,9 @@ impl Groups<'_> {
     }
 
     pub(super) fn expire_offsets(&mut self, cx: &Context<'_>) {
+        if let Err(retry_at) = self.pacer.spend(self.state.groups.len(), cx.now.mono) {
+            return self.timers.set(Timer::ExpireOffsets, retry_at);
+        }
         self.schedule_expiry(cx);
         self.write_tombstones(|id, group| expired(id, group, cx.config.groups.offsets_retention_ms, cx.now.wall), cx);
     }

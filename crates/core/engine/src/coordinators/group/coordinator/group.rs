@@ -1,8 +1,11 @@
 //! The coordinator's state for one group.
 
+use ottla_protocol::ids::Timestamp;
+
+use super::activity::{Activity, Cohort};
 use super::members::{Listing, Members};
 use crate::coordinators::group::history::{History, Owners};
-use crate::coordinators::group::offsets::Offsets;
+use crate::coordinators::group::offsets::{Offsets, Retention};
 use crate::primitives::time::{Mono, Now};
 
 /// A group's members and committed offsets.
@@ -27,6 +30,10 @@ pub(super) struct Group {
     pub(super) offset_bytes: usize,
     /// When a member last showed that it [may be a schema registry](super::registries).
     pub(super) registry_seen_at: Option<Mono>,
+    /// The time of the last offset commit; 0 if there has been none.
+    pub(super) last_commit_at: Timestamp,
+    /// The group's place in the shard's [activity index](super::activity).
+    pub(super) indexed: Option<Activity>,
 }
 
 impl Group {
@@ -42,6 +49,8 @@ impl Group {
             held_bytes: 0,
             offset_bytes: 0,
             registry_seen_at: Some(now.mono),
+            last_commit_at: Timestamp::new(0),
+            indexed: None,
         }
     }
 
@@ -59,6 +68,22 @@ impl Group {
     pub(super) fn remember_listing(&mut self) {
         if self.uncommitted_changes == 0 {
             self.committed_listing = (!self.is_unused()).then(|| self.members.listing());
+        }
+    }
+
+    /// Returns the place in the activity index that the group should have.
+    pub(super) fn activity(&self, id: &str) -> Activity {
+        if !self.members.is_empty() || self.uncommitted_changes > 0 {
+            return Activity::Active;
+        }
+        // Only a classic group stores when its last member left. The history is lost when the coordinator moves.
+        let emptied_at = match self.members.retention() {
+            Retention::SinceEmpty(since) => Some(since),
+            Retention::SinceCommit | Retention::Forever => self.history.last_began_at(),
+        };
+        Activity::Empty {
+            cohort: Cohort::of(id, self.offsets.iter().map(|(topic, _)| &**topic)),
+            since: emptied_at.map_or(self.last_commit_at, |at| at.max(self.last_commit_at)),
         }
     }
 

@@ -5,6 +5,7 @@
 //! before replication, because each heartbeat depends on the previous one's result. Clients never see that uncommitted
 //! state ([`reads`]). If the write fails, the shard is reloaded.
 
+mod activity;
 mod admin;
 mod classic;
 mod completion;

@@ -59,8 +59,8 @@ impl Groups<'_> {
         self.reschedule(id);
     }
 
-    /// Updates a group's memory charge and its timer, or drops the group if it is unused. Must be called whenever a
-    /// group has handled a request, a timer or the result of a write.
+    /// Updates a group's memory charge, its activity and its timer, or drops the group if it is unused. Must be called
+    /// whenever a group has handled a request, a timer or the result of a write.
     pub(super) fn reschedule(&mut self, id: &Arc<str>) {
         let Some(group) = self.state.groups.get_mut(id) else { return };
         let is_unused = group.is_unused();
@@ -68,6 +68,8 @@ impl Groups<'_> {
         self.shared.member_memory.charge(self.log, &mut group.held_bytes, memory_bytes);
         let offset_bytes = group.offset_memory_bytes(id);
         self.shared.offset_memory.charge(self.log, &mut group.offset_bytes, offset_bytes);
+        let activity = (!is_unused).then(|| group.activity(id));
+        self.state.activity.update(id, &mut group.indexed, activity);
         match group.members.next_deadline() {
             Some(at) if !is_unused => self.timers.set(Timer::Group(id.clone()), at),
             Some(_) | None => self.timers.cancel(&Timer::Group(id.clone())),

@@ -3,22 +3,26 @@
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
+use ottla_protocol::ids::{Offset, PartitionId, ProducerId, Timestamp};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
 use ottla_protocol::records::TransactionResult;
 
 use super::Groups;
 use super::group::Group;
 use super::members::ReplayedMembers;
-use super::shard::GroupShard;
+use super::shard::{GroupShard, Prepared};
 use crate::context::Context;
 use crate::coordinators::group::GroupType;
 use crate::coordinators::group::classic::Outcome;
-use crate::coordinators::shard::LogEntry;
+use crate::coordinators::shard::{LogEntry, Pacer};
 use crate::interface::event::{Cause, EventKind, PartitionName};
-use crate::primitives::time::Now;
+use crate::primitives::time::{Mono, Now};
+
+/// What each pass over a group is charged to the [`Pacer`], where replaying a record costs 1.
+const GROUP_ITEMS: usize = 2;
 
 impl GroupShard {
     /// Applies an entry while the shard is loading. A deleted group is dropped at once, because the log can hold far
@@ -49,6 +53,38 @@ impl GroupShard {
         }
     }
 
+    /// Gives the replayed groups their members, and indexes those that only store offsets. Fails if `pacer` postpones
+    /// the rest of the work, which the next call continues.
+    pub(super) fn prepare_groups(&mut self, pacer: &mut Pacer<Self>, cx: &Context<'_>) -> Result<(), Mono> {
+        while !self.replayed.is_empty() {
+            pacer.spend(GROUP_ITEMS, cx.now.mono)?;
+            if let Some((id, replayed)) = self.replayed.pop_first()
+                && let Some(members) = replayed.into_members(&id, cx)
+            {
+                let (_, group) = self.get_or_create(&id, cx.now);
+                group.members = members;
+                group.owners = group.members.owners();
+                group.remember_listing();
+            }
+        }
+        let start = self.prepared.last.clone().map_or(Bound::Unbounded, Bound::Excluded);
+        for (id, group) in self.groups.range_mut::<Arc<str>, _>((start, Bound::Unbounded)) {
+            pacer.spend(GROUP_ITEMS, cx.now.mono)?;
+            self.prepared.last = Some(id.clone());
+            self.prepared.topics.extend(group.offsets.topic_ids());
+            let is_idle = group.members.is_empty() && group.members.next_deadline().is_none();
+            if is_idle && !group.offsets.is_empty() && group.memory_bytes(id) == 0 {
+                let activity = group.activity(id);
+                self.activity.update(id, &mut group.indexed, Some(activity));
+                group.offset_bytes = group.offset_memory_bytes(id);
+                self.prepared.offset_bytes += group.offset_bytes;
+            } else {
+                self.prepared.to_start.push(id.clone());
+            }
+        }
+        Ok(())
+    }
+
     fn replay_members(&mut self, id: String, apply: impl FnOnce(&mut ReplayedMembers)) {
         let mut members = self.replayed.remove(&id).unwrap_or_default();
         apply(&mut members);
@@ -74,6 +110,9 @@ impl GroupShard {
         now: Now,
     ) {
         let (id, group) = self.get_or_create(&key.group, now);
+        if let Some(value) = &value {
+            group.last_commit_at = Timestamp::new(value.commit_timestamp);
+        }
         match (value, transaction) {
             (Some(value), Some(producer_id)) => {
                 group.offsets.replay_pending(producer_id, key, value, offset);
@@ -106,15 +145,9 @@ impl GroupShard {
 impl Groups<'_> {
     /// Starts the replayed groups.
     pub(super) fn activate(&mut self, took_us: u64, cx: &mut Context<'_>) {
-        for (id, replayed) in core::mem::take(&mut self.state.replayed) {
-            if let Some(members) = replayed.into_members(&id, cx) {
-                let (_, group) = self.state.get_or_create(&id, cx.now);
-                group.members = members;
-                group.owners = group.members.owners();
-                group.remember_listing();
-            }
-        }
-        for id in self.state.groups.keys().cloned().collect::<Vec<_>>() {
+        let Prepared { to_start, offset_bytes, topics, .. } = core::mem::take(&mut self.state.prepared);
+        self.shared.offset_memory.charge(self.log, &mut 0, offset_bytes);
+        for id in to_start {
             let mut out = Outcome::default();
             if let Some(group) = self.state.classic_mut(&id) {
                 group.on_loaded(&cx.config.groups.classic, cx.now, &mut out);
@@ -123,7 +156,7 @@ impl Groups<'_> {
         }
         let partition = self.log.partition;
         let groups = self.state.groups.len();
-        self.remove_orphaned_offsets(cx);
+        self.remove_orphaned_offsets(&topics, cx);
         self.schedule_expiry(cx);
         cx.events.report(Cause::Node, || EventKind::GroupsLoaded { partition, groups, took_us });
     }
@@ -131,10 +164,7 @@ impl Groups<'_> {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::ids::Timestamp;
-
     use super::*;
-    use crate::primitives::time::Mono;
 
     const NOW: Now = Now { mono: Mono::from_micros(0), wall: Timestamp::new(0) };
 

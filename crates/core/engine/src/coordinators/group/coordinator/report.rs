@@ -4,6 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::GroupCoordinator;
+use super::activity::select_empty;
 use super::group::Group;
 use crate::coordinators::group::history::Rebalance;
 use crate::metadata::Image;
@@ -25,10 +26,34 @@ pub struct GroupReport {
     pub rebalances: Vec<Rebalance>,
 }
 
+/// The groups whose lag is measured periodically and that have metrics: all groups with members, and a selection of the
+/// others (`ottla.group.lag.max.empty.groups`).
+#[derive(Debug, Default)]
+pub struct MonitoredGroups {
+    /// The priority and the id of each group. The highest priority is 0.
+    pub(super) groups: Vec<(usize, Arc<str>)>,
+    /// The number of groups that are left out.
+    pub unmonitored: usize,
+}
+
+impl MonitoredGroups {
+    /// Returns the ids. The groups with members and one group of each cohort come first, in the order of their ids, so
+    /// that abandoned groups cannot use up a limit on metric series before them.
+    #[must_use]
+    pub fn into_ids(mut self) -> Vec<Arc<str>> {
+        self.groups.sort_unstable();
+        self.groups.into_iter().map(|(_, id)| id).collect()
+    }
+}
+
 impl GroupCoordinator {
-    /// Returns a report for every group that this node coordinates.
-    pub(crate) fn reports(&self) -> Vec<GroupReport> {
-        self.shards().flat_map(|(_, shard)| &shard.groups).map(|(id, group)| report(id, group)).collect()
+    /// Selects the groups to monitor, of which at most `max_empty` have no members. Does not visit the other groups.
+    pub(crate) fn monitored(&self, max_empty: u32) -> MonitoredGroups {
+        let indexes = || self.shards().map(|(_, shard)| &shard.activity);
+        let mut groups = select_empty(indexes(), max_empty as usize);
+        groups.extend(indexes().flat_map(|index| index.active()).map(|id| (0, id.clone())));
+        let total: usize = self.shards().map(|(_, shard)| shard.groups.len()).sum();
+        MonitoredGroups { unmonitored: total - groups.len(), groups }
     }
 
     /// Returns the report for one group, or `None` if the group does not exist or this node has not loaded it.

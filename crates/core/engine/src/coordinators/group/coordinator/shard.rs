@@ -2,14 +2,16 @@
 
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::ProducerId;
+use ottla_protocol::ids::{ProducerId, TopicId};
 use ottla_protocol::wire::EncodeError;
 
+use super::activity::ActivityIndex;
 use super::completion::Completion;
 use super::group::Group;
 use super::members::ReplayedMembers;
@@ -17,7 +19,7 @@ use super::{GroupCoordinator, Groups, Shared};
 use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::coordinators::group::classic::{self, ClassicGroup};
-use crate::coordinators::shard::{LogEntry, Record, Shard, WriteOptions};
+use crate::coordinators::shard::{LogEntry, Pacer, Record, Shard, WriteOptions};
 use crate::interface::event::Cause;
 use crate::metadata::OFFSETS_TOPIC;
 use crate::primitives::time::Now;
@@ -26,10 +28,26 @@ use crate::primitives::time::Now;
 #[derive(Debug, Default)]
 pub(crate) struct GroupShard {
     pub(super) groups: OrdMap<Arc<str>, Group>,
+    /// An index of `groups`. Complete once the shard is loaded.
+    pub(super) activity: ActivityIndex,
     /// The groups that have pending offsets in each producer's open transaction.
     pub(super) transactions: OrdMap<ProducerId, OrdSet<Arc<str>>>,
     /// The members of each group according to the records replayed so far. Empty once the shard is loaded.
     pub(super) replayed: OrdMap<String, ReplayedMembers>,
+    pub(super) prepared: Prepared,
+}
+
+/// The progress of the pass over the groups between their replay and the shard's activation.
+#[derive(Debug, Default)]
+pub(super) struct Prepared {
+    /// The last group that the pass has visited.
+    pub(super) last: Option<Arc<str>>,
+    /// The groups that may need timers, writes or a memory charge, which only an active shard can give them.
+    pub(super) to_start: Vec<Arc<str>>,
+    /// The memory of the other groups, which is charged in one sum.
+    pub(super) offset_bytes: usize,
+    /// The topics that the groups have offsets for.
+    pub(super) topics: OrdSet<TopicId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +89,10 @@ impl Shard for GroupShard {
         self.replay_entry(entry, now);
     }
 
+    fn prepare(&mut self, pacer: &mut Pacer<Self>, cx: &Context<'_>) -> bool {
+        self.prepare_groups(pacer, cx).is_ok()
+    }
+
     fn on_loaded(groups: &mut Groups<'_>, took_us: u64, cx: &mut Context<'_>) {
         groups.shared.member_memory.on_loaded(groups.log, cx);
         groups.shared.offset_memory.on_loaded(groups.log, cx);
@@ -106,11 +128,15 @@ impl Shard for GroupShard {
         groups.shared.member_memory.on_unloaded(groups.log);
         groups.shared.offset_memory.on_unloaded(groups.log);
         let mut out = classic::Outcome::default();
-        for mut group in core::mem::take(groups.state).groups.into_values() {
-            if let Some(group) = group.members.classic_mut() {
+        let mut shard = core::mem::take(groups.state);
+        // Only members have parked requests.
+        for id in shard.activity.active() {
+            if let Some(group) = shard.groups.get_mut(id).and_then(|group| group.members.classic_mut()) {
                 group.unload(ErrorCode::NotCoordinator, &mut out);
             }
         }
+        let entries = shard.groups.len() + shard.replayed.len();
+        groups.pacer.free(shard, entries, cx.now.mono);
         for (request, body) in out.replies {
             groups.shared.parked.remove(&request);
             cx.respond(request, body);

@@ -46,11 +46,15 @@ impl Groups<'_> {
     }
 
     pub(super) fn queue(&mut self, id: &str, write: Write<GroupShard>, cx: &Context<'_>) {
-        let (_, group) = self.state.get_or_create(id, cx.now);
+        let (id, group) = self.state.get_or_create(id, cx.now);
         for record in &write.records {
             if let Some(count) = group.pending_records(record) {
                 *count += 1;
             }
+        }
+        // Index a new group at once, because it may always have another commit in flight.
+        if group.indexed.is_none() && !group.is_unused() {
+            self.reschedule(&id);
         }
         self.writes.push(write, cx.now.mono);
     }

@@ -62,6 +62,12 @@ impl Offsets {
         self.tombstones_where(group, |committed| !committed.topic_id.is_zero() && !exists(committed.topic_id))
     }
 
+    /// Returns the topic id of every committed or pending offset that has one.
+    pub fn topic_ids(&self) -> impl Iterator<Item = TopicId> {
+        let all = self.tables().flatten().flat_map(|(_, partitions)| partitions.values());
+        all.map(|committed| committed.topic_id).filter(|id| !id.is_zero())
+    }
+
     /// Returns tombstones for all offsets.
     #[must_use]
     pub fn tombstones(&self, group: &str) -> Vec<GroupRecord> {
