@@ -217,6 +217,8 @@ tests:
       - {series: 'ottla_group_lag_max_seconds{group="ok"}', values: 800x40}
       - {series: 'ottla_group_lag_unknown_partitions{group="bad"}', values: 1x40}
       - {series: 'ottla_group_lag_unknown_partitions{group="ok"}', values: 0x30 1x9}
+      - {series: 'ottla_groups_unmonitored{instance="bad"}', values: 1x40}
+      - {series: 'ottla_groups_unmonitored{instance="ok"}', values: 0x30 1x9}
     promql_expr_test:
       - expr: *firing
         eval_time: 40m
@@ -224,6 +226,7 @@ tests:
           - {labels: '{alertname="OttlaGroupStalled", group="bad"}', value: 1}
           - {labels: '{alertname="OttlaGroupBehind", group="bad"}', value: 1}
           - {labels: '{alertname="OttlaGroupLagUnknown", group="bad"}', value: 1}
+          - {labels: '{alertname="OttlaGroupsUnmonitored", instance="bad"}', value: 1}
 
   - name: tiered storage and backups
     interval: 1m

@@ -292,6 +292,13 @@ groups:
         annotations:
           summary: "Partitions in which the lag of the group {{ $labels.group }} is unknown: {{ $value }}"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagrouplagunknown
+      - alert: OttlaGroupsUnmonitored
+        expr: ottla_groups_unmonitored > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Groups without members whose lag {{ $labels.instance }} does not monitor: {{ $value }}"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagroupsunmonitored
       - alert: OttlaDeadLettersFailing
         expr: ottla_share_partitions_dead_letters_failing > 0
         for: 2m
