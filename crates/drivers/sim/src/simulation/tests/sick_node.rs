@@ -225,12 +225,12 @@ fn a_broker_whose_disk_hangs_finds_the_successor_of_a_controller_whose_disk_hang
 fn the_active_controller_names_a_voter_while_its_disk_hangs() {
     let mut sim = Simulation::quiet();
     sim.create_liveness_topic();
-    let [at, other] = sim.controller_and_other();
+    let [at, _] = sim.controller_and_other();
     sim.machines[at].stall_disk(sim.now, DiskStall { until: sim.now + 16 * SECOND_US, ..HANG });
     for expected in [vec![sim.machines[at].node_id().get()], Vec::new()] {
         sim.keep_writing(14 * SECOND_US);
         sim.probes.responses.clear();
-        sim.probe(other, ADMIN, Purpose::Script, 2, &quorum_request());
+        sim.probe(sim.metadata.controller().unwrap(), ADMIN, Purpose::Script, 2, &quorum_request());
         let ResponseBody::DescribeQuorum(response) = sim.await_response() else { unreachable!() };
         let voters = response.topics[0].partitions[0].current_voters.iter();
         let hung = voters.filter(|it| it.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG));
