@@ -112,7 +112,7 @@ fn is_only_tail_wrong(file: &dyn DiskFile, range: Range<u64>, tail_bytes: usize)
     let mut bytes = vec![0; usize::try_from(range.end - range.start).unwrap_or(0)];
     let header = file.read_exact_at(range.start, &mut bytes).ok().and_then(|()| parse_header(&bytes).ok());
     let Some((header, checksummed)) = header.zip(bytes.get(CHECKSUMMED_FROM..)) else { return false };
-    // A CRC is linear, so running it backward over the tail turns the difference of the checksums into that of the data.
+    // A CRC is linear, so running it backward turns the difference of the checksums into that of the tails.
     let mut difference = crc32c::crc32c(checksummed) ^ header.crc;
     for _ in 0..8 * tail_bytes {
         difference = if difference >> 31 == 1 { ((difference ^ POLYNOMIAL) << 1) | 1 } else { difference << 1 };
