@@ -2,7 +2,7 @@
 //!
 //! A follower is *late* in a sample if it lacks records that the leader had at the previous sample. It is *stalled* if
 //! it has not advanced either. The leader *excludes* a follower that has been stalled for the stall timeout, or that
-//! is often late while the others are not. An excluded follower keeps fetching, so the leader sees it recover.
+//! is often stalled while the others are not. An excluded follower keeps fetching, so the leader sees it recover.
 
 use alloc::vec::Vec;
 
@@ -18,10 +18,10 @@ use crate::replica::ReplicationProgress;
 const SUSPECT_SAMPLES: u64 = 2;
 /// A follower that can reach this broker sends a request at least this often.
 const CONNECTED_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;
-/// What a late sample adds to a follower's lateness. Every other sample subtracts 1, so the lateness grows if more
-/// than a fifth of the samples are late.
+/// What a stalled sample adds to a follower's lateness. Every other sample subtracts 1, so the lateness grows if more
+/// than a fifth of the samples are stalled.
 const LATE_PENALTY: u64 = 4;
-/// The lateness of a slow follower. A follower that is always late reaches it after two stall timeouts.
+/// The lateness of a slow follower. A follower that is always stalled reaches it after two stall timeouts.
 const SLOW_LATENESS: u64 = 2 * SAMPLES_PER_TIMEOUT * LATE_PENALTY;
 /// Limits how long a recovered follower still counts as slow.
 const MAX_LATENESS: u64 = SLOW_LATENESS + 2 * SAMPLES_PER_TIMEOUT;
@@ -221,7 +221,9 @@ impl Partition {
             if it.is_in_sync || follower.hold_down.is_running(sample.now) {
                 let is_stalled = is_late && it.log_end_offset == follower.log_end_offset;
                 follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
-                follower.lateness = if is_late {
+                // Under full load, the backlog collects at the slowest follower, however small the difference. That
+                // follower is always late, but keeps advancing.
+                follower.lateness = if is_stalled {
                     MAX_LATENESS.min(follower.lateness + LATE_PENALTY)
                 } else {
                     follower.lateness.saturating_sub(1)
@@ -285,5 +287,38 @@ impl Partition {
         let has_enough = usize::from(is_leader_working) + reliable.count() >= progress.min_kept_isr;
         let excluded = self.followers.iter().filter(|(_, it)| is_held(it) && (has_enough || !it.is_working()));
         excluded.map(|(node, _)| *node).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::primitives::time::Mono;
+    use crate::replica::FollowerProgress;
+
+    /// Returns whether a follower is ever excluded that has a backlog, and advances once in `period` samples.
+    fn is_excluded(period: i64) -> bool {
+        let mut followers = Followers::default();
+        followers.watch(LogId::METADATA);
+        (0..200_i64).any(|number| {
+            let ahead = Offset::new(number + 10);
+            let behind = Offset::new(number - number % period);
+            let follower =
+                |(node, end)| FollowerProgress { node: NodeId::new(node), is_in_sync: true, log_end_offset: Some(end) };
+            let progress = || ReplicationProgress {
+                leader: NodeId::new(1),
+                log_end_offset: ahead,
+                high_watermark: behind,
+                min_kept_isr: 2,
+                followers: [(2, ahead), (3, behind)].map(follower).into(),
+            };
+            let sample = Sample { number: number.unsigned_abs(), now: Mono::default(), timeout_ms: 5000 };
+            !followers.sample(sample, |_| Some((progress(), true)), None)[0].1.is_empty()
+        })
+    }
+
+    #[test]
+    fn a_follower_with_a_backlog_is_slow_only_if_it_pauses() {
+        assert_eq!([1, 2, 4].map(is_excluded), [false, true, true]);
     }
 }

@@ -274,7 +274,7 @@ fn a_slow_leader_takes_back_the_follower_that_it_has_blamed_and_hands_over() {
     sim.create_liveness_topic();
     let [controller, at] = sim.controller_and_other();
     let link = (Host::Machine(at), Host::Machine(3 - controller - at));
-    sim.apply_network_fault(at, &[link], Fault::Slow(1_200_000), sim.now + 100 * SECOND_US);
+    sim.apply_network_fault(at, &[link], Fault::Slow(2_400_000), sim.now + 100 * SECOND_US);
     sim.keep_writing(30 * SECOND_US);
     assert!(sim.reports(at, StallKind::Follower));
     sim.machines[at].stall_disk(sim.now, DiskStall { period_us: Some(1_500_000), ..HANG });
