@@ -40,9 +40,9 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - xtask: clippy rustdoc msrv
+          - xtask: clippy licenses advisories
             cache: lints
-          - xtask: tests simulation simulator sweep
+          - xtask: tests simulation simulator
             cache: tests
           - xtask: conformance registry security
             cache: tests
@@ -52,8 +52,6 @@ jobs:
             cache: tests
           - xtask: browser
             cache: tests
-          - xtask: fuzz licenses advisories
-            cache: fuzz
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

@@ -49,8 +49,10 @@ jobs:
             apt: busybox-static
           - xtask: monitoring
             apt: prometheus
+          - xtask: rustdoc msrv
           - xtask: macos
           - xtask: portable
+          - xtask: browser
           - xtask: console
           - xtask: site
           - xtask: fuzz

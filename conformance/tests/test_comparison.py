@@ -45,7 +45,12 @@ def three_node_traces(request, run_dir, options):
     return stages.run(cases, ReplicatedBroker(run_dir / "comparison" / "three_nodes", 3))
 
 
-@pytest.mark.parametrize("case", stages.all_cases())
+def single_node_cases():
+    """`cargo xtask check` leaves out the clients' newest releases, because it would have to build them too."""
+    return [pytest.param(case, marks=[pytest.mark.soak] if "-newest" in case else []) for case in stages.all_cases()]
+
+
+@pytest.mark.parametrize("case", single_node_cases())
 def test_single_node(single_node_traces, case, options):
     trace = single_node_traces[case]
     if options.record:

@@ -16,15 +16,13 @@ TESTS = catalog.read_tests()
 QUICK = [
     "*RequestTest.*",
     "AclCommandTest.*",
-    "ConfigCommandIntegrationTest.*",
     "ConsumerProtocolMigrationTest$WithAssignmentBatchingDisabledTest.*",
     "CordonedLogDirsIntegrationTest.*",
     "PlaintextConsumerCommitTest.*",
-    "TopicCommandTest.*",
     "TransactionsTest.*",
 ]
 # These wait for the heartbeats of their members, which takes many seconds per test.
-NOT_QUICK = ["Share*RequestTest.*", "Streams*RequestTest.*"]
+NOT_QUICK = ["Share*RequestTest.*", "Streams*RequestTest.*", "LeaveGroupRequestTest.*", "ListGroupsRequestTest.*"]
 # Some tests depend on timing, which is why Kafka's own build also retries them. More failures have another cause.
 MAX_RETRIES = 20
 

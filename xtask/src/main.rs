@@ -30,10 +30,10 @@ Usage: cargo xtask COMMAND
       Run the unit, property and integration tests and a short simulation. Needs only Rust and a C compiler.
 
   check [STEP...]
-      Run everything that CI runs: `test`, lints, browser tests, conformance tests and fuzzing.
+      Run everything that CI runs: `test`, lints, and selections of the browser and conformance tests.
 
   soak [STEP...]
-      Run the long simulation, conformance and fuzzing suites. The nightly workflow runs them too. Takes many hours.
+      Run the long simulation, conformance, browser and fuzzing suites, as the nightly workflow does. Takes many hours.
 
       `--help` after test, check or soak lists the steps.
 

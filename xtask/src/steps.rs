@@ -1,12 +1,11 @@
 //! Runs a suite step by step: checks the prerequisites first, then times each step.
 
 use std::fmt;
-use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Result, bail};
 
-use crate::process::{BackgroundBuild, Run as _};
+use crate::process::Run as _;
 use crate::tools::{self, Tool};
 use crate::workspace::Workspace;
 
@@ -23,7 +22,6 @@ pub(crate) struct Step {
     description: &'static str,
     tools: &'static [Tool],
     action: Action,
-    prebuild: fn(&Workspace) -> Option<Command>,
 }
 
 #[derive(Clone, Copy)]
@@ -50,21 +48,16 @@ enum Skips {
 
 impl Step {
     pub(crate) const fn new(name: &'static str, description: &'static str, run: fn(&Workspace) -> Result<()>) -> Self {
-        Self { name, description, tools: &[], action: Action::Call(run), prebuild: |_| None }
+        Self { name, description, tools: &[], action: Action::Call(run) }
     }
 
     /// Returns a step that runs the tests in `conformance/` that have its name as their marker.
     pub(crate) const fn pytest(name: &'static str, description: &'static str) -> Self {
-        Self { name, description, tools: &[], action: Action::Pytest, prebuild: |_| None }
+        Self { name, description, tools: &[], action: Action::Pytest }
     }
 
     pub(crate) const fn needs(self, tools: &'static [Tool]) -> Self {
         Self { tools, ..self }
-    }
-
-    /// Adds a build that runs in the background during the earlier steps, which spend much of their time waiting.
-    pub(crate) const fn prebuild(self, prebuild: fn(&Workspace) -> Option<Command>) -> Self {
-        Self { prebuild, ..self }
     }
 }
 
@@ -86,18 +79,12 @@ impl Suite {
         let steps = self.select(&names)?;
         tools::require(steps.iter().flat_map(|step| step.tools.iter().copied()))?;
 
-        let mut builds = vec![None];
-        for step in steps.iter().skip(1) {
-            builds.push((step.prebuild)(workspace).as_ref().map(BackgroundBuild::start).transpose()?);
-        }
         let suite_start = Instant::now();
         let mut summary = Vec::new();
-        for (step, build) in steps.into_iter().zip(builds) {
+        for step in steps {
             let name = step.name;
             println!("== {name}: {}", step.description);
             let start = Instant::now();
-            // Stop the background build. The step builds whatever is left, on all cores and with visible errors.
-            drop(build);
             let outcome = self.run_step(workspace, step, skips)?;
             let seconds = start.elapsed().as_secs();
             println!("== {name} {outcome} ({seconds} s)");

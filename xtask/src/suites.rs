@@ -3,16 +3,13 @@
 //! `check` builds the `ottla` binary only once: every step that needs a node uses the binary built for the tests.
 
 use std::path::Path;
-use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
-use crate::tools::{
-    self, CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ,
-};
+use crate::tools::{CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ};
 use crate::workspace::Workspace;
 use crate::{imports, lints, web};
 
@@ -35,7 +32,7 @@ const SIMULATION: Step = Step::new("simulation", "100 simulated runs with inject
 
 pub(crate) const TEST: Suite = Suite { name: "test", is_long: false, steps: &[TESTS, SIMULATION] };
 
-/// The cheap steps come first. Those with a background build come last, so that it has time to finish.
+/// The cheap steps come first. All must fit into an hour on two slow cores (ADR 0029); anything else is in [`SOAK`].
 pub(crate) const CHECK: Suite = Suite {
     name: "check",
     is_long: false,
@@ -48,25 +45,19 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("codegen", "the generated messages are current", lints::codegen).needs(&[JAVA, MAVEN]),
         Step::new("web", "TypeScript types, lints, formatting and unit tests", web::check).needs(&[NODE]),
         Step::new("clippy", "Rust lints", lints::clippy).needs(&[CC]),
-        Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
-        Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         TESTS,
         SIMULATION,
         Step::new("simulator", "injected bugs, scenarios with random faults, and the model of recovery", simulator)
             .needs(&[CC]),
-        Step::new("sweep", "70 more simulated runs", sweep).needs(&[CC]),
         Step::pytest("conformance", "real clients, compared with Apache Kafka").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "a selection of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
         Step::pytest("registry", "the schema registry, with Python's serializers and the commands")
             .needs(&[CC, PYTHON]),
         Step::pytest("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands")
             .needs(&[CC, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
-        Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
-        Step::new("fuzz", "the fuzz targets, on their corpus and on mutated seeds", |it| replay_corpus(it).run())
-            .needs(&[CC])
-            .prebuild(|workspace| Some(replay_corpus(workspace))),
-        Step::new("licenses", "licenses, bans and sources of dependencies", lints::licenses)
-            .prebuild(tools::install_cargo_deny),
+        Step::new("browser", "a selection of the web pages' tests in Chromium", |it| web::test(it, "smoke"))
+            .needs(&[CC, CHROMIUM, NODE]),
+        Step::new("licenses", "licenses, bans and sources of dependencies", lints::licenses),
         Step::new("advisories", "known vulnerabilities in dependencies", lints::advisories),
     ],
 };
@@ -103,12 +94,16 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(CLIENT_TOOLS),
         Step::pytest("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults")
             .needs(&[CC, PROMETHEUS, PYTHON]),
+        Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
+        Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
-        Step::new("console", "the web console with 5,000 topics and 1,000 groups", web::test_at_scale)
+        Step::new("browser", "the web pages in Chromium, against a real node", |it| web::test(it, "checks"))
+            .needs(&[CC, CHROMIUM, NODE]),
+        Step::new("console", "the web console with 5,000 topics and 1,000 groups", |it| web::test(it, "scale"))
             .needs(&[CC, CHROMIUM, NODE]),
         Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, NODE, XZ]),
-        Step::new("fuzz", "5 minutes of fuzzing per target", fuzz).needs(&[CXX]),
+        Step::new("fuzz", "the fuzz targets on their corpus, then 5 minutes of fuzzing each", fuzz).needs(&[CXX]),
     ],
 };
 
@@ -139,10 +134,6 @@ fn model(workspace: &Workspace) -> Result<()> {
 
 fn simulation(workspace: &Workspace) -> Result<()> {
     sweep_seeds(workspace, &workspace.test_binary()?, 0, [50, 10, 40])
-}
-
-fn sweep(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 50, [20, 10, 40])
 }
 
 /// A sweep of this many seeds must reach every coverage mark.
@@ -189,11 +180,8 @@ fn pipeline(workspace: &Workspace) -> Result<()> {
     Ok(())
 }
 
-fn replay_corpus(workspace: &Workspace) -> Command {
-    workspace.command("fuzz/run", &["--test"])
-}
-
 fn fuzz(workspace: &Workspace) -> Result<()> {
+    workspace.command("fuzz/run", &["--test"]).run()?;
     workspace.command("fuzz/run", &["--seconds", "300"]).run()
 }
 

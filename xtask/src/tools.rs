@@ -10,7 +10,7 @@ use crate::process::{Run as _, output};
 use crate::workspace::Workspace;
 
 const AST_GREP: &str = "ast-grep-cli==0.51.3";
-const CARGO_DENY: &str = "cargo-deny@0.20.2";
+const CARGO_DENY_VERSION: &str = "0.19.0";
 const RUFF: &str = "ruff==0.14.10";
 const ZIGBUILD: [&str; 2] = ["cargo-zigbuild==0.24.1", "ziglang==0.17.1"];
 /// Where Debian installs the libraries for ARM64 on other machines.
@@ -115,24 +115,26 @@ pub(crate) fn require_rust_target(target: &str) -> Result<()> {
 
 /// Returns the path of cargo-deny, installing it into the target directory if it is not on `PATH`.
 pub(crate) fn cargo_deny(workspace: &Workspace) -> Result<PathBuf> {
-    if let Some(mut install) = install_cargo_deny(workspace) {
-        install.run()?;
+    if output("cargo-deny", &["--version"]).is_some() {
+        return Ok(PathBuf::from("cargo-deny"));
     }
-    let installed = workspace.target.join("tools/bin/cargo-deny");
-    Ok(if installed.exists() { installed } else { PathBuf::from("cargo-deny") })
-}
-
-/// Returns the command that installs cargo-deny, or `None` if it is available.
-pub(crate) fn install_cargo_deny(workspace: &Workspace) -> Option<Command> {
-    let tools = workspace.target.join("tools");
-    if tools.join("bin/cargo-deny").exists() || output("cargo-deny", &["--version"]).is_some() {
-        return None;
+    let prefix = workspace.target.join("tools").join(format!("cargo-deny-{CARGO_DENY_VERSION}"));
+    let program = prefix.join("bin/cargo-deny");
+    if program.exists() {
+        return Ok(program);
     }
-    // Use a debug build: cargo-deny runs for only two seconds, and an optimized build would take minutes longer.
-    let mut install = workspace.command("cargo", &["install", "--debug", "--locked", "--quiet", CARGO_DENY]);
-    install.env("CARGO_INSTALL_ROOT", &tools).env("CARGO_TARGET_DIR", tools.join("build"));
-    install.env("CARGO_PROFILE_DEV_DEBUG", "false");
-    Some(install)
+    // A binary from conda-forge saves minutes of compilation.
+    let package = format!("cargo-deny={CARGO_DENY_VERSION}");
+    let mut download = workspace.command("micromamba", &["create", "--yes", "--channel", "conda-forge", &package]);
+    if let Err(error) = download.arg("--quiet").arg("--prefix").arg(&prefix).run() {
+        println!("{error}; building cargo-deny instead");
+        // Use a debug build: cargo-deny runs for only two seconds, and an optimized build would take minutes longer.
+        let args = ["install", "--debug", "--locked", "--quiet", "cargo-deny", "--version", CARGO_DENY_VERSION];
+        let mut install = workspace.command("cargo", &args);
+        install.env("CARGO_INSTALL_ROOT", &prefix).env("CARGO_TARGET_DIR", prefix.join("build"));
+        install.env("CARGO_PROFILE_DEV_DEBUG", "false").run()?;
+    }
+    Ok(program)
 }
 
 /// Returns the path of ruff, installing the pinned version into the target directory on first use.

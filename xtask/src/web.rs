@@ -49,24 +49,17 @@ pub(crate) fn check(workspace: &Workspace) -> Result<()> {
     npm(workspace, &["run", "unit"]).run()
 }
 
-/// Runs the browser tests. A debug build of the node reads `web/dist` at run time, so it needs no rebuild.
-pub(crate) fn test(workspace: &Workspace) -> Result<()> {
+/// Builds the pages, and runs one project of `playwright.config.ts`. A debug build of the node reads `web/dist` at run
+/// time, so it needs no rebuild.
+pub(crate) fn test(workspace: &Workspace, project: &str) -> Result<()> {
     build(workspace)?;
-    npm(workspace, &["test"]).env("OTTLA_BINARY", workspace.test_binary()?).run()
-}
-
-/// Tests the console on a large cluster.
-pub(crate) fn test_at_scale(workspace: &Workspace) -> Result<()> {
-    build(workspace)?;
-    npm(workspace, &["run", "scale"]).env("OTTLA_BINARY", workspace.test_binary()?).run()
+    playwright(workspace, project)
 }
 
 /// Rewrites the screenshots in `docs`.
 pub(crate) fn take_screenshots(workspace: &Workspace) -> Result<()> {
     tools::require([CHROMIUM])?;
-    build(workspace)?;
-    let mut playwright = npm(workspace, &["exec", "--", "playwright", "test", "--project", "screenshots"]);
-    playwright.env("OTTLA_BINARY", workspace.test_binary()?).run()
+    test(workspace, "screenshots")
 }
 
 /// Builds the static site into `site` in the target directory.
@@ -84,7 +77,11 @@ pub(crate) fn build_site(workspace: &Workspace) -> Result<()> {
 pub(crate) fn check_site(workspace: &Workspace) -> Result<()> {
     tools::require([CHROMIUM])?;
     build_site(workspace)?;
-    let mut playwright = npm(workspace, &["exec", "--", "playwright", "test", "--project", "site"]);
+    playwright(workspace, "site")
+}
+
+fn playwright(workspace: &Workspace, project: &str) -> Result<()> {
+    let mut playwright = npm(workspace, &["exec", "--", "playwright", "test", "--project", project]);
     playwright.env("OTTLA_BINARY", workspace.test_binary()?).run()
 }
 
