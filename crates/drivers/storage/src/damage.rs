@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
-use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, parse_header};
+use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, crc32c, parse_header};
 
 use crate::disk::SECTOR_BYTES;
 use crate::error::{IoResultExt, into_fatal};
@@ -113,7 +113,7 @@ fn is_only_tail_wrong(file: &dyn DiskFile, range: Range<u64>, tail_bytes: usize)
     let header = file.read_exact_at(range.start, &mut bytes).ok().and_then(|()| parse_header(&bytes).ok());
     let Some((header, checksummed)) = header.zip(bytes.get(CHECKSUMMED_FROM..)) else { return false };
     // A CRC is linear, so running it backward turns the difference of the checksums into that of the tails.
-    let mut difference = crc32c::crc32c(checksummed) ^ header.crc;
+    let mut difference = crc32c(checksummed) ^ header.crc;
     for _ in 0..8 * tail_bytes {
         difference = if difference >> 31 == 1 { ((difference ^ POLYNOMIAL) << 1) | 1 } else { difference << 1 };
     }

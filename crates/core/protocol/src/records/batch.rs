@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::compression::{DecompressError, decompress};
+use super::crc32c;
 use super::header::{BatchError, BatchHeader, CHECKSUMMED_FROM, HEADER_BYTES, parse_header};
 use super::record::RecordIter;
 use super::{BatchSummary, Compression};
@@ -49,7 +50,7 @@ impl<'a> BatchView<'a> {
     /// # Errors
     /// [`BatchError::Checksum`].
     pub fn check_crc(&self) -> Result<(), BatchError> {
-        let computed = self.bytes.get(CHECKSUMMED_FROM..).map_or(0, crc32c::crc32c);
+        let computed = self.bytes.get(CHECKSUMMED_FROM..).map_or(0, crc32c);
         let stored = self.header.crc;
         if computed == stored { Ok(()) } else { Err(BatchError::Checksum { stored, computed }) }
     }

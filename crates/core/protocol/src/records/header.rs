@@ -13,7 +13,7 @@
 
 use thiserror::Error;
 
-use super::{BatchSummary, Compression, ProducerBatch, TimestampType};
+use super::{BatchSummary, Compression, ProducerBatch, TimestampType, crc32c};
 use crate::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 /// The size of a batch header.
@@ -400,7 +400,7 @@ pub(super) fn set_timestamp_fields(batch: &mut [u8], max_timestamp: Timestamp, a
 
 /// Computes and stores the checksum of a whole batch.
 pub(super) fn write_crc(batch: &mut [u8]) {
-    let crc = batch.get(CHECKSUMMED_FROM..).map_or(0, crc32c::crc32c);
+    let crc = batch.get(CHECKSUMMED_FROM..).map_or(0, crc32c);
     if let Some(field) = batch.get_mut(CRC_AT..CHECKSUMMED_FROM) {
         field.copy_from_slice(&crc.to_be_bytes());
     }

@@ -6,9 +6,11 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "part of the real disk's implementation")]
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
-pub(super) use linux::{bypass_cache, lock, lower_thread_priority, preallocate, start_writeback};
+pub(super) use linux::{bypass_cache, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback};
 #[cfg(any(not(target_os = "linux"), ottla_portable))]
-pub(super) use portable::{bypass_cache, lock, lower_thread_priority, preallocate, start_writeback};
+pub(super) use portable::{
+    bypass_cache, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback,
+};
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
 mod linux {
@@ -17,7 +19,7 @@ mod linux {
     use std::ops::Range;
     use std::os::fd::AsRawFd as _;
 
-    use rustix::fs::{FallocateFlags, OFlags, fallocate, fcntl_setfl};
+    use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate, fcntl_setfl};
     use rustix::io::Errno;
 
     /// Locks a file exclusively until it is closed. Fails with `WouldBlock` if it is locked.
@@ -40,6 +42,11 @@ mod linux {
     /// Switches a file to direct I/O. Returns `false` if the file system does not support that.
     pub(in crate::disk) fn bypass_cache(file: &File) -> bool {
         fcntl_setfl(file, OFlags::DIRECT).is_ok()
+    }
+
+    /// Doubles the kernel's read-ahead for sequential reads of this file. Random reads stay small.
+    pub(in crate::disk) fn read_further_ahead(file: &File) {
+        let _ = fadvise(file, 0, None, Advice::Sequential);
     }
 
     /// Allocates blocks for the first `len_bytes` without changing the file's length, if the file system supports it.
@@ -84,6 +91,9 @@ mod portable {
     pub(in crate::disk) const fn bypass_cache(_file: &File) -> bool {
         false
     }
+
+    #[cfg(any(not(target_os = "linux"), ottla_portable))]
+    pub(in crate::disk) const fn read_further_ahead(_file: &File) {}
 
     pub(in crate::disk) const fn preallocate(_file: &File, _len_bytes: u64) -> io::Result<()> {
         Ok(())

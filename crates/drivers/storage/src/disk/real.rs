@@ -81,6 +81,9 @@ impl Disk for RealDisk {
         };
         let file = options.open(path)?;
         let is_direct = mode == FileMode::Uncached && platform::bypass_cache(&file);
+        // A fetch is verified before any of it is sent. The disk would be idle while it is sent, unless the kernel is
+        // already reading the next one.
+        platform::read_further_ahead(&file);
         Ok(Arc::new(RealFile { file: Arc::new(file), is_direct, writeback: Arc::clone(&self.writeback) }))
     }
 

@@ -10,6 +10,7 @@ use std::path::Path;
 use bytes::{Buf as _, BufMut as _};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{EpochCache, LogId};
+use ottla_protocol::records::{crc32c, crc32c_append};
 
 use super::names::{self, DirName};
 use super::{checkpoint, partition_metadata};
@@ -166,9 +167,9 @@ impl Bounds {
 
 /// Covers the log's id too, so that a file that was copied from another log cannot delete records.
 fn checksum(log: LogId, bytes: &[u8]) -> u32 {
-    let topic = crc32c::crc32c(&log.topic_id.as_u128().to_be_bytes());
-    let partition = crc32c::crc32c_append(topic, &log.partition.get().to_be_bytes());
-    crc32c::crc32c_append(partition, bytes)
+    let topic = crc32c(&log.topic_id.as_u128().to_be_bytes());
+    let partition = crc32c_append(topic, &log.partition.get().to_be_bytes());
+    crc32c_append(partition, bytes)
 }
 
 /// Returns the bytes before a trailing CRC-32C, if it matches them.

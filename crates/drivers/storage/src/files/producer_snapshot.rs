@@ -9,6 +9,7 @@ use std::path::Path;
 
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{AppendedBatch, DerivedState, ProducerState, ProducerTable};
+use ottla_protocol::records::crc32c;
 
 use super::names::{FileKind, parse_segment_file};
 use crate::disk::{Entry, read_file};
@@ -83,7 +84,7 @@ impl Snapshot {
     /// Returns the content of the file.
     pub(crate) fn encode(mut self) -> Vec<u8> {
         put(&mut self.bytes, CRC_FROM, self.count.to_be_bytes());
-        let crc = crc32c::crc32c(self.bytes.get(CRC_FROM..).unwrap_or_default());
+        let crc = crc32c(self.bytes.get(CRC_FROM..).unwrap_or_default());
         put(&mut self.bytes, CRC_AT, crc.to_be_bytes());
         self.bytes
     }
@@ -122,7 +123,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
     if i16::from_be_bytes(fields.take()?) != VERSION {
         return None;
     }
-    if u32::from_be_bytes(fields.take()?) != crc32c::crc32c(bytes.get(CRC_FROM..)?) {
+    if u32::from_be_bytes(fields.take()?) != crc32c(bytes.get(CRC_FROM..)?) {
         return None;
     }
     let count = usize::try_from(u32::from_be_bytes(fields.take()?)).ok()?;

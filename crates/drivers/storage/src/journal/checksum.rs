@@ -6,6 +6,8 @@
 
 use std::io::IoSlice;
 
+use ottla_protocol::records::{crc32c, crc32c_append};
+
 /// Size of the batch prefix that the batch's own CRC does not cover. The prefix ends with that CRC.
 const UNCOVERED_BYTES: usize = 21;
 /// Position of the batch length field, which counts the bytes after it.
@@ -33,7 +35,7 @@ pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
             seen += step;
             rest = after;
             if seen == UNCOVERED_BYTES {
-                crc = crc32c::crc32c_append(crc, &prefix);
+                crc = crc32c_append(crc, &prefix);
                 remaining = covered_bytes(&prefix);
                 seen = 0;
             }
@@ -51,10 +53,10 @@ pub(super) fn verify(bytes: &[u8], expected: u32) -> bool {
         let Some((prefix, after)) = rest.split_at_checked(UNCOVERED_BYTES) else { return false };
         let Some(covered) = covered_bytes(prefix).and_then(|len| after.get(..len)) else { return false };
         let stored = prefix.last_chunk().copied().map(u32::from_be_bytes);
-        if stored != Some(crc32c::crc32c(covered)) {
+        if stored != Some(crc32c(covered)) {
             return false;
         }
-        crc = crc32c::crc32c_append(crc, prefix);
+        crc = crc32c_append(crc, prefix);
         rest = after.get(covered.len()..).unwrap_or_default();
     }
     crc == expected

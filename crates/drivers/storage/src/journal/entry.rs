@@ -3,6 +3,7 @@
 use std::path::{Component, Path};
 
 use bytes::Buf;
+use ottla_protocol::records::{crc32c, crc32c_append};
 
 /// The first bytes of the file.
 const FILE_MAGIC: [u8; 8] = *b"OTTLA-J1";
@@ -32,7 +33,7 @@ impl Layout {
         bytes.extend(self.areas.to_be_bytes());
         bytes.extend(self.area_bytes.to_be_bytes());
         bytes.extend(self.salt.to_be_bytes());
-        bytes.extend(crc32c::crc32c(&bytes).to_be_bytes());
+        bytes.extend(crc32c(&bytes).to_be_bytes());
         bytes
     }
 
@@ -43,7 +44,7 @@ impl Layout {
         let [areas, area_bytes, salt] =
             [fields.try_get_u32().ok()?, fields.try_get_u32().ok()?, fields.try_get_u32().ok()?];
         let layout = Self { areas, area_bytes, salt };
-        (crc.try_get_u32().ok()? == crc32c::crc32c(covered)).then_some(layout)
+        (crc.try_get_u32().ok()? == crc32c(covered)).then_some(layout)
     }
 
     /// Returns the file position of an area.
@@ -94,7 +95,7 @@ impl<'a> Entry<'a> {
         covered.extend(self.crc.to_be_bytes());
         covered.extend(path_bytes.to_be_bytes());
         covered.extend(self.path.as_bytes());
-        let crc = crc32c::crc32c_append(salt, covered.get(8..).unwrap_or_default());
+        let crc = crc32c_append(salt, covered.get(8..).unwrap_or_default());
         covered.iter_mut().skip(4).zip(crc.to_be_bytes()).for_each(|(to, from)| *to = from);
         covered
     }
@@ -114,7 +115,7 @@ impl<'a> Entry<'a> {
         let crc = fields.try_get_u32().ok()?;
         let path_bytes = usize::from(fields.try_get_u16().ok()?);
         let size = FIXED_BYTES + path_bytes;
-        if crc_of_entry != crc32c::crc32c_append(salt, bytes.get(8..size)?) {
+        if crc_of_entry != crc32c_append(salt, bytes.get(8..size)?) {
             return None;
         }
         let path = std::str::from_utf8(fields.get(..path_bytes)?).ok()?;

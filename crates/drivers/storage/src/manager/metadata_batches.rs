@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
-use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, parse_header};
+use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, crc32c, parse_header};
 
 use crate::damage::{CHECKSUMMED_FROM, is_torn_write};
 use crate::error::IoResultExt;
@@ -214,6 +214,6 @@ fn has_control(view: &BatchView<'_>, kind: ControlType) -> bool {
 /// Returns whether `rest` seems to be cut short, although its CRC shows that it is a complete batch.
 fn has_corrupt_length(rest: &[u8]) -> bool {
     parse_header(rest).is_ok_and(|header| {
-        rest.len() < header.size_bytes as usize && rest.get(CHECKSUMMED_FROM..).map(crc32c::crc32c) == Some(header.crc)
+        rest.len() < header.size_bytes as usize && rest.get(CHECKSUMMED_FROM..).map(crc32c) == Some(header.crc)
     })
 }

@@ -9,7 +9,7 @@ use std::ops::Range;
 use base64::Engine as _;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{EpochCache, LogId};
-use ottla_protocol::records::{Compression, MAX_DECOMPRESSED_BYTES, decompress};
+use ottla_protocol::records::{Compression, MAX_DECOMPRESSED_BYTES, crc32c, crc32c_append, decompress};
 use ottla_protocol::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
@@ -176,7 +176,7 @@ impl Manifest {
             encryption: None,
             remote_log_segment_metadata,
         };
-        manifest.remote_log_segment_metadata.ottla_checksums.push(crc32c::crc32c(&content));
+        manifest.remote_log_segment_metadata.ottla_checksums.push(crc32c(&content));
         let own = manifest.checksum();
         manifest.remote_log_segment_metadata.ottla_checksums.push(own);
         (manifest, content)
@@ -218,7 +218,7 @@ impl Manifest {
         let epochs = metadata.segment_leader_epochs.iter().flat_map(|(epoch, start)| [i64::from(*epoch), *start]);
         let numbers =
             small.chain(epochs).chain([metadata.start_offset, metadata.end_offset, metadata.max_timestamp_ms]);
-        numbers.fold(0, |crc, number| crc32c::crc32c_append(crc, &number.to_be_bytes()))
+        numbers.fold(0, |crc, number| crc32c_append(crc, &number.to_be_bytes()))
     }
 
     /// Returns the checksum of the indexes, if Ottla has written them.

@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{EpochCache, LogPrefix, ProducerTable, StorageError, StorageErrorKind};
-use ottla_protocol::records::{BatchHeader, BatchView, Compression, HEADER_BYTES, decompress, parse_header};
+use ottla_protocol::records::{BatchHeader, BatchView, Compression, HEADER_BYTES, crc32c, decompress, parse_header};
 use ottla_protocol::remote::RemoteSegment;
 
 use super::RemoteStorage;
@@ -90,7 +90,7 @@ pub(super) async fn download_range(
     decompressed_bytes: Option<u64>,
 ) -> Outcome<Bytes> {
     let bytes = bucket.require(key, Some(range.clone())).await?;
-    if checksum.is_some_and(|checksum| checksum != crc32c::crc32c(&bytes)) {
+    if checksum.is_some_and(|checksum| checksum != crc32c(&bytes)) {
         return Err(damaged(key, format_args!("bytes {range:?} have a wrong checksum")));
     }
     let Some(size_bytes) = decompressed_bytes else { return Ok(bytes) };

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
+use ottla_protocol::records::crc32c_append;
 use ottla_protocol::remote::RemoteSegment;
 use parking_lot::Mutex;
 
@@ -28,7 +29,7 @@ impl Source {
             }
             let (own, rest) = bytes.split_at(bytes.len().min(self.missing_bytes));
             let checksum = self.checksums.last_mut().expect("a chunk has been started");
-            *checksum = crc32c::crc32c_append(*checksum, own);
+            *checksum = crc32c_append(*checksum, own);
             bytes = rest;
             self.missing_bytes -= own.len();
         }

@@ -5,14 +5,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_protocol::records::{BatchError, BatchHeader, HEADER_BYTES, parse_header};
+use ottla_protocol::records::{BatchError, BatchHeader, HEADER_BYTES, crc32c_append, parse_header};
 
 use crate::DiskFile;
 
 /// Read size for scanning headers. It usually covers the batches between two index entries.
 const HEADER_READ_BYTES: usize = 4 << 10;
-/// Read size for verifying CRCs.
-const CHECKSUM_READ_BYTES: usize = 256 << 10;
+/// Read size for verifying CRCs. A larger buffer takes longer to clear, and leaves the CPU's cache before the checksum.
+const CHECKSUM_READ_BYTES: usize = 128 << 10;
 /// The end of a batch's CRC field. The CRC covers everything after it.
 const CRC_END: u64 = 21;
 
@@ -159,7 +159,7 @@ impl BatchScanner {
             let window_end = self.window_start + self.window.len() as u64;
             let to = if (self.window_start..window_end).contains(&at) { end.min(window_end) } else { end };
             let len = usize::try_from(to - at).unwrap_or(usize::MAX).min(CHECKSUM_READ_BYTES);
-            crc = crc32c::crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes)?);
+            crc = crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes)?);
             at += len as u64;
         }
         Ok(crc)

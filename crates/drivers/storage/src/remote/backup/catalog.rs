@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
+use ottla_protocol::records::crc32c;
 use ottla_protocol::remote::{BackupRequests, BackupSummary, BackupTime, HistoryId, Laggard};
 use serde::{Deserialize, Serialize};
 
@@ -144,11 +145,11 @@ impl TryFrom<String> for LogKey {
 
 impl Object {
     pub(super) fn of(content: &[u8]) -> Self {
-        Self { size_bytes: content.len() as u64, crc32c: crc32c::crc32c(content), unused_since: None }
+        Self { size_bytes: content.len() as u64, crc32c: crc32c(content), unused_since: None }
     }
 
     pub(super) fn matches(&self, content: &[u8]) -> bool {
-        content.len() as u64 == self.size_bytes && crc32c::crc32c(content) == self.crc32c
+        content.len() as u64 == self.size_bytes && crc32c(content) == self.crc32c
     }
 }
 

@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use ottla_protocol::log::StorageError;
+use ottla_protocol::records::crc32c;
 use ottla_protocol::remote::{BackupTime, HistoryId};
 use serde::{Deserialize, Serialize};
 
@@ -73,7 +74,7 @@ fn checksum_line(checksum: u32) -> String {
 
 fn is_intact(bytes: &[u8]) -> bool {
     let Some((line, json)) = bytes.split_at_checked(CHECKSUM_BYTES) else { return false };
-    line == checksum_line(crc32c::crc32c(json)).as_bytes()
+    line == checksum_line(crc32c(json)).as_bytes()
 }
 
 fn encode(point: Point, checkpoint: u64, parent: Option<u32>, body: Body) -> Bytes {
@@ -83,7 +84,7 @@ fn encode(point: Point, checkpoint: u64, parent: Option<u32>, body: Body) -> Byt
         entry.checkpoint = point.number;
     }
     let json = serde_json::to_string(&entry).expect("all keys of a catalog are strings or numbers");
-    (checksum_line(crc32c::crc32c(json.as_bytes())) + &json).into()
+    (checksum_line(crc32c(json.as_bytes())) + &json).into()
 }
 
 impl Head {
@@ -126,7 +127,7 @@ impl Backup {
         let json = bytes.slice(CHECKSUM_BYTES..);
         match serde_json::from_slice::<Entry>(&json) {
             Ok(entry) if entry.version == VERSION => {
-                Ok((entry.point.number == number).then(|| Entry { checksum: crc32c::crc32c(&json), ..entry }))
+                Ok((entry.point.number == number).then(|| Entry { checksum: crc32c(&json), ..entry }))
             }
             // It must not count as damaged, or it would be replaced.
             Ok(_) | Err(_) => Err(unavailable(format!(

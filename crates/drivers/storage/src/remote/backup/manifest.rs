@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::EpochCache;
-use ottla_protocol::records::BatchHeader;
+use ottla_protocol::records::{BatchHeader, crc32c};
 use ottla_protocol::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
@@ -134,7 +134,7 @@ impl Part {
     }
 
     pub(super) fn matches(&self, bytes: &[u8]) -> bool {
-        bytes.len() as u64 == self.size_bytes && crc32c::crc32c(bytes) == self.crc32c
+        bytes.len() as u64 == self.size_bytes && crc32c(bytes) == self.crc32c
     }
 
     /// Returns its bytes within the pack.

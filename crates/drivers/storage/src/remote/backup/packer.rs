@@ -10,6 +10,7 @@ use bytes::{Bytes, BytesMut};
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::records;
+use ottla_protocol::records::crc32c;
 
 use super::Backup;
 use super::manifest::{Part, fingerprint};
@@ -60,7 +61,7 @@ impl Packer {
 
     pub(super) fn add_part(&mut self, batches: Bytes, offsets: Range<Offset>, level: u8) -> Part {
         let size_bytes = batches.len() as u64;
-        let crc32c = crc32c::crc32c(&batches);
+        let crc32c = crc32c(&batches);
         let last_batch = records::batches(&batches).flatten().last().and_then(|last| fingerprint(last.header()));
         self.remaining_bytes = self.remaining_bytes.saturating_sub(size_bytes);
         let (pack, position) = if size_bytes >= self.pack_bytes / OWN_PACK_DIVISOR {

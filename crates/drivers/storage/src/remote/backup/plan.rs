@@ -7,6 +7,7 @@ use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{EpochCache, LogId};
+use ottla_protocol::records::crc32c;
 use ottla_protocol::remote::{Lineage, RemoteSegment};
 
 use super::Backup;
@@ -167,7 +168,7 @@ impl Backup {
         let Some(manifest) = self.read_segment_manifest(stem).await? else { return Ok(false) };
         let is_intact = |bytes: &[u8]| {
             bytes.len() as u64 == manifest.indexes_bytes()
-                && manifest.indexes_checksum().is_none_or(|checksum| checksum == crc32c::crc32c(bytes))
+                && manifest.indexes_checksum().is_none_or(|checksum| checksum == crc32c(bytes))
         };
         Ok(self.bucket.get_intact(&self.segment_key(stem, INDEXES), None, &is_intact).await?.is_some())
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use ottla_protocol::ids::{Timestamp, Uuid};
 use ottla_protocol::log::{LogClean, LogConfig, LogId};
+use ottla_protocol::records::crc32c;
 use ottla_protocol::remote::{BackupStep, HistoryId};
 use ottla_storage::remote::{At, SelectError};
 use proptest::collection::vec;
@@ -179,7 +180,7 @@ fn nothing_is_written_to_the_backup_of_another_history_or_of_another_version() {
     let of_another_history = |broker: &mut Broker| broker.history = HistoryId(Uuid::from_u128(8 << 100));
     let of_another_version = |broker: &mut Broker| {
         let json = r#"{"version":2}"#;
-        let entry = format!("{:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
+        let entry = format!("{:08x}\n{json}", crc32c(json.as_bytes()));
         broker.bucket.0.lock().objects.insert(format!("ottla/c/catalog/{:020}", 99), entry.into());
     };
     for (change, message) in
