@@ -1,8 +1,11 @@
 //! `<offset>.snapshot`: the producer state after all records below the offset.
 //!
-//! As in Kafka, only each producer's last batch is stored, so after a restart a retry of an older batch is rejected as
-//! out of order. A completed transaction holds back the last stable offset until the high watermark passes its marker.
-//! The snapshot does not store completed transactions, so recovery reads the log to find them.
+//! Kafka's format stores only each producer's last batch, but a producer may retry five. After a restart, Kafka rejects
+//! the other four as out of order, and the producer then writes them a second time (KAFKA-9199). So Ottla appends a
+//! trailer with the number of sequences before each last batch. Kafka includes it in the checksum, and ignores it.
+//!
+//! A completed transaction holds back the last stable offset until the high watermark passes its marker. The snapshot
+//! does not store completed transactions, so recovery reads the log to find them.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -18,17 +21,19 @@ use crate::{Disk, FileMode};
 const VERSION: i16 = 1;
 const HEADER_BYTES: usize = 10;
 const ENTRY_BYTES: usize = 46;
+const TRAILER_ENTRY_BYTES: usize = 4;
 const CRC_AT: usize = 2;
 /// The checksum covers everything from this position, starting with the entry count.
 const CRC_FROM: usize = 6;
 /// Size limit for reading a snapshot. It is large enough for ten million producers.
-pub(crate) const MAX_BYTES: u64 = 460 << 20;
+pub(crate) const MAX_BYTES: u64 = 500 << 20;
 
 /// A producer snapshot that is ready to be written.
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     /// The encoded file. The checksum and the count are filled in last.
     bytes: Vec<u8>,
+    trailer: Vec<u8>,
     count: u32,
 }
 
@@ -50,7 +55,7 @@ impl Snapshot {
     fn new() -> Self {
         let mut bytes = vec![0; HEADER_BYTES];
         put(&mut bytes, 0, VERSION.to_be_bytes());
-        Self { bytes, count: 0 }
+        Self { bytes, trailer: Vec::new(), count: 0 }
     }
 
     fn push(&mut self, id: ProducerId, state: &ProducerState) {
@@ -66,6 +71,7 @@ impl Snapshot {
         out.extend(state.last_timestamp.get().to_be_bytes());
         out.extend(state.coordinator_epoch.unwrap_or(-1).to_be_bytes());
         out.extend(state.current_txn_first_offset.map_or(-1, Offset::get).to_be_bytes());
+        self.trailer.extend(state.sequences_before_last_batch().to_be_bytes());
     }
 
     /// Writes the file, and syncs it if `durable` is set. Removes the file on error.
@@ -83,6 +89,7 @@ impl Snapshot {
 
     /// Returns the content of the file.
     pub(crate) fn encode(mut self) -> Vec<u8> {
+        self.bytes.append(&mut self.trailer);
         put(&mut self.bytes, CRC_FROM, self.count.to_be_bytes());
         let crc = crc32c(self.bytes.get(CRC_FROM..).unwrap_or_default());
         put(&mut self.bytes, CRC_AT, crc.to_be_bytes());
@@ -127,9 +134,11 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
         return None;
     }
     let count = usize::try_from(u32::from_be_bytes(fields.take()?)).ok()?;
-    if fields.0.len() != count.checked_mul(ENTRY_BYTES)? {
+    let (_, trailer) = fields.0.split_at_checked(count.checked_mul(ENTRY_BYTES)?)?;
+    if !trailer.is_empty() && trailer.len() != count * TRAILER_ENTRY_BYTES {
         return None;
     }
+    let mut trailer = Fields(trailer);
     let mut table = ProducerTable::default();
     for _ in 0..count {
         let id = ProducerId::new(i64::from_be_bytes(fields.take()?));
@@ -157,7 +166,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
                 last_timestamp: timestamp,
                 current_txn_first_offset,
                 batches,
-                earlier_sequences: 0,
+                earlier_sequences: trailer.take().map_or(0, u32::from_be_bytes),
             },
         );
     }
@@ -194,12 +203,12 @@ mod tests {
                 last_timestamp: Timestamp::new(5000),
                 current_txn_first_offset: (id == 2).then(|| Offset::new(98)),
                 batches: if id == 0 { Vec::new() } else { vec![batch] },
-                earlier_sequences: 0,
+                earlier_sequences: if id == 0 { 0 } else { 5 },
             };
             table.insert(ProducerId::new(id), state);
         }
         let bytes = Snapshot::from_table(&table).encode();
-        assert_eq!(bytes.len(), HEADER_BYTES + 3 * ENTRY_BYTES);
+        assert_eq!(bytes.len(), HEADER_BYTES + 3 * (ENTRY_BYTES + TRAILER_ENTRY_BYTES));
         assert_eq!(decode(&bytes), Some(table));
         for at in 0..bytes.len() {
             let mut corrupted = bytes.clone();

@@ -2,7 +2,8 @@
 
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
-    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, StorageErrorKind,
+    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, SequenceCheck,
+    StorageErrorKind,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
@@ -633,8 +634,9 @@ fn leader_epochs_survive_restart(harness: &Harness) {
 fn producer_state_survives_restart(harness: &Harness) {
     let node = harness.start();
     open(&node, config());
+    let batch = |n: i64| idempotent(n * 2, n % 3, i32::try_from(n / 3).unwrap() * 2, 2, false);
     for n in 0..20 {
-        append(&node, vec![idempotent(n * 2, n % 3, i32::try_from(n / 3).unwrap() * 2, 2, false)]).unwrap();
+        append(&node, vec![batch(n)]).unwrap();
     }
     let last = |state: &ottla_protocol::log::LogState| {
         let last = |(id, state): (ProducerId, &ottla_protocol::log::ProducerState)| {
@@ -652,8 +654,13 @@ fn producer_state_survives_restart(harness: &Harness) {
     let node = harness.start();
     let state = open(&node, config());
     assert_eq!(last(&state), expected);
-    // As in Kafka, the snapshot stores only each producer's last batch.
-    assert!(state.derived.producers().iter().all(|(_, state)| state.batches.len() == 1));
+    // The snapshot stores only each producer's last batch, but a retry of any other is still no new batch.
+    let producers = state.derived.producers();
+    assert!(producers.iter().all(|(_, state)| state.batches.len() == 1));
+    for n in 0..20 {
+        let verdict = producers.check(&batch(n).summary);
+        assert!(matches!(verdict, Ok(SequenceCheck::Duplicate { .. } | SequenceCheck::OldDuplicate { .. })), "{n}");
+    }
 }
 
 fn segments_roll_after_segment_ms(harness: &Harness) {

@@ -70,8 +70,8 @@ pub struct ProducerState {
     pub current_txn_first_offset: Option<Offset>,
     /// The most recent batches of this epoch, oldest first. At most [`NUM_BATCHES_TO_RETAIN`].
     pub batches: Vec<AppendedBatch>,
-    /// The number of contiguous sequences immediately before `batches` that are known to have been appended. Kafka's
-    /// snapshot format has no field for this, so it resets to 0 when a snapshot is loaded.
+    /// The number of contiguous sequences immediately before `batches` that are known to have been appended. It is 0
+    /// after a snapshot of Apache Kafka is loaded.
     pub earlier_sequences: u32,
 }
 
@@ -93,6 +93,16 @@ impl ProducerState {
     #[must_use]
     pub fn next_sequence(&self) -> Sequence {
         self.batches.last().map_or(Sequence::new(0), |batch| batch.last_sequence.advance_wrapping(1))
+    }
+
+    /// Returns the value that `earlier_sequences` would have if only the last batch were retained, as in a snapshot.
+    #[must_use]
+    pub fn sequences_before_last_batch(&self) -> u32 {
+        let mut count = self.earlier_sequences;
+        for (previous, batch) in self.batches.iter().zip(self.batches.iter().skip(1)) {
+            count = sequences_before(batch, previous, count);
+        }
+        count
     }
 
     /// Checks whether a batch from this producer may be appended. Sequence checks are skipped for a batch without a
@@ -187,14 +197,8 @@ impl ProducerState {
 
     fn evict_oldest_batch(&mut self) {
         let oldest = self.batches.remove(0);
-        // Reset `earlier_sequences` at a gap in the sequences. A follower sees such gaps where its leader had compacted
-        // the log or had expired the producer.
-        let next = oldest.last_sequence.advance_wrapping(1);
-        self.earlier_sequences = if self.batches.first().is_some_and(|batch| batch.base_sequence() == next) {
-            self.earlier_sequences.saturating_add(oldest.offset_delta).saturating_add(1).min(MAX_EARLIER_SEQUENCES)
-        } else {
-            0
-        };
+        let next = self.batches.first().expect("several batches are retained");
+        self.earlier_sequences = sequences_before(next, &oldest, self.earlier_sequences);
     }
 
     fn find_duplicate(&self, base: Sequence, batch: &BatchSummary) -> Option<SequenceCheck> {
@@ -209,6 +213,15 @@ impl ProducerState {
         let is_appended = (batch.offset_count..=self.earlier_sequences).contains(&distance);
         is_appended.then(|| SequenceCheck::OldDuplicate { before: oldest.base_offset() })
     }
+}
+
+/// Returns the number of contiguous sequences before `batch`, given that number for the `previous` batch.
+fn sequences_before(batch: &AppendedBatch, previous: &AppendedBatch, before_previous: u32) -> u32 {
+    // A follower sees gaps in the sequences where its leader had compacted the log or had expired the producer.
+    if batch.base_sequence() != previous.last_sequence.advance_wrapping(1) {
+        return 0;
+    }
+    before_previous.saturating_add(previous.offset_delta).saturating_add(1).min(MAX_EARLIER_SEQUENCES)
 }
 
 /// The outcome of a successful sequence check.

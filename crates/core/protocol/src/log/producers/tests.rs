@@ -90,6 +90,7 @@ fn an_old_batch_is_a_duplicate_only_if_it_is_known_to_have_been_appended() {
             matches!(producers.check(&batch(0, sequence(at), 2)), Ok(SequenceCheck::OldDuplicate { .. }))
         };
         assert_eq!((0..25).filter(|at| is_old(&producers, *at)).collect::<Vec<_>>(), (5..15).collect::<Vec<_>>());
+        assert_eq!(producers.get(ID).unwrap().sequences_before_last_batch(), 28, "batches 5 to 18");
         assert_eq!(
             code(producers.check(&batch(0, sequence(14), 3))),
             ErrorCode::OutOfOrderSequenceNumber,
