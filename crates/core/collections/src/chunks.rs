@@ -91,8 +91,13 @@ impl<K, V> Chunks<K, V> {
         (key, value)
     }
 
+    pub(crate) fn get_mut(&mut self, at: Position) -> (&K, &mut V) {
+        let (key, value) = &mut self.list[at.chunk][at.index];
+        (key, value)
+    }
+
     pub(crate) fn value_mut(&mut self, at: Position) -> &mut V {
-        &mut self.list[at.chunk][at.index].1
+        self.get_mut(at).1
     }
 
     /// Inserts an entry at the position that [`Self::search`] returned for its key.

@@ -128,6 +128,33 @@ impl<K: Ord, V> OrdMap<K, V> {
         Some(self.0.value_mut(self.0.search(key).ok()?))
     }
 
+    /// Returns the stored key that equals `key`, and its value mutably.
+    pub fn get_key_value_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<(&K, &mut V)>
+    where
+        K: Borrow<Q>,
+    {
+        Some(self.0.get_mut(self.0.search(key).ok()?))
+    }
+
+    /// Like [`Self::get_key_value_mut`], but first inserts the entry that `create` returns if `key` is missing. Unlike
+    /// [`Self::entry`], this needs no owned key for an entry that exists.
+    ///
+    /// # Panics
+    /// The created key does not equal `key`.
+    pub fn get_or_insert_with<Q: Ord + ?Sized>(&mut self, key: &Q, create: impl FnOnce() -> (K, V)) -> (&K, &mut V)
+    where
+        K: Borrow<Q>,
+    {
+        match self.0.search(key) {
+            Ok(at) => self.0.get_mut(at),
+            Err(gap) => {
+                let (owned, value) = create();
+                self.0.insert(gap, owned, value);
+                self.get_key_value_mut(key).expect("the created key equals the requested one")
+            }
+        }
+    }
+
     /// Returns whether the map contains `key`.
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
     where

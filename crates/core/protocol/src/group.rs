@@ -221,7 +221,8 @@ pub fn java_hash(text: &str) -> i32 {
 
 /// Encodes `prefix`, followed by `message`. `prefix` is the record type for a key, or the version for a value.
 pub(crate) fn encode<M: Message>(message: &M, prefix: i16, version: i16) -> Result<Bytes, EncodeError> {
-    let mut w = Writer::new();
+    // Coordinators encode under the core lock. This fits the key or the value of most offset commits.
+    let mut w = Writer::with_capacity(96);
     w.i16(prefix);
     message.encode(&mut w, version)?;
     Ok(w.into_bytes())

@@ -64,12 +64,17 @@ impl Writer {
         Self::default()
     }
 
+    /// Creates an empty writer that does not reallocate for its first `capacity_bytes`.
+    pub(crate) fn with_capacity(capacity_bytes: usize) -> Self {
+        Self { buffer: BytesMut::with_capacity(capacity_bytes), shared: Vec::new() }
+    }
+
     /// Creates a writer with space for a length prefix, which [`Self::into_frame`] fills in.
     #[must_use]
     pub fn frame() -> Self {
-        let mut buffer = BytesMut::with_capacity(INITIAL_FRAME_CAPACITY);
-        buffer.put_i32(0);
-        Self { buffer, shared: Vec::new() }
+        let mut writer = Self::with_capacity(INITIAL_FRAME_CAPACITY);
+        writer.i32(0);
+        writer
     }
 
     /// Fills in the length prefix reserved by [`Self::frame`] and returns the frame's chunks.

@@ -61,9 +61,12 @@ pub(crate) enum Timer {
 impl GroupShard {
     /// Returns a group and its shared id, creating an empty classic group if there is none.
     pub(super) fn get_or_create(&mut self, id: &str, now: Now) -> (Arc<str>, &mut Group) {
-        let id = self.groups.get_key_value(id).map_or_else(|| id.into(), |(id, _)| id.clone());
-        let group = self.groups.entry(id.clone()).or_insert_with(|| Group::new(&id, now));
-        (id, group)
+        let (id, group) = self.groups.get_or_insert_with(id, || {
+            let id: Arc<str> = id.into();
+            let group = Group::new(&id, now);
+            (id, group)
+        });
+        (id.clone(), group)
     }
 
     /// Returns a group's members if it is a classic group.

@@ -116,12 +116,12 @@ impl Groups<'_> {
     /// Counts a record as no longer pending. Returns its group's id, and whether the group has no more pending records
     /// of that kind. Returns `None` if the group is gone.
     fn count_finished(&mut self, record: &GroupRecord) -> Option<(Arc<str>, bool)> {
-        let id = self.state.groups.get_key_value(record.group())?.0.clone();
-        let remaining = self.state.groups.get_mut(&id)?.pending_records(record).map_or(0, |count| {
+        let (id, group) = self.state.groups.get_key_value_mut(record.group())?;
+        let remaining = group.pending_records(record).map_or(0, |count| {
             *count -= 1;
             *count
         });
-        Some((id, remaining == 0))
+        Some((id.clone(), remaining == 0))
     }
 
     pub(super) fn complete(&mut self, completion: Completion, result: Result<(), ErrorCode>, cx: &mut Context<'_>) {

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
 use ottla_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitRequest, OffsetCommitResponse, OffsetCommitValue};
 
@@ -37,10 +37,11 @@ pub fn admit(
 ) -> Admission {
     let expire_timestamp =
         if request.retention_time_ms < 0 { -1 } else { now.get().saturating_add(request.retention_time_ms) };
-    let mut admission = Admission { response: OffsetCommitResponse::default(), records: Vec::new() };
+    let mut records = Vec::with_capacity(request.topics.iter().map(|topic| topic.partitions.len()).sum());
+    let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let named = TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
-        let partition = |partition: &OffsetCommitRequestPartition| {
+        let to_record = |partition: &OffsetCommitRequestPartition| -> Result<GroupRecord, ErrorCode> {
             let located = locate_for(viewer, image, named, partition.partition_index)?;
             let metadata = partition.committed_metadata.clone().unwrap_or_default();
             if metadata.encode_utf16().count() > max_metadata as usize {
@@ -66,14 +67,20 @@ pub fn admit(
             };
             Ok(GroupRecord::OffsetCommit(key, Some(value)))
         };
-        let mut codes = Vec::with_capacity(topic.partitions.len());
-        for outcome in topic.partitions.iter().map(partition) {
-            codes.push(outcome.as_ref().map_or_else(|code| *code, |_| ErrorCode::None));
-            admission.records.extend(outcome);
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for partition in &topic.partitions {
+            let mut response =
+                OffsetCommitResponsePartition { partition_index: partition.partition_index, ..Default::default() };
+            match to_record(partition) {
+                Ok(record) => records.push(record),
+                Err(code) => response.error_code = code.code(),
+            }
+            partitions.push(response);
         }
-        admission.response.topics.push(topic_response(topic, codes));
+        let name = topic.name.clone();
+        topics.push(OffsetCommitResponseTopic { name, topic_id: topic.topic_id, partitions, ..Default::default() });
     }
-    admission
+    Admission { response: OffsetCommitResponse { topics, ..Default::default() }, records }
 }
 
 /// Sets `code` on every partition in `response` that passed validation. Partitions that were already rejected keep
@@ -82,22 +89,5 @@ pub fn fail_admitted(response: &mut OffsetCommitResponse, code: ErrorCode) {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     for partition in partitions.filter(|partition| partition.error_code == 0) {
         partition.error_code = code.code();
-    }
-}
-
-fn topic_response(
-    topic: &OffsetCommitRequestTopic,
-    codes: impl IntoIterator<Item = ErrorCode>,
-) -> OffsetCommitResponseTopic {
-    let partition = |(partition, code): (&OffsetCommitRequestPartition, ErrorCode)| OffsetCommitResponsePartition {
-        partition_index: partition.partition_index,
-        error_code: code.code(),
-        ..Default::default()
-    };
-    OffsetCommitResponseTopic {
-        name: topic.name.clone(),
-        topic_id: topic.topic_id,
-        partitions: topic.partitions.iter().zip(codes).map(partition).collect(),
-        ..Default::default()
     }
 }
