@@ -18,8 +18,9 @@ mod tests;
 use alloc::format;
 use alloc::string::String;
 
-use crate::config::StateKind;
+use crate::config::{MemoryConfig, StateKind};
 use crate::interface::memory::{BudgetReport, Usage};
+use crate::metadata::Image;
 
 pub use clients::Client;
 pub(crate) use partitions::PartitionFootprint;
@@ -120,4 +121,9 @@ impl Budgets {
     pub(crate) fn report(&self, usage: Usage) -> BudgetReport {
         self.0[usage.kind as usize].report(usage)
     }
+}
+
+/// Returns the memory of an image's dynamic configs, ACLs, credentials and quotas.
+pub(crate) const fn config_usage(image: &Image, config: &MemoryConfig) -> Usage {
+    Usage::new(StateKind::Configs, image.configs.held_bytes() + image.security.held_bytes(), config)
 }

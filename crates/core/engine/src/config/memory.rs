@@ -8,6 +8,8 @@ pub const MEMORY_MAX_BYTES: &str = "ottla.memory.max.bytes";
 /// The memory of a node whose driver has no real machine, in bytes. It lowers no default.
 pub(super) const SIMULATED_MEMORY_BYTES: u64 = 64 << 30;
 
+const MAX_SHARE_CACHE_BYTES: u64 = 64 << 20;
+
 /// A kind of state that clients can make grow. Each kind has its own memory budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StateKind {
@@ -21,22 +23,31 @@ pub enum StateKind {
     Offsets,
     /// Incremental fetch sessions.
     FetchSessions,
+    /// Share sessions, and the share-partitions that they load.
+    ShareSessions,
     /// Topics, partitions and replicas.
     Partitions,
+    /// Dynamic configs, ACLs, SCRAM credentials and quotas.
+    Configs,
     /// The contents of the schema registry.
     Schemas,
+    /// Kafka connections, without their requests and responses.
+    Connections,
 }
 
 impl StateKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 10] = [
         Self::ProducerIds,
         Self::TransactionalIds,
         Self::GroupMembers,
         Self::Offsets,
         Self::FetchSessions,
+        Self::ShareSessions,
         Self::Partitions,
+        Self::Configs,
         Self::Schemas,
+        Self::Connections,
     ];
 
     /// Returns the name in metrics, events and health checks.
@@ -48,8 +59,11 @@ impl StateKind {
             Self::GroupMembers => "group_members",
             Self::Offsets => "offsets",
             Self::FetchSessions => "fetch_sessions",
+            Self::ShareSessions => "share_sessions",
             Self::Partitions => "partitions",
+            Self::Configs => "configs",
             Self::Schemas => "schemas",
+            Self::Connections => "connections",
         }
     }
 
@@ -62,15 +76,22 @@ impl StateKind {
             Self::GroupMembers => "ottla.group.memory.max.bytes",
             Self::Offsets => "ottla.offsets.memory.max.bytes",
             Self::FetchSessions => "ottla.fetch.session.memory.max.bytes",
+            Self::ShareSessions => "ottla.share.session.memory.max.bytes",
             Self::Partitions => "ottla.partition.memory.max.bytes",
+            Self::Configs => "ottla.config.memory.max.bytes",
             Self::Schemas => "ottla.registry.memory.max.bytes",
+            Self::Connections => "ottla.connection.memory.max.bytes",
         }
     }
 
     const fn share_of(self, max_bytes: u64) -> u64 {
         match self {
             Self::ProducerIds | Self::Offsets | Self::Partitions => max_bytes / 8,
-            Self::TransactionalIds | Self::GroupMembers | Self::FetchSessions | Self::Schemas => max_bytes / 32,
+            Self::Connections => max_bytes / 16,
+            Self::TransactionalIds | Self::GroupMembers | Self::FetchSessions | Self::Configs | Self::Schemas => {
+                max_bytes / 32
+            }
+            Self::ShareSessions => max_bytes / 64,
         }
     }
 }
@@ -90,6 +111,11 @@ pub struct MemoryConfig {
     pub dedupe_buffer_bytes: u64,
     /// `ottla.remote.storage.cache.bytes`.
     pub remote_cache_bytes: u64,
+    /// The records that share-partitions keep for later requests.
+    pub share_cache_bytes: u64,
+    /// The size of a produced batch after decompression, unless `max.decompressed.message.bytes` is set. Compaction and
+    /// timestamp lookups hold a whole batch in memory.
+    pub decompressed_batch_bytes: u64,
     state_bytes: [u64; StateKind::ALL.len()],
 }
 
@@ -116,6 +142,8 @@ impl Reader<'_> {
             frame_bytes: u32::try_from(frame_bytes).expect("the property is an int with a default"),
             dedupe_buffer_bytes: self.budget("log.cleaner.dedupe.buffer.size", max_bytes / 32),
             remote_cache_bytes: self.budget("ottla.remote.storage.cache.bytes", max_bytes / 16),
+            share_cache_bytes: MAX_SHARE_CACHE_BYTES.min(max_bytes / 32),
+            decompressed_batch_bytes: max_bytes / 16,
             state_bytes: StateKind::ALL.map(|kind| self.budget(kind.property(), kind.share_of(max_bytes))),
         }
     }

@@ -7,13 +7,19 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::log::{CleanupPolicy, LogConfig, Tiering};
-use ottla_protocol::records::{Compression, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType};
+use ottla_protocol::records::{
+    Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
+};
 
 use super::layers::{ConfigMap, Layers, Source};
+use super::memory::MemoryConfig;
 use super::remote_storage::REMOTE_STORAGE_URL;
 use super::topic::schema_validation;
 use super::value::ConfigValue;
 use super::{ThrottledReplicas, topic};
+
+/// Kafka's default for `max.decompressed.message.bytes`.
+const UNLIMITED_DECOMPRESSION: u32 = 2_147_483_639;
 
 /// The effective configuration of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +40,17 @@ pub struct TopicConfig {
     pub leader_throttled_replicas: Option<Arc<ThrottledReplicas>>,
     /// `follower.replication.throttled.replicas`, or `None` if the list is empty.
     pub follower_throttled_replicas: Option<Arc<ThrottledReplicas>>,
+}
+
+impl TopicConfig {
+    /// Returns the size up to which a produced batch may be decompressed, in bytes.
+    pub(crate) fn decompression_limit(&self, memory: &MemoryConfig) -> u64 {
+        let limit_bytes = match self.max_decompressed_message_bytes {
+            UNLIMITED_DECOMPRESSION => memory.decompressed_batch_bytes,
+            configured => configured.into(),
+        };
+        limit_bytes.min(MAX_DECOMPRESSED_BYTES)
+    }
 }
 
 /// The topic configs that the controller needs for leader election.

@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::vec::Vec;
+use core::slice;
 
 use ottla_access::Principal;
 use ottla_access::acl::{Acl, CLUSTER_NAME, HostPattern, ResourceType};
@@ -20,8 +21,8 @@ use super::Controller;
 use super::configs::outcome_to_wire;
 use crate::api::{Api as _, ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::describe::{acl_filter, require_authorizer};
-use crate::metadata::METADATA;
 use crate::metadata::image::acl_of;
+use crate::metadata::{METADATA, MetadataCause};
 
 /// The `metadata.version` from which an ACL's host may be a CIDR range (4.4-IV1, KIP-1276).
 const CIDR_METADATA_VERSION: i16 = 32;
@@ -30,18 +31,23 @@ const MAX_COMPARISONS: usize = 10_000_000;
 
 impl Controller {
     /// Handles CreateAcls. ACLs succeed or fail independently, and creating an existing ACL succeeds.
-    pub(super) fn create_acls(&mut self, request: &CreateAclsRequest, version: i16) -> CreateAclsResponse {
+    pub(super) fn create_acls(
+        &mut self,
+        request: &CreateAclsRequest,
+        version: i16,
+        cause: &MetadataCause,
+    ) -> CreateAclsResponse {
         if let Err(error) = require_authorizer(&self.config) {
             return request.error_response(version, &error);
         }
         let results = request.creations.iter().map(|creation| {
-            let (error_code, error_message) = outcome_to_wire(self.create_acl(creation));
+            let (error_code, error_message) = outcome_to_wire(self.create_acl(creation, cause));
             AclCreationResult { error_code, error_message, ..Default::default() }
         });
         CreateAclsResponse { results: results.collect(), ..Default::default() }
     }
 
-    fn create_acl(&mut self, creation: &AclCreation) -> Result<(), ApiError> {
+    fn create_acl(&mut self, creation: &AclCreation, cause: &MetadataCause) -> Result<(), ApiError> {
         let record = AccessControlEntryRecord {
             resource_type: creation.resource_type,
             resource_name: creation.resource_name.clone(),
@@ -58,7 +64,9 @@ impl Controller {
         if !self.image.security.acls().contains(&acl) {
             self.check_record_limit(1)?;
             let id = self.ids.next(|id| self.image.security.acls().get(id).is_some());
-            self.emit(AccessControlEntryRecord { id, ..record });
+            let record = AccessControlEntryRecord { id, ..record }.into();
+            self.admit_security_records(slice::from_ref(&record), cause)?;
+            self.emit(record);
         }
         Ok(())
     }

@@ -21,7 +21,7 @@ use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig,
     REMOTE_STORAGE_URL, Source, Status, UpdateMode, broker, is_reconfigurable, is_security_property, topic, unprefixed,
 };
-use crate::metadata::{self, ConfigResource, Image, InternalTopic, ResourceType, names};
+use crate::metadata::{self, ConfigResource, Image, InternalTopic, MetadataCause, ResourceType, names};
 
 /// An operation on one config key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -121,8 +121,9 @@ impl Controller {
     pub(crate) fn incremental_alter_configs(
         &mut self,
         request: &IncrementalAlterConfigsRequest,
+        cause: &MetadataCause,
     ) -> IncrementalAlterConfigsResponse {
-        let outcomes = self.alter_all(incremental_updates(request), request.validate_only);
+        let outcomes = self.alter_all(incremental_updates(request), request.validate_only, cause);
         let responses = request.resources.iter().zip(outcomes).map(|(resource, outcome)| {
             let (error_code, error_message) = outcome_to_wire(outcome);
             incremental_alter_configs_response::AlterConfigsResourceResponse {
@@ -138,8 +139,12 @@ impl Controller {
 
     /// Handles AlterConfigs, which replaces all overrides of each resource. Kafka has deprecated this API, but old
     /// tools still use it.
-    pub(crate) fn alter_configs(&mut self, request: &AlterConfigsRequest) -> AlterConfigsResponse {
-        let outcomes = self.alter_all(full_updates(request), request.validate_only);
+    pub(crate) fn alter_configs(
+        &mut self,
+        request: &AlterConfigsRequest,
+        cause: &MetadataCause,
+    ) -> AlterConfigsResponse {
+        let outcomes = self.alter_all(full_updates(request), request.validate_only, cause);
         let responses = request.resources.iter().zip(outcomes).map(|(resource, outcome)| {
             let (error_code, error_message) = outcome_to_wire(outcome);
             alter_configs_response::AlterConfigsResourceResponse {
@@ -153,7 +158,12 @@ impl Controller {
         AlterConfigsResponse { responses: responses.collect(), ..Default::default() }
     }
 
-    fn alter_all(&mut self, updates: Vec<ResourceUpdate<'_>>, validate_only: bool) -> Vec<Outcome> {
+    fn alter_all(
+        &mut self,
+        updates: Vec<ResourceUpdate<'_>>,
+        validate_only: bool,
+        cause: &MetadataCause,
+    ) -> Vec<Outcome> {
         let mut seen = OrdSet::new();
         let duplicates: OrdSet<(i8, String)> = updates
             .iter()
@@ -167,13 +177,19 @@ impl Controller {
             outcomes.push(if is_duplicate {
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Each resource must appear at most once."))
             } else {
-                self.alter(update, validate_only, &mut budget)
+                self.alter(update, validate_only, &mut budget, cause)
             });
         }
         outcomes
     }
 
-    fn alter(&mut self, update: ResourceUpdate<'_>, validate_only: bool, budget: &mut usize) -> Outcome {
+    fn alter(
+        &mut self,
+        update: ResourceUpdate<'_>,
+        validate_only: bool,
+        budget: &mut usize,
+        cause: &MetadataCause,
+    ) -> Outcome {
         let resource = self.check_resource(update.resource_type, update.resource_name)?;
         let current = self.image.configs.get(&resource);
         let mut result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
@@ -193,6 +209,11 @@ impl Controller {
             let message = format!("The request changes more than {MAX_RECORDS_PER_OPERATION} values.");
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         };
+        // Broker configs are few, and an operator needs them to raise the other budgets.
+        if resource.kind != ResourceType::Broker {
+            let growth_bytes = resource.bytes_with(&result).saturating_sub(resource.bytes_with(current));
+            self.admit_configs(growth_bytes, cause)?;
+        }
         *budget = remaining;
         if !validate_only {
             let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));

@@ -1,6 +1,7 @@
 //! AlterUserScramCredentials (KIP-554), and the first credentials of a cluster.
 
 use alloc::format;
+use core::slice;
 
 use ottla_access::scram::{ITERATIONS, ScramCredential, ScramMechanism};
 use ottla_collections::OrdMap;
@@ -16,6 +17,7 @@ use ottla_protocol::messages::{MetadataRecord, RemoveUserScramCredentialRecord};
 use super::Controller;
 use super::configs::outcome_to_wire;
 use crate::api::ApiError;
+use crate::metadata::MetadataCause;
 use crate::metadata::image::credential_record;
 
 type Alteration = Result<MetadataRecord, ApiError>;
@@ -36,6 +38,7 @@ impl Controller {
     pub(super) fn alter_credentials(
         &mut self,
         request: &AlterUserScramCredentialsRequest,
+        cause: &MetadataCause,
     ) -> AlterUserScramCredentialsResponse {
         let deletions = request.deletions.iter().map(|it| (it.name.as_str(), self.check_deletion(it)));
         let upsertions = request.upsertions.iter().map(|it| (it.name.as_str(), check_upsertion(it)));
@@ -48,6 +51,7 @@ impl Controller {
         let results = by_user.into_iter().map(|(user, alteration)| {
             let outcome = self.check_record_limit(1).and(alteration).and_then(|record| {
                 self.check_last_user(&record)?;
+                self.admit_security_records(slice::from_ref(&record), cause)?;
                 self.emit(record);
                 Ok(())
             });

@@ -1,19 +1,21 @@
-//! Limits the number of partitions to what fits into the nodes' memory (ADR 0033).
+//! Limits partitions, configs, ACLs, credentials and quotas to what fits into the nodes' memory (ADR 0033).
 
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::MetadataRecord;
 
 use super::Controller;
 use crate::api::ApiError;
-use crate::budget::{Budget, Growth, PartitionFootprint};
+use crate::budget::{Budgets, Growth, PartitionFootprint, config_usage};
+use crate::interface::memory::Usage;
 use crate::metadata::{InternalTopic, MetadataCause};
 
 impl Controller {
-    pub(crate) const fn partition_budget(&self) -> &Budget {
-        &self.partition_budget
+    pub(crate) const fn budgets(&self) -> &Budgets {
+        &self.budgets
     }
 
     /// Admits a client's new partitions of `topic`, given the replicas of each. Internal topics always fit.
@@ -26,7 +28,6 @@ impl Controller {
         assignment: &[Vec<NodeId>],
         cause: &MetadataCause,
     ) -> Result<(), ApiError> {
-        let MetadataCause::Request(caller) = cause else { return Ok(()) };
         if InternalTopic::by_name(topic, &self.config).is_some() {
             return Ok(());
         }
@@ -42,7 +43,26 @@ impl Controller {
         let topics = usize::from(self.image.topics.by_name(topic).is_none());
         let added = PartitionFootprint { topics, partitions: assignment.len(), replicas };
         let usage = PartitionFootprint::of(node, &self.image).usage(&self.config.memory);
-        let result = self.partition_budget.admit(usage, Growth::New(added.bytes()), caller.as_ref().into());
+        self.admit(usage, added.bytes(), cause)
+    }
+
+    /// Admits the ACLs, credentials or quotas that `records` add.
+    pub(super) fn admit_security_records(
+        &mut self,
+        records: &[MetadataRecord],
+        cause: &MetadataCause,
+    ) -> Result<(), ApiError> {
+        let bytes = records.iter().map(|record| self.image.security.size_change(record).growth_bytes()).sum();
+        self.admit_configs(bytes, cause)
+    }
+
+    pub(super) fn admit_configs(&mut self, bytes: u64, cause: &MetadataCause) -> Result<(), ApiError> {
+        self.admit(config_usage(&self.image, &self.config.memory), bytes, cause)
+    }
+
+    fn admit(&mut self, usage: Usage, bytes: u64, cause: &MetadataCause) -> Result<(), ApiError> {
+        let MetadataCause::Request(caller) = cause else { return Ok(()) };
+        let result = self.budgets.get_mut(usage.kind).admit(usage, Growth::New(bytes), caller.as_ref().into());
         result.map_err(|error| ApiError::new(ErrorCode::PolicyViolation, error.message()))
     }
 }

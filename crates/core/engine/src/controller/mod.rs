@@ -49,7 +49,7 @@ use ottla_protocol::messages::MetadataRecord;
 use ottla_protocol::messages::voters_record::Voter;
 
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
-use crate::budget::Budget;
+use crate::budget::Budgets;
 use crate::config::{Layers, NodeConfig};
 use crate::metadata::{self, Image, ReplayError};
 use crate::primitives::time::Mono;
@@ -94,7 +94,7 @@ pub(crate) struct Controller {
     voter_changes: VoterChanges,
     /// How much of the mutation quota each client has used. A new controller starts from zero.
     mutations: Throttler,
-    partition_budget: Budget,
+    budgets: Budgets,
     /// The voter set to write to the log for an upgrade to `kraft.version` 1.
     voters_for_log: Option<Vec<Voter>>,
     /// Whether some partition may have a non-preferred leader.
@@ -114,7 +114,7 @@ impl Controller {
             sessions: Sessions::new(config.lifecycle.session_timeout_ms),
             recoveries: Recoveries::new(epoch),
             mutations: Throttler::new(config.security.controller_quota_burst_seconds.into()),
-            partition_budget: Budget::default(),
+            budgets: Budgets::default(),
             image,
             config,
             ids: IdSource::new(seed, epoch),

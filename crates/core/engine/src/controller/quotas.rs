@@ -14,11 +14,16 @@ use ottla_protocol::messages::alter_client_quotas_response::{self as response, A
 use super::Controller;
 use super::configs::outcome_to_wire;
 use crate::api::ApiError;
+use crate::metadata::MetadataCause;
 use crate::metadata::image::quota_record;
 
 impl Controller {
     /// Handles AlterClientQuotas. Entities succeed or fail independently; the changes to one entity are atomic.
-    pub(super) fn alter_quotas(&mut self, request: &AlterClientQuotasRequest) -> AlterClientQuotasResponse {
+    pub(super) fn alter_quotas(
+        &mut self,
+        request: &AlterClientQuotasRequest,
+        cause: &MetadataCause,
+    ) -> AlterClientQuotasResponse {
         let mut by_entity: OrdMap<OrdSet<(&String, &Option<String>)>, Vec<&EntryData>> = OrdMap::new();
         for entry in &request.entries {
             let parts = entry.entity.iter().map(|part| (&part.entity_type, &part.entity_name));
@@ -26,7 +31,7 @@ impl Controller {
         }
         let entries = by_entity.into_iter().map(|(parts, entries)| {
             let (error_code, error_message) = outcome_to_wire(match entries[..] {
-                [entry] => self.alter_entity(entry, request.validate_only),
+                [entry] => self.alter_entity(entry, request.validate_only, cause),
                 _ => Err(invalid("Each entity must appear at most once.".into())),
             });
             let entity = parts.into_iter().map(|(entity_type, name)| response::EntityData {
@@ -39,7 +44,7 @@ impl Controller {
         AlterClientQuotasResponse { entries: entries.collect(), ..Default::default() }
     }
 
-    fn alter_entity(&mut self, entry: &EntryData, validate_only: bool) -> Result<(), ApiError> {
+    fn alter_entity(&mut self, entry: &EntryData, validate_only: bool, cause: &MetadataCause) -> Result<(), ApiError> {
         let entity = self.image.security.quotas().as_stored(read_entity(entry)?);
         let mut keys = OrdSet::new();
         let mut records = Vec::new();
@@ -50,10 +55,11 @@ impl Controller {
             // A removal is not validated, so that any quota that Apache Kafka stored can be removed.
             let value = if op.remove { None } else { Some(check_quota(&entity, op)?) };
             if self.image.security.quotas().get(&entity, &op.key) != value {
-                records.push(quota_record(&entity, &op.key, value));
+                records.push(quota_record(&entity, &op.key, value).into());
             }
         }
         self.check_record_limit(records.len())?;
+        self.admit_security_records(&records, cause)?;
         if !validate_only {
             for record in records {
                 self.emit(record);

@@ -3,7 +3,7 @@
 use ottla_protocol::ids::Offset;
 
 use super::Node;
-use crate::budget::PartitionFootprint;
+use crate::budget::{PartitionFootprint, config_usage};
 use crate::interface::event::PartitionName;
 use crate::interface::memory::BudgetReport;
 use crate::interface::problem::Problem;
@@ -58,15 +58,13 @@ impl Node {
         quorum.chain(self.broker.problems()).chain(restores).chain(budgets)
     }
 
-    /// Returns the status of the memory budgets, except that of the schema registry, which is outside the engine.
+    /// Returns the status of the memory budgets, except those of schemas and connections, which the driver has.
     pub fn budgets(&self) -> impl Iterator<Item = BudgetReport> {
         let memory = &self.config.memory;
         let partitions = PartitionFootprint::of(self.config.node_id, self.image()).usage(memory);
-        let partitions = match &self.controller {
-            Some(controller) => controller.partition_budget().report(partitions),
-            None => self.budgets.report(partitions),
-        };
-        self.broker.memory_usage(memory).into_iter().map(|usage| self.budgets.report(usage)).chain([partitions])
+        let of_controller = self.controller.as_ref().map_or(&self.budgets, |controller| controller.budgets());
+        let metadata = [partitions, config_usage(self.image(), memory)].map(|usage| of_controller.report(usage));
+        self.broker.memory_usage(memory).into_iter().map(|usage| self.budgets.report(usage)).chain(metadata)
     }
 
     /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.

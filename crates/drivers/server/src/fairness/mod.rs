@@ -3,6 +3,7 @@
 mod holdings;
 mod semaphore;
 
+use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 
 use ottla_access::Principal;
@@ -33,6 +34,15 @@ impl Owner {
             IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64))),
             address @ IpAddr::V4(_) => address,
         })
+    }
+}
+
+impl fmt::Display for Owner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::User(principal) => principal.fmt(f),
+            Self::Network(address) => write!(f, "the clients at {address}"),
+        }
     }
 }
 

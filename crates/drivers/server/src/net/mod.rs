@@ -23,8 +23,9 @@ use std::time::Duration;
 
 use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::{ConfigMap, NodeConfig};
+use ottla_engine::config::{ConfigMap, NodeConfig, StateKind};
 use ottla_engine::effect::{Denial, SecurityChange};
+use ottla_engine::memory::BudgetReport;
 use ottla_runtime::connection::Admission;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
@@ -153,7 +154,11 @@ impl Net {
             clock,
             limits,
             budget: Budget::new(limits.max_memory_bytes),
-            connections: OpenConnections::new(limits.client_descriptors, limits.node_descriptors),
+            connections: OpenConnections::new(
+                limits.client_descriptors,
+                limits.node_descriptors,
+                config.memory.state_bytes(StateKind::Connections),
+            ),
             closed_connections: ClosedConnections::default(),
             admission: Admission::new(config.security.quota_burst_seconds, limits.max_page_partitions),
             request_stats: Arc::default(),
@@ -199,9 +204,14 @@ impl Net {
         }
     }
 
-    /// Returns `max.connections`, or less if the open file limit does not allow that many.
+    /// Returns `max.connections`, or less if the open file limit or the memory does not allow that many.
     fn max_connections(&self) -> usize {
         self.connections.max(&self.security.settings().config.connection_limits)
+    }
+
+    /// Returns the status of the memory budget for connections.
+    pub(crate) fn connection_budget(&self) -> BudgetReport {
+        self.connections.budget()
     }
 
     /// Returns the statistics of requests by API.

@@ -15,8 +15,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::ConnectionLimits;
+use ottla_engine::config::{ConnectionLimits, StateKind};
 use ottla_engine::input::{ConnectionId, Origin};
+use ottla_engine::memory::{BudgetReport, Usage};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -25,6 +26,8 @@ use crate::fairness::{Holdings, Owner};
 
 /// The most connections beyond the clients' limit that may wait for their first request.
 const MAX_SPARE: usize = 256;
+/// The memory of an idle connection: its task, its buffers and the kernel's socket.
+const CONNECTION_BYTES: u64 = 8 << 10;
 
 /// The reason a connection was not accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +44,8 @@ pub(super) struct OpenConnections {
     client_descriptors: usize,
     /// Broker listeners may use three quarters of these, and controller listeners all.
     node_descriptors: usize,
+    /// The memory budget for the connections of clients.
+    max_bytes: u64,
     state: Mutex<State>,
     /// Notified when a connection has closed.
     pub(super) closed: Notify,
@@ -55,6 +60,8 @@ struct State {
     unidentified: Holdings<(Arc<str>, Owner)>,
     admitted: Admitted,
     by_listener: HashMap<Arc<str>, Admitted>,
+    /// The connections that were closed because the memory budget was used up.
+    over_budget: u64,
     is_finishing: bool,
 }
 
@@ -67,14 +74,30 @@ struct Admitted {
 }
 
 impl OpenConnections {
-    pub(super) fn new(client_descriptors: usize, node_descriptors: usize) -> Arc<Self> {
+    pub(super) fn new(client_descriptors: usize, node_descriptors: usize, max_bytes: u64) -> Arc<Self> {
         let (state, closed, opened) = Default::default();
-        Arc::new(Self { client_descriptors, node_descriptors, state, closed, opened })
+        Arc::new(Self { client_descriptors, node_descriptors, max_bytes, state, closed, opened })
     }
 
     /// Returns the limit for clients.
     pub(super) fn max(&self, limits: &ConnectionLimits) -> usize {
-        self.client_descriptors.min(limits.node.max_connections as usize)
+        self.client_descriptors.min(self.max_by_memory()).min(limits.node.max_connections as usize)
+    }
+
+    fn max_by_memory(&self) -> usize {
+        usize::try_from(self.max_bytes / CONNECTION_BYTES).unwrap_or(usize::MAX)
+    }
+
+    /// Returns the status of the memory budget, with the owner of the most connections.
+    pub(super) fn budget(&self) -> BudgetReport {
+        let state = self.state.lock();
+        let used_bytes = state.admitted.count as u64 * CONNECTION_BYTES;
+        let largest = state.admitted.clients.oldest_of_largest().and_then(|(id, _)| state.peers.get(&id)?.owner.get());
+        BudgetReport {
+            usage: Usage { kind: StateKind::Connections, used_bytes, max_bytes: self.max_bytes },
+            rejections: state.over_budget,
+            top_client: largest.map(Owner::to_string),
+        }
     }
 
     /// Registers a new connection from `ip` until the returned registration is dropped. `max_per_ip` does not apply to
@@ -121,6 +144,7 @@ impl OpenConnections {
         if peer.must_abort().is_some() || !state.peers.contains_key(&id) {
             return false;
         }
+        state.over_budget += u64::from(!is_node && state.admitted.count >= self.max_by_memory());
         let listener_max = limits.listeners.get(&**listener).map_or(usize::MAX, |it| it.max_connections as usize);
         let of_listener = state.by_listener.entry(Arc::clone(listener)).or_default();
         let limits = [(&*of_listener, listener_max), (&state.admitted, self.max(limits))];
@@ -255,7 +279,7 @@ mod tests {
                 ("listener.name.b.max.connections", "2"),
             ];
             let config = NodeConfig::from_properties(properties.map(|(key, value)| (key.into(), value.into())).into());
-            Self(OpenConnections::new(4, 5), config.unwrap().connection_limits)
+            Self(OpenConnections::new(4, 5, u64::MAX), config.unwrap().connection_limits)
         }
 
         fn accept(&self, listener: &str, host: u8) -> Result<Registration, AcceptError> {
@@ -274,8 +298,8 @@ mod tests {
         /// Opens a connection on which `user` sends a request. Returns `None` if that request is rejected.
         fn request(&self, listener: &str, user: &str) -> Option<Registration> {
             let registration = self.accept(listener, 1).unwrap();
-            let is_admitted =
-                self.0.admit(&registration.peer, Owner::User(Principal::user(user)), user == "node", &self.1);
+            let owner = registration.peer.owner.get_or_init(|| Owner::User(Principal::user(user)));
+            let is_admitted = self.0.admit(&registration.peer, owner.clone(), user == "node", &self.1);
             is_admitted.then_some(registration)
         }
     }
@@ -284,6 +308,17 @@ mod tests {
     fn close_displaced(connections: &mut [Option<Registration>]) -> String {
         connections.iter_mut().for_each(|it| drop(it.take_if(|it| it.peer.must_finish())));
         connections.iter().map(|it| if it.is_some() { 'o' } else { '-' }).collect()
+    }
+
+    #[test]
+    fn memory_budget_limits_the_connections_and_names_their_largest_owner() {
+        let fixture = Fixture(OpenConnections::new(100, 5, 4 * CONNECTION_BYTES), Fixture::new().1);
+        let mut connections = Vec::from(["a", "a", "a", "a", "a", "b"].map(|user| fixture.request("A", user)));
+        assert_eq!(close_displaced(&mut connections), "-ooo-o");
+        let report = fixture.0.budget();
+        assert!(report.usage.is_high());
+        assert_eq!(report.rejections, 2);
+        assert_eq!(report.top_client.as_deref(), Some("User:a"));
     }
 
     #[test]

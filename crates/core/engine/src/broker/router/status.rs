@@ -47,13 +47,14 @@ impl Broker {
     }
 
     /// Returns the memory of each kind of state that the broker admits.
-    pub(crate) fn memory_usage(&self, config: &MemoryConfig) -> [Usage; 5] {
+    pub(crate) fn memory_usage(&self, config: &MemoryConfig) -> [Usage; 6] {
         [
             self.shared.replicas.producer_usage(config),
             self.coordinators.transactions.shared.memory.usage(config),
             self.coordinators.groups.shared.member_memory.usage(config),
             self.coordinators.groups.shared.offset_memory.usage(config),
             self.fetches.session_usage(config),
+            self.shares.session_usage(config),
         ]
     }
 

@@ -42,8 +42,8 @@ pub(super) const KEYS: &[Row] = &[
     state_budget(
         "ottla.group.memory.max.bytes",
         ClusterWide,
-        "Memory budget for the members of the groups that this broker coordinates or may take over. If unset, 1/32 of \
-         ottla.memory.max.bytes.",
+        "Memory budget for the members of the groups that this broker coordinates or may take over, and for the \
+         delivery state of such share groups. If unset, 1/32 of ottla.memory.max.bytes.",
     ),
     state_budget(
         "ottla.offsets.memory.max.bytes",
@@ -57,15 +57,32 @@ pub(super) const KEYS: &[Row] = &[
         "Memory budget for incremental fetch sessions. If unset, 1/32 of ottla.memory.max.bytes.",
     ),
     state_budget(
+        "ottla.share.session.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for share sessions and the share-partitions that they load. If unset, 1/64 of \
+         ottla.memory.max.bytes.",
+    ),
+    state_budget(
         "ottla.partition.memory.max.bytes",
         ReadOnly,
         "Memory budget for the cluster's topics and this node's replicas. The active controller's value decides \
          whether partitions can be created. If unset, 1/8 of ottla.memory.max.bytes.",
     ),
     state_budget(
+        "ottla.config.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for the cluster's dynamic configs, ACLs, SCRAM credentials and quotas. The active controller's \
+         value decides whether more can be added. If unset, 1/32 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
         "ottla.registry.memory.max.bytes",
         ReadOnly,
         "Memory budget for the schema registry's schemas and subjects. If unset, 1/32 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
+        "ottla.connection.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for client connections, which count as 8 KiB each. If unset, 1/16 of ottla.memory.max.bytes.",
     ),
 ];
 

@@ -122,8 +122,9 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(0),
         ClusterWide,
         Supported,
-        "Maximum number of concurrent client connections to this node. The open file limit can impose a lower \
-         maximum. With the prefix listener.name.NAME., an additional limit for one listener.",
+        "Maximum number of concurrent client connections to this node. The open file limit and \
+         ottla.connection.memory.max.bytes can impose a lower maximum. With the prefix listener.name.NAME., an \
+         additional limit for one listener.",
     ),
     key(
         "max.connections.per.ip",

@@ -193,7 +193,8 @@ pub const KEYS: &[ConfigKey] = &[
         Between(1, 2_147_483_639),
         Supported,
         &[same("max.decompressed.message.bytes")],
-        "Maximum size of a produced record batch after decompression. Ottla accepts at most 1 GiB.",
+        "Maximum size of a produced record batch after decompression. The default stands for 1/16 of the leader's \
+         ottla.memory.max.bytes. Ottla accepts at most 1 GiB.",
     ),
     key(
         "max.message.bytes",

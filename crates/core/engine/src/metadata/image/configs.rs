@@ -8,6 +8,9 @@ use ottla_protocol::ids::NodeId;
 use crate::config::ConfigMap;
 use crate::config::topic::restore::RESTORE_ID;
 
+/// The memory of an override in a controller's two images, without its texts.
+const OVERRIDE_BYTES: usize = 384;
+
 /// The resource types that can have dynamic configs, with Kafka's codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i8)]
@@ -84,6 +87,13 @@ impl ConfigResource {
     pub const fn cluster() -> Self {
         Self { kind: ResourceType::Broker, name: String::new() }
     }
+
+    /// Estimates the memory that the resource takes with these overrides, in bytes.
+    pub(crate) fn bytes_with(&self, overrides: &ConfigMap) -> u64 {
+        let bytes =
+            overrides.iter().map(|(key, value)| OVERRIDE_BYTES + 2 * (self.name.len() + key.len() + value.len()));
+        bytes.sum::<usize>() as u64
+    }
 }
 
 /// Config overrides by resource. Resources without overrides have no entry.
@@ -92,6 +102,7 @@ pub struct Configs {
     resources: OrdMap<ConfigResource, ConfigMap>,
     /// `ottla.restore.id` by topic name. Every read and write consults this index, which is usually empty.
     restore_ids: OrdMap<String, String>,
+    held_bytes: u64,
 }
 
 impl Configs {
@@ -118,6 +129,11 @@ impl Configs {
         self.restore_ids.keys().map(String::as_str)
     }
 
+    /// Returns the estimated memory of all overrides, in bytes.
+    pub(crate) const fn held_bytes(&self) -> u64 {
+        self.held_bytes
+    }
+
     pub(super) fn set(&mut self, resource: ConfigResource, key: String, value: Option<String>) {
         if resource.kind == ResourceType::Topic && key == RESTORE_ID {
             match &value {
@@ -125,17 +141,15 @@ impl Configs {
                 None => self.restore_ids.remove(&resource.name),
             };
         }
+        let overrides = self.resources.entry(resource.clone()).or_default();
+        self.held_bytes -= resource.bytes_with(overrides);
         match value {
-            Some(value) => {
-                self.resources.entry(resource).or_default().insert(key, value);
-            }
-            None => {
-                let Some(overrides) = self.resources.get_mut(&resource) else { return };
-                overrides.remove(&key);
-                if overrides.is_empty() {
-                    self.resources.remove(&resource);
-                }
-            }
+            Some(value) => overrides.insert(key, value),
+            None => overrides.remove(&key),
+        };
+        self.held_bytes += resource.bytes_with(overrides);
+        if overrides.is_empty() {
+            self.resources.remove(&resource);
         }
     }
 
@@ -143,6 +157,8 @@ impl Configs {
         if resource.kind == ResourceType::Topic {
             self.restore_ids.remove(&resource.name);
         }
-        self.resources.remove(resource);
+        if let Some(overrides) = self.resources.remove(resource) {
+            self.held_bytes -= resource.bytes_with(&overrides);
+        }
     }
 }

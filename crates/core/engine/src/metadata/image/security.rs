@@ -14,6 +14,11 @@ use ottla_protocol::messages::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, MetadataRecord, UserScramCredentialRecord,
 };
 
+/// The memory of an ACL, a credential or a quota in a controller's two images and their indexes, without its texts.
+const ENTRY_BYTES: usize = 1536;
+/// The number of copies of each text: every image has one in the entry and up to two in indexes.
+const TEXT_COPIES: usize = 6;
+
 /// A user's credentials in the order in which they were set, at most one per mechanism. Never empty.
 type Credentials = Vec<ScramCredential>;
 
@@ -25,6 +30,21 @@ pub struct SecurityMetadata {
     quotas: Arc<Quotas>,
     /// Delegation tokens by id. Ottla does not accept them, but preserves them for Apache Kafka nodes.
     tokens: Arc<OrdMap<String, DelegationTokenRecord>>,
+    held_bytes: u64,
+}
+
+/// The effect of a record on the memory of an image.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SizeChange {
+    removed_bytes: u64,
+    added_bytes: u64,
+}
+
+impl SizeChange {
+    /// Returns the net growth, which is 0 if the image shrinks.
+    pub(crate) const fn growth_bytes(self) -> u64 {
+        self.added_bytes.saturating_sub(self.removed_bytes)
+    }
 }
 
 impl SecurityMetadata {
@@ -69,10 +89,55 @@ impl SecurityMetadata {
         self.users.keys().map(String::as_str)
     }
 
+    /// Returns the estimated memory of the ACLs, credentials and quotas, in bytes.
+    pub(crate) const fn held_bytes(&self) -> u64 {
+        self.held_bytes
+    }
+
+    /// Returns the estimated memory of the entry that `record` replaces or removes, and of the one that it adds.
+    pub(crate) fn size_change(&self, record: &MetadataRecord) -> SizeChange {
+        use MetadataRecord as R;
+        let of_texts = |text_bytes: usize| (ENTRY_BYTES + TEXT_COPIES * text_bytes) as u64;
+        let of_acl = |id| {
+            let acl = self.acls.get(id);
+            acl.map_or(0, |it| of_texts(it.resource_name.len() + it.principal.len() + it.host.len()))
+        };
+        let of_credential = |user: &str, mechanism: i8| {
+            let credential = self.credentials(user).iter().find(|it| it.mechanism.code() == mechanism);
+            credential.map_or(0, |it| of_texts(user.len() + it.salt.len()))
+        };
+        #[expect(clippy::wildcard_enum_match_arm, reason = "no other record type changes these entries")]
+        match record {
+            R::AccessControlEntryRecord(r) => SizeChange {
+                removed_bytes: of_acl(r.id),
+                added_bytes: of_texts(r.resource_name.len() + r.principal.len() + r.host.len()),
+            },
+            R::RemoveAccessControlEntryRecord(r) => SizeChange { removed_bytes: of_acl(r.id), added_bytes: 0 },
+            R::UserScramCredentialRecord(r) => SizeChange {
+                removed_bytes: of_credential(&r.name, r.mechanism),
+                added_bytes: of_texts(r.name.len() + r.salt.len()),
+            },
+            R::RemoveUserScramCredentialRecord(r) => {
+                SizeChange { removed_bytes: of_credential(&r.name, r.mechanism), added_bytes: 0 }
+            }
+            R::ClientQuotaRecord(r) => {
+                let names = r.entity.iter().filter_map(|part| part.entity_name.as_ref());
+                let bytes = of_texts(names.map(String::len).sum());
+                let exists = entity_of(r).is_some_and(|entity| self.quotas.get(&entity, &r.key).is_some());
+                SizeChange {
+                    removed_bytes: if exists { bytes } else { 0 },
+                    added_bytes: if r.remove { 0 } else { bytes },
+                }
+            }
+            _ => SizeChange { removed_bytes: 0, added_bytes: 0 },
+        }
+    }
+
     /// Applies an ACL, credential, quota or token record. Fails on values that Ottla does not know, because skipping
     /// such a record could grant access.
     pub(super) fn replay(&mut self, record: &MetadataRecord) -> Result<(), &'static str> {
         use MetadataRecord as R;
+        let change = self.size_change(record);
         #[expect(clippy::wildcard_enum_match_arm, reason = "the image handles all other record types")]
         match record {
             R::AccessControlEntryRecord(r) => {
@@ -101,6 +166,7 @@ impl SecurityMetadata {
             }
             _ => {}
         }
+        self.held_bytes = self.held_bytes + change.added_bytes - change.removed_bytes;
         Ok(())
     }
 

@@ -5,19 +5,30 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
+use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use ottla_protocol::messages::alter_user_scram_credentials_request::{
+    ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
+use ottla_protocol::messages::delete_acls_request::DeleteAclsFilter;
+use ottla_protocol::messages::share_fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::{
-    CreatePartitionsRequest, CreateTopicsRequest, FetchRequest, FindCoordinatorRequest, InitProducerIdRequest,
+    AlterClientQuotasRequest, AlterUserScramCredentialsRequest, CreateAclsRequest, CreatePartitionsRequest,
+    CreateTopicsRequest, DeleteAclsRequest, FetchRequest, FindCoordinatorRequest, InitProducerIdRequest, RequestBody,
+    ShareFetchRequest,
 };
-use ottla_protocol::records::ProducerBatch;
+use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch};
 
 use super::driver::{TestNode, batch};
 use super::groups::{code, code_of, commit_of, committed, delete};
+use super::share_groups::first_error;
 use super::{fetch, fetched, partitions, produce, produced};
-use crate::config::StateKind;
+use crate::config::{STANDARD_AUTHORIZER, StateKind};
 use crate::interface::problem::Problem;
+use crate::metadata::tests::driver::alter_config_request;
 
 /// Starts a node that has 1 MiB for `kind`.
 fn test_node(kind: StateKind) -> TestNode {
@@ -26,6 +37,8 @@ fn test_node(kind: StateKind) -> TestNode {
         ("offsets.topic.num.partitions", "2"),
         ("transaction.state.log.num.partitions", "2"),
         ("transactional.id.expiration.ms", "1000"),
+        ("authorizer.class.name", STANDARD_AUTHORIZER),
+        ("super.users", "User:ANONYMOUS"),
     ]);
     m.create_topic("orders", 1, &[]);
     for key_type in [0, 1] {
@@ -161,4 +174,128 @@ fn topic_flood_spares_other_clients() {
         let response = m.call(3, CreatePartitionsRequest { topics, ..Default::default() });
         assert_eq!(code(response.results[0].error_code), expected);
     }
+}
+
+#[test]
+fn share_session_flood_spares_existing_sessions_and_other_clients() {
+    let kind = StateKind::ShareSessions;
+    let m = &mut test_node(kind);
+    let topic_id = m.log_id("orders", 0).topic_id;
+    let fetch = |m: &mut TestNode, member: i64, share_session_epoch| {
+        let partitions = (0..10).map(|partition_index| FetchPartition { partition_index, ..Default::default() });
+        let request = ShareFetchRequest {
+            group_id: Some("workers".into()),
+            member_id: Some(member.to_string()),
+            share_session_epoch,
+            topics: vec![FetchTopic { topic_id, partitions: partitions.collect(), ..Default::default() }],
+            ..Default::default()
+        };
+        let id = m.send(1, request);
+        m.advance(1);
+        first_error(&m.response(id))
+    };
+    flood(m, kind, |m, member| fetch(m, member, 0) == ErrorCode::ShareSessionLimitReached);
+    let before = used_bytes(m, kind);
+    assert_eq!([fetch(m, 0, 1), fetch(m, 1, 0)], [ErrorCode::None; 2]);
+    m.client_id = "billing";
+    assert_eq!([fetch(m, 5000, 0), fetch(m, 5000, -1)], [ErrorCode::None; 2]);
+    assert_eq!(used_bytes(m, kind), before);
+}
+
+/// Returns the version and the body of a request that adds the entry `name`, or that removes it.
+type ConfigRequest = fn(&str, bool) -> (i16, RequestBody);
+
+fn group_config(name: &str, is_removal: bool) -> (i16, RequestBody) {
+    let value = (!is_removal).then_some("50000");
+    (1, alter_config_request(32, name, "consumer.session.timeout.ms", value).into())
+}
+
+fn acl(name: &str, is_removal: bool) -> (i16, RequestBody) {
+    let any = DeleteAclsFilter {
+        resource_type_filter: 1,
+        pattern_type_filter: 1,
+        principal_filter: None,
+        host_filter: None,
+        operation: 1,
+        permission_type: 1,
+        ..Default::default()
+    };
+    if is_removal {
+        let filters = vec![DeleteAclsFilter { resource_name_filter: Some(name.into()), ..any }];
+        return (3, DeleteAclsRequest { filters, ..Default::default() }.into());
+    }
+    let creation = AclCreation {
+        resource_type: 2,
+        resource_name: name.into(),
+        resource_pattern_type: 3,
+        principal: "User:ann".into(),
+        host: "*".into(),
+        operation: 3,
+        permission_type: 3,
+        ..Default::default()
+    };
+    (3, CreateAclsRequest { creations: vec![creation], ..Default::default() }.into())
+}
+
+fn user(name: &str, is_removal: bool) -> (i16, RequestBody) {
+    let mut request = AlterUserScramCredentialsRequest::default();
+    if is_removal {
+        request.deletions.push(ScramCredentialDeletion { name: name.into(), mechanism: 1, ..Default::default() });
+    } else {
+        request.upsertions.push(ScramCredentialUpsertion {
+            name: name.into(),
+            mechanism: 1,
+            iterations: 4096,
+            salt: "salt".into(),
+            salted_password: "salted".into(),
+            ..Default::default()
+        });
+    }
+    (0, request.into())
+}
+
+fn quota(name: &str, remove: bool) -> (i16, RequestBody) {
+    let entity = vec![EntityData { entity_type: "user".into(), entity_name: Some(name.into()), ..Default::default() }];
+    let ops = vec![OpData { key: "producer_byte_rate".into(), value: 1000.0, remove, ..Default::default() }];
+    let entries = vec![EntryData { entity, ops, ..Default::default() }];
+    (1, AlterClientQuotasRequest { entries, ..Default::default() }.into())
+}
+
+#[test]
+fn floods_of_configs_acls_users_and_quotas_spare_existing_entries_and_other_clients() {
+    let kind = StateKind::Configs;
+    for request in [group_config, acl, user, quota] as [ConfigRequest; 4] {
+        let m = &mut test_node(kind);
+        let send = |m: &mut TestNode, number: i64, is_removal| {
+            let (version, body) = request(&format!("{number:0999}"), is_removal);
+            first_error(&m.request(version, body))
+        };
+        flood(m, kind, |m, number| send(m, number, false) == ErrorCode::PolicyViolation);
+        let before = used_bytes(m, kind);
+        assert_eq!(send(m, 0, false), ErrorCode::None);
+        m.client_id = "admin";
+        assert_eq!([send(m, 5000, false), send(m, 5000, true)], [ErrorCode::None; 2]);
+        assert_eq!(used_bytes(m, kind), before);
+        m.restart();
+        assert_eq!(used_bytes(m, kind), before);
+        m.configure_topic("orders", "retention.ms", "1000");
+        m.delete_topic("orders");
+        assert_eq!(used_bytes(m, kind), before);
+    }
+}
+
+#[test]
+fn batch_may_expand_to_a_share_of_the_memory_unless_its_topic_sets_a_limit() {
+    let mut m = TestNode::with(&[("ottla.memory.max.bytes", "67108864")]);
+    m.create_topic("default", 1, &[]);
+    m.create_topic("large", 1, &[("max.decompressed.message.bytes", "8000000")]);
+    let mut write = |topic, value_bytes| {
+        let mut builder = BatchBuilder::new().compression(Compression::Zstd, None);
+        let timestamp = Timestamp::new(1_700_000_000_000);
+        builder.push(&NewRecord { timestamp, key: None, value: Some(&vec![0; value_bytes]), headers: &[] });
+        code(produced(m.request(9, produce(1, topic, vec![(0, builder.build())])))[0].error_code)
+    };
+    assert_eq!(write("default", 4_000_000), ErrorCode::None);
+    assert_eq!(write("default", 5_000_000), ErrorCode::MessageTooLarge);
+    assert_eq!(write("large", 5_000_000), ErrorCode::None);
 }

@@ -110,7 +110,7 @@ fn alter_request(partition_index: i32, start_offset: i64) -> AlterShareGroupOffs
     AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: vec![topic], ..Default::default() }
 }
 
-fn first_error(body: &ResponseBody) -> ErrorCode {
+pub(super) fn first_error(body: &ResponseBody) -> ErrorCode {
     let mut first = None;
     body.for_each_error(|code| first = first.or(Some(code)));
     code(first.unwrap_or(0))
@@ -211,6 +211,30 @@ fn groups_without_members_count_towards_the_memory_limit() {
     let request = delete(&mut m, &[&id(0), &id(1)]);
     assert_eq!(deleted(&mut m, request), [ErrorCode::None; 2]);
     assert_eq!(error_of(&mut m, "a", 0), ErrorCode::None);
+}
+
+#[test]
+fn state_of_share_partitions_counts_towards_the_memory_limit() {
+    let mut m = start(&[("ottla.group.memory.max.bytes", "1048576")]);
+    m.create_topic("wide", 200, &[]);
+    m.request(6, FindCoordinatorRequest { key_type: 2, ..Default::default() });
+    let subscribe = |m: &mut TestNode, index: usize| {
+        let group_id = format!("group-{index}");
+        let subscribed_topic_names = Some(vec!["wide".into()]);
+        m.call(1, ShareGroupHeartbeatRequest { group_id: group_id.clone(), subscribed_topic_names, ..request("a", 0) });
+        m.advance(10);
+        let mut request = offsets_request();
+        request.groups[0].group_id = group_id;
+        m.call(1, request).groups[0].topics.len()
+    };
+    let with_state: usize = (0..12).map(|index| subscribe(&mut m, index)).sum();
+    assert_eq!(with_state, 7, "each group takes a tenth of the budget");
+    let request = AlterShareGroupOffsetsRequest { group_id: "reset".into(), ..alter_request(0, 0) };
+    let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: "wide".into(), ..request.topics[0].clone() }];
+    let response = m.request(0, AlterShareGroupOffsetsRequest { topics, ..request });
+    assert_eq!(first_error(&response), ErrorCode::CoordinatorNotAvailable);
+    m.client_id = "billing";
+    assert_eq!(Member::join(&mut m, "a").assigned, [0, 1]);
 }
 
 #[test]

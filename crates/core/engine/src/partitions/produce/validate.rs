@@ -11,13 +11,11 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{ApiKey, ProduceRequest, ProduceResponse};
-use ottla_protocol::records::{
-    MAX_DECOMPRESSED_BYTES, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition,
-};
+use ottla_protocol::records::{REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition};
 
 use super::{PendingProduce, Slot, Stage};
-use crate::config::TopicConfig;
 use crate::config::topic::restore::PREVIOUS_END_TAG;
+use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
 use crate::interface::effect::CheckJob;
 use crate::interface::event::Caller;
@@ -123,7 +121,7 @@ impl Admitter<'_> {
         }
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
-        let rules = rules(&replica.config, self.pending.version, cx.now.wall);
+        let rules = rules(&replica.config, &cx.config.memory, self.pending.version, cx.now.wall);
         let conditional = if self.is_registry { split_condition(records) } else { None };
         let (expected_offset, records) = match conditional {
             Some((expected, records)) => (Some(expected), records),
@@ -166,7 +164,7 @@ fn previous_end(data: &PartitionProduceData) -> Result<Offset, ErrorCode> {
     Offset::from_wire(i64::from_be_bytes(*bytes)).ok_or(ErrorCode::InvalidRequest)
 }
 
-fn rules(config: &TopicConfig, produce_version: i16, now: Timestamp) -> ValidationRules {
+fn rules(config: &TopicConfig, memory: &MemoryConfig, produce_version: i16, now: Timestamp) -> ValidationRules {
     let log = &config.log;
     ValidationRules {
         produce_version,
@@ -177,7 +175,7 @@ fn rules(config: &TopicConfig, produce_version: i16, now: Timestamp) -> Validati
         max_message_bytes: log.max_message_bytes,
         segment_bytes: log.segment_bytes,
         compression: log.compression,
-        max_decompressed_bytes: MAX_DECOMPRESSED_BYTES.min(config.max_decompressed_message_bytes.into()),
+        max_decompressed_bytes: config.decompression_limit(memory),
         now,
     }
 }

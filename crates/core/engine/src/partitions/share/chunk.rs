@@ -14,6 +14,9 @@ use ottla_protocol::records::batches;
 
 use super::window::{Span, State, Window, len, plus};
 
+/// The size limit of one chunk, unless its first batch is larger.
+pub(super) const MAX_CHUNK_BYTES: u32 = 2 << 20;
+
 /// The result of one read.
 #[derive(Debug)]
 pub(super) struct Chunk {

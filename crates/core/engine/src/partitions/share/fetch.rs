@@ -12,7 +12,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::log::{DiskJob, LogId, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::ApiKey;
 
-use super::chunk::Chunk;
+use super::chunk::{Chunk, MAX_CHUNK_BYTES};
 use super::partition::SharePartition;
 use super::window::{Span, plus};
 use super::{Deadline, Shares, bound, key_of, settings};
@@ -27,8 +27,6 @@ use crate::metadata::{TopicRef, locate};
 use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas};
 
-/// The size limit of one chunk, unless its first batch is larger.
-const MAX_CHUNK_BYTES: u32 = 2 << 20;
 /// The size and the number of partitions from which a job reads no further partition.
 const MAX_JOB_BYTES: u64 = 16 << 20;
 const MAX_READS_PER_JOB: usize = 64;

@@ -9,6 +9,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{LogId, OffsetQuery, StorageError, Ticket, TimestampAndOffset};
 
+use super::chunk::MAX_CHUNK_BYTES;
 use super::partition::SharePartition;
 use super::table::Phase;
 use super::window::Window;
@@ -24,9 +25,6 @@ use crate::interface::problem::ShareProblem;
 use crate::primitives::random::Random;
 use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas};
-
-/// The number of share-partitions that may keep a chunk for later requests.
-const MAX_CACHED_CHUNKS: usize = 32;
 
 /// An operation in flight for the load with this ticket.
 #[derive(Debug)]
@@ -94,7 +92,7 @@ impl Shares {
             self.unload(key);
             self.table.remove(key);
         }
-        if self.cached.len() > MAX_CACHED_CHUNKS
+        if self.cached.len() as u64 * u64::from(MAX_CHUNK_BYTES) > cx.config.memory.share_cache_bytes
             && let Some(oldest) = self.cached.pop_front()
             && let Some(partition) = self.table.get_mut(oldest.log, &oldest.group).and_then(|it| it.active())
         {

@@ -29,11 +29,12 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, Ticket};
 
-use crate::config::NodeConfig;
 use crate::config::share_partition::Settings;
+use crate::config::{MemoryConfig, NodeConfig, StateKind};
 use crate::context::Context;
 use crate::coordinators::persister::{Persister, SharePartitionKey};
 use crate::interface::input::RequestId;
+use crate::interface::memory::Usage;
 use crate::interface::problem::{Problem, ShareProblem};
 use crate::metadata::{ConfigResource, Image, ResourceType};
 use crate::primitives::deadlines::Deadlines;
@@ -163,6 +164,10 @@ impl Shares {
             Some(partition.status(&key.group, bound(replicas.get(key.log)?, &settings), &settings, now))
         };
         self.table.loaded().filter_map(describe).collect()
+    }
+
+    pub(crate) const fn session_usage(&self, config: &MemoryConfig) -> Usage {
+        Usage::new(StateKind::ShareSessions, self.sessions.held_bytes(), config)
     }
 
     /// Lists the problems of the share-partitions, up to `max_per_kind` of each kind.

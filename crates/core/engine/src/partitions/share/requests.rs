@@ -148,8 +148,9 @@ impl Shares {
         request: &Request,
         body: &ShareFetchRequest,
         member: &Member,
-        cx: &Context<'_>,
+        cx: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
+        let growth = self.sessions.growth(member, requested_logs(body));
         if body.share_session_epoch == OPEN {
             // The member keeps its locks, and can acknowledge those records in the new session.
             for log in self.sessions.remove(member) {
@@ -162,8 +163,11 @@ impl Shares {
         if body.share_session_epoch == CLOSE {
             return Ok(());
         }
-        for (topic, partition) in body.topics.iter().flat_map(|it| it.partitions.iter().map(move |one| (it, one))) {
-            let log = log_id(topic.topic_id, partition.partition_index);
+        if cx.admit(self.session_usage(&cx.config.memory), growth, request.into()).is_err() {
+            self.discard_session(member, cx);
+            return Err(ErrorCode::ShareSessionLimitReached);
+        }
+        for log in requested_logs(body) {
             match self.sessions.add(member, log, cx.now.mono) {
                 Ok(is_new) => self.table.get_or_insert(log, &member.group).sessions += usize::from(is_new),
                 Err(code) => {
@@ -228,8 +232,14 @@ impl Shares {
         }
     }
 
-    /// Removes a session, and releases the records that its member holds.
+    /// Ends a session, and lets a rejected member try again.
     fn close_session(&mut self, member: &Member, cx: &Context<'_>) {
+        self.discard_session(member, cx);
+        self.ready.extend(self.rejected.pop_first());
+    }
+
+    /// Removes a session, and releases the records that its member holds.
+    fn discard_session(&mut self, member: &Member, cx: &Context<'_>) {
         let settings = settings(&member.group, cx.config, cx.image);
         for log in self.sessions.remove(member) {
             if let Some(partition) = self.table.get_mut(log, &member.group).and_then(|it| it.active()) {
@@ -237,7 +247,6 @@ impl Shares {
             }
             self.leave(member, log);
         }
-        self.ready.extend(self.rejected.pop_first());
     }
 
     /// Notes that a session no longer has a partition.
@@ -257,6 +266,10 @@ fn member_of(group: Option<&String>, id: Option<&String>, cx: &Context<'_>) -> R
     let id = id.filter(|id| (1..=MAX_MEMBER_ID_BYTES).contains(&id.len()));
     let id = id.ok_or_else(|| invalid("The member id must have from 1 to 36 characters."))?;
     Ok(Member { id: id.as_str().into(), group: group.as_str().into() })
+}
+
+fn requested_logs(body: &ShareFetchRequest) -> impl Iterator<Item = LogId> {
+    body.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| log_id(topic.topic_id, it.partition_index)))
 }
 
 const fn log_id(topic_id: TopicId, partition: i32) -> LogId {

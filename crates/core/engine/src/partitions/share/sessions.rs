@@ -9,11 +9,14 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
 
 use crate::api::MAX_PARTITIONS_PER_FETCH;
+use crate::budget::Growth;
 use crate::interface::input::{ConnectionId, Request, RequestId};
 use crate::primitives::time::Mono;
 
-/// The maximum number of partitions in all sessions. It bounds the memory that made-up topic ids can take.
-const MAX_PARTITIONS: usize = 1_000_000;
+/// The memory of a session, without its group id and its partitions.
+const SESSION_BYTES: usize = 512;
+/// The memory of a partition in a session, with the share-partition that it may load.
+const PARTITION_BYTES: u64 = 1024;
 
 /// The session epoch of a request that opens a session.
 pub(super) const OPEN: i32 = 0;
@@ -25,6 +28,12 @@ pub(super) const CLOSE: i32 = -1;
 pub(super) struct Member {
     pub(super) id: Arc<str>,
     pub(super) group: Arc<str>,
+}
+
+impl Member {
+    fn session_bytes(&self) -> u64 {
+        (SESSION_BYTES + self.group.len()) as u64
+    }
 }
 
 #[derive(Debug)]
@@ -44,7 +53,7 @@ pub(super) struct Session {
 pub(super) struct Sessions {
     sessions: OrdMap<Member, Session>,
     by_connection: OrdMap<ConnectionId, OrdSet<Member>>,
-    partition_count: usize,
+    held_bytes: u64,
 }
 
 impl Session {
@@ -61,6 +70,21 @@ impl Sessions {
         self.sessions.get_mut(member)
     }
 
+    pub(super) const fn held_bytes(&self) -> u64 {
+        self.held_bytes
+    }
+
+    /// Returns the memory that a member adds by fetching `logs`, in its session or in one that it opens.
+    pub(super) fn growth(&self, member: &Member, logs: impl Iterator<Item = LogId>) -> Growth {
+        match self.sessions.get(member) {
+            Some(session) => {
+                let added = logs.filter(|log| !session.partitions.contains_key(log));
+                Growth::Existing(added.count() as u64 * PARTITION_BYTES)
+            }
+            None => Growth::New(member.session_bytes() + logs.count() as u64 * PARTITION_BYTES),
+        }
+    }
+
     /// Returns the members whose session ends with this connection.
     pub(super) fn on_connection(&self, connection: ConnectionId) -> Vec<Member> {
         self.by_connection.get(&connection).into_iter().flatten().cloned().collect()
@@ -75,6 +99,7 @@ impl Sessions {
         let session = Session { epoch: 1, connection, request: request.id, partitions: OrdMap::new(), cursor: None };
         assert!(self.sessions.insert(member.clone(), session).is_none(), "{member:?} has one session");
         self.by_connection.entry(connection).or_default().insert(member.clone());
+        self.held_bytes += member.session_bytes();
         Ok(())
     }
 
@@ -100,18 +125,18 @@ impl Sessions {
         if session.partitions.contains_key(&log) {
             return Ok(false);
         }
-        if session.partitions.len() >= MAX_PARTITIONS_PER_FETCH || self.partition_count >= MAX_PARTITIONS {
+        if session.partitions.len() >= MAX_PARTITIONS_PER_FETCH {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
         session.partitions.insert(log, now);
-        self.partition_count += 1;
+        self.held_bytes += PARTITION_BYTES;
         Ok(true)
     }
 
     /// Removes a partition from a session. Returns whether the session had it.
     pub(super) fn forget(&mut self, member: &Member, log: LogId) -> bool {
         let was_present = self.sessions.get_mut(member).is_some_and(|it| it.partitions.remove(&log).is_some());
-        self.partition_count -= usize::from(was_present);
+        self.held_bytes -= u64::from(was_present) * PARTITION_BYTES;
         was_present
     }
 
@@ -119,7 +144,7 @@ impl Sessions {
     pub(super) fn remove(&mut self, member: &Member) -> Vec<LogId> {
         let Some(session) = self.sessions.remove(member) else { return Vec::new() };
         self.unbind(member, session.connection);
-        self.partition_count -= session.partitions.len();
+        self.held_bytes -= member.session_bytes() + session.partitions.len() as u64 * PARTITION_BYTES;
         session.partitions.into_keys().collect()
     }
 

@@ -56,8 +56,8 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=socket-server-metrics,listener=*,networkProcessor=* (connection-count)"),
     gauge(
         "ottla_connections_max",
-        "Connection count at which new clients are not served: max.connections, or less if the open file limit \
-         requires it",
+        "Connection count at which new clients are not served: max.connections, or less if the open file limit or \
+         ottla.connection.memory.max.bytes requires it",
         |s, out| out.value(s.net.connections_max),
     ),
     counter("ottla_connections_accepted_total", "Connections accepted on broker and controller listeners", |s, out| {

@@ -23,6 +23,7 @@ use crate::coordinators::group::modern::Header;
 use crate::coordinators::group::offsets::Offsets;
 use crate::coordinators::group::{STRING_OVERHEAD_BYTES, text_bytes};
 use crate::interface::input::Request;
+use crate::interface::memory::Usage;
 
 impl Group {
     /// Returns the bytes to charge to the budget for members. The charge is 0 for an empty group at generation 0. It is
@@ -118,6 +119,17 @@ impl MemberRequest<'_> {
     }
 }
 
+/// Admits growth in the budget for members.
+pub(super) fn admit_members(
+    usage: Usage,
+    growth: Growth,
+    request: &Request,
+    cx: &mut Context<'_>,
+) -> Result<(), ApiError> {
+    let result = cx.admit(usage, growth, request.into());
+    result.map_err(|error| ApiError::new(ErrorCode::CoordinatorNotAvailable, error.message()))
+}
+
 impl Groups<'_> {
     /// Admits the memory that a member's request adds.
     pub(super) fn admit_member(
@@ -130,8 +142,7 @@ impl Groups<'_> {
         let sent_bytes = sent.bytes(request.client_id.as_deref()) as u64;
         let growth =
             if usage.is_low_with(sent_bytes) { Growth::New(sent_bytes) } else { self.member_growth(sent, sent_bytes) };
-        let result = cx.admit(usage, growth, request.into());
-        result.map_err(|error| ApiError::new(ErrorCode::CoordinatorNotAvailable, error.message()))
+        admit_members(usage, growth, request, cx)
     }
 
     fn member_growth(&self, sent: &MemberRequest<'_>, sent_bytes: u64) -> Growth {

@@ -23,7 +23,7 @@ use ottla_protocol::messages::{
 use super::admin::authorized_operations;
 use super::completion::{Completion, Purpose};
 use super::members::Members;
-use super::memory::MemberRequest;
+use super::memory::{MemberRequest, admit_members};
 use super::modern::Convert;
 use super::{GroupCoordinator, Groups};
 use crate::api::{Api, ApiError};
@@ -58,7 +58,7 @@ impl GroupCoordinator {
         self.modern_heartbeat::<Share>(request, body, convert, cx);
         // Ignore the error, with which the heartbeat has failed too.
         let _ = self.execute(&body.group_id, cx, |groups, cx| {
-            groups.initialize_partitions(&body.group_id, request.id, cx);
+            groups.initialize_partitions(&body.group_id, request, cx);
             Ok(())
         });
     }
@@ -147,9 +147,12 @@ pub(super) fn alter_offsets(
         groups.admit_member(&sent, request, cx)?;
     }
     let mut out = Outcome::default();
+    let usage = groups.shared.member_memory.usage(&cx.config.memory);
     let group = created.as_deref_mut().or_else(|| groups.share_group_mut(&body.group_id).map(|(_, group)| group));
     let group = group.expect("a group that is not new exists");
-    let operations = Environment::of(cx).enter(&body.group_id, |cx| group.begin_reset(start_offsets, cx, &mut out))?;
+    let operations = Environment::of(cx).enter(&body.group_id, |group_cx| {
+        group.begin_reset(start_offsets, &mut |growth| admit_members(usage, growth, request, cx), group_cx, &mut out)
+    })?;
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
     if let Some(created) = created {
         group.remember_listing();
@@ -197,9 +200,9 @@ pub(super) fn delete_offsets(
 
 impl Groups<'_> {
     pub(super) fn share_group_mut(&mut self, id: &str) -> Option<(Arc<str>, &mut ShareGroup)> {
-        let id = self.state.groups.get_key_value(id)?.0.clone();
-        let group = self.state.groups.get_mut(&id)?.members.get_mut::<Share>()?;
-        (!group.is_dead()).then_some((id, group))
+        let (id, group) = self.state.groups.get_key_value_mut(id)?;
+        let group = group.members.get_mut::<Share>()?;
+        (!group.is_dead()).then_some((id.clone(), group))
     }
 
     /// Returns a share group whose offsets may be changed now, or `None` if the id is not in use.
@@ -216,14 +219,17 @@ impl Groups<'_> {
         Ok(Some((id, group)))
     }
 
-    fn initialize_partitions(&mut self, id: &str, request: RequestId, cx: &mut Context<'_>) {
+    fn initialize_partitions(&mut self, id: &str, request: &Request, cx: &mut Context<'_>) {
+        let usage = self.shared.member_memory.usage(&cx.config.memory);
         let Some((id, group)) = self.share_group_mut(id) else { return };
         let mut out = Outcome::default();
-        let operations = Environment::of(cx).enter(&id, |cx| group.begin_initialization(cx, &mut out));
+        let operations = Environment::of(cx).enter(&id, |group_cx| {
+            group.begin_initialization(&mut |growth| admit_members(usage, growth, request, cx), group_cx, &mut out)
+        });
         if !operations.is_empty() {
-            self.start_change(&id, out, operations, Purpose::Subscription(request), cx);
+            self.start_change(&id, out, operations, Purpose::Subscription(request.id), cx);
         } else if !out.changes.is_empty() {
-            self.apply_modern_outcome(&id, out, Cause::Request(request), cx);
+            self.apply_modern_outcome(&id, out, Cause::Request(request.id), cx);
         }
     }
 

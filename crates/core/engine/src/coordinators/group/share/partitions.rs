@@ -21,6 +21,7 @@ use ottla_protocol::messages::{ShareGroupStatePartitionMetadataKey, ShareGroupSt
 
 use super::{Context, DurableState, Pending, ShareGroup};
 use crate::api::ApiError;
+use crate::budget::Growth;
 use crate::coordinators::group::assign::Partitions;
 use crate::coordinators::group::modern::{AnyGroup as _, Change, Outcome, Trigger};
 use crate::coordinators::group::text_bytes;
@@ -29,9 +30,15 @@ use crate::metadata::image::{Topic, Topics};
 
 /// The delay before a failed initialization is started again.
 const RETRY_BACKOFF_MS: i64 = 5_000;
+/// The memory of a share-partition's state. The share coordinator holds it, but only the group knows which client has
+/// caused it. Both kinds of coordinator are spread over the same brokers, so it counts toward the group's memory.
+const SHARE_PARTITION_BYTES: usize = 512;
 
 /// The operations of one change.
 pub(in crate::coordinators::group) type StateOperations = Vec<(LogId, StateOperation)>;
+
+/// Decides whether the state of further partitions fits into the memory.
+type Admit<'a> = &'a mut dyn FnMut(Growth) -> Result<(), ApiError>;
 
 type TopicStates = OrdMap<TopicId, TopicState>;
 
@@ -89,9 +96,11 @@ impl ShareGroup {
             && self.uninitialized(cx).next().is_some()
     }
 
-    /// Begins to initialize the subscribed partitions that have no state, if there are any.
+    /// Begins to initialize the subscribed partitions that have no state, if there are any and `admit` accepts their
+    /// memory.
     pub(in crate::coordinators::group) fn begin_initialization(
         &mut self,
+        admit: Admit<'_>,
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> StateOperations {
@@ -102,7 +111,7 @@ impl ShareGroup {
             self.transient.initialized_epoch = Some(self.epoch());
             return Vec::new();
         }
-        match self.plan_initialization(self.uninitialized(cx), OrdMap::new(), cx) {
+        match self.plan_initialization(self.uninitialized(cx), OrdMap::new(), admit, cx) {
             Ok((topics, start_offsets)) => self.initialize(&topics, start_offsets, Pending::Subscription, out),
             Err(error) => {
                 self.on_initialization_failed(error.message, cx, out);
@@ -115,12 +124,13 @@ impl ShareGroup {
     pub(in crate::coordinators::group) fn begin_reset(
         &mut self,
         start_offsets: OrdMap<LogId, Option<Offset>>,
+        admit: Admit<'_>,
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> Result<StateOperations, ApiError> {
         let ids: OrdSet<TopicId> = start_offsets.keys().map(|log| log.topic_id).collect();
         let (topics, start_offsets) =
-            self.plan_initialization(ids.into_iter().filter_map(|id| cx.topics.by_id(id)), start_offsets, cx)?;
+            self.plan_initialization(ids.into_iter().filter_map(|id| cx.topics.by_id(id)), start_offsets, admit, cx)?;
         if self.is_dead() {
             self.create(out);
         }
@@ -135,6 +145,7 @@ impl ShareGroup {
         &self,
         topics: impl Iterator<Item = &'a Arc<Topic>>,
         mut start_offsets: OrdMap<LogId, Option<Offset>>,
+        admit: Admit<'_>,
         cx: &Context<'_>,
     ) -> Result<(TopicStates, OrdMap<LogId, Option<Offset>>), ApiError> {
         let mut states = self.durable.protocol.topics.clone();
@@ -150,11 +161,14 @@ impl ShareGroup {
             }
         }
         // A topic can be listed twice, each time with its id, name and lengths.
-        if size_bytes(&states, |name| 2 * (32 + name.len())) > cx.settings.member_max_bytes {
+        if size_bytes(&states, |name| 2 * (32 + name.len()), size_of::<i32>()) > cx.settings.member_max_bytes {
             let message = "The share group has too many partitions for its record. Delete the offsets of unused \
                  topics, or raise message.max.bytes.";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
+        let existing = &self.durable.protocol.topics;
+        let bytes = held_bytes(&states).saturating_sub(held_bytes(existing)) as u64;
+        admit(if existing.is_empty() { Growth::New(bytes) } else { Growth::Existing(bytes) })?;
         Ok((states, start_offsets))
     }
 
@@ -238,9 +252,13 @@ impl ShareGroup {
     }
 }
 
-fn size_bytes(states: &TopicStates, of_name: fn(&str) -> usize) -> usize {
+fn held_bytes(states: &TopicStates) -> usize {
+    size_bytes(states, |name| size_of::<TopicState>() + text_bytes(name), SHARE_PARTITION_BYTES)
+}
+
+fn size_bytes(states: &TopicStates, of_name: fn(&str) -> usize, partition_bytes: usize) -> usize {
     let of_topic =
-        |it: &TopicState| of_name(&it.name) + size_of::<i32>() * (it.initializing.len() + it.initialized.len());
+        |it: &TopicState| of_name(&it.name) + partition_bytes * (it.initializing.len() + it.initialized.len());
     states.values().map(of_topic).sum()
 }
 
@@ -284,7 +302,6 @@ pub(super) fn replay(durable: &mut DurableState, value: Option<&ShareGroupStateP
             }
         }
     }
-    let held_bytes = |states| size_bytes(states, |name| size_of::<TopicState>() + text_bytes(name));
     durable.held_bytes = durable.held_bytes + held_bytes(&states) - held_bytes(&durable.protocol.topics);
     durable.protocol.topics = states;
 }
