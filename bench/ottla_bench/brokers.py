@@ -1,6 +1,7 @@
 """Configures and measures the brokers under test: Ottla, Apache Kafka, and the minimal brokers of `src/bin/sink.rs`."""
 
 import collections
+import contextlib
 import json
 import os
 import pathlib
@@ -85,6 +86,15 @@ class Broker(Node):
     def read_from_disk(self):
         """Returns the number of bytes that the process has read from disk, excluding page cache hits."""
         return machine.proc_counter(f"{self.process.pid}/io", "read_bytes")
+
+    def segments(self, topic):
+        return list(self.data.glob(f"{topic}-*/*.log"))
+
+    def log_bytes(self, topic):
+        """Returns the size of a topic's segments, which compaction may be replacing."""
+        while True:
+            with contextlib.suppress(FileNotFoundError):
+                return sum(path.stat().st_size for path in self.segments(topic))
 
     def wakeups(self):
         """Returns the wakeups by thread. A total would decrease whenever a thread exits."""

@@ -21,6 +21,8 @@ def properties(*settings):
 
 PRODUCER = properties("linger.ms=5", "batch.size=131072", "acks=all", "queue.buffering.max.messages=1000000")
 CATCH_UP = properties("fetch.message.max.bytes=1048576", "queued.max.messages.kbytes=262144", "check.crcs=false")
+# librdkafka stops fetching for a second whenever its queue is full.
+BACKLOG = CATCH_UP + properties("queued.min.messages=10000000", "queued.max.messages.kbytes=2000000")
 
 
 def build_rdk():

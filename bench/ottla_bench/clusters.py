@@ -103,6 +103,13 @@ class Cluster:
     def read_from_disk(self):
         return sum(node.read_from_disk() for node in self.nodes)
 
+    def segments(self, topic):
+        return [path for node in self.nodes for path in node.segments(topic)]
+
+    def log_bytes(self, topic):
+        """Returns the size of the topic on the node that has the most of it."""
+        return max(node.log_bytes(topic) for node in self.nodes)
+
     @classmethod
     def prepare(cls):
         cls.node_class.prepare()

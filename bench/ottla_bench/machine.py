@@ -36,6 +36,13 @@ def warm_memory():
             remaining -= len(buffer)
 
 
+def evict_from_page_cache(files):
+    """Makes the next read of these files, which must be flushed, come from the disk."""
+    for path in files:
+        with open(path, "rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 @contextlib.contextmanager
 def memory_cgroup(name, limit_bytes):
     """Creates a cgroup with a memory limit and no swap, and yields a launcher that runs a command in it."""

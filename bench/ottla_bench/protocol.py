@@ -13,8 +13,8 @@ NO_PRODUCER = (-1, -1, -1)  # the producer id, epoch and sequence of a batch
 class Connection(connection.Connection):
     """A minimal client for setting up measurements. Uses old, non-flexible API versions."""
 
-    def __init__(self, port, timeout=120, client_id="bench"):
-        super().__init__(port, timeout=timeout, client_id=client_id)
+    def __init__(self, port, timeout=120, client_id="bench", source=""):
+        super().__init__(port, timeout=timeout, client_id=client_id, source=source)
 
     def metadata(self):
         return self.call(3, 1, struct.pack(">i", 0))

@@ -53,11 +53,14 @@ class Cursor:
 
 
 class Connection:
-    """Sends one request at a time, always to the same node. `tls` is an `ssl.SSLContext`."""
+    """Sends one request at a time, always to the same node.
 
-    def __init__(self, port, host="127.0.0.1", timeout=30, client_id="conformance", tls=None):
+    `tls` is an `ssl.SSLContext`, and `source` the local IP address.
+    """
+
+    def __init__(self, port, host="127.0.0.1", timeout=30, client_id="conformance", tls=None, source=""):
         self.client_id = string(client_id)
-        self.socket = socket.create_connection((host, port), timeout=timeout)
+        self.socket = socket.create_connection((host, port), timeout, (source, 0) if source else None)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname=host)

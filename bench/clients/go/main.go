@@ -2,7 +2,7 @@
 // Every mode except "follow" and "share" prints its results as one line of JSON.
 //
 //	load tiny -brokers B -topic T -partitions N -clients C -inflight I -seconds S -size BYTES -acks all|1
-//	load e2e -brokers B -topic T -partitions N -rate R -seconds S -size BYTES -acks all|1
+//	load e2e -brokers B -topic T -partitions N -clients C -rate R -seconds S -size BYTES -acks all|1
 //	load transactions -brokers B -topic T -partitions N -clients C -records R -seconds S -size BYTES
 //	load share -brokers B -topic T -partitions N -clients C -records BACKLOG -rate R -seconds S -warmup S
 //	load rebalance|rebalance-eager|rebalance-848 -brokers B -topic T -partitions N -clients C -pid BROKER
@@ -12,7 +12,7 @@
 // In mode "tiny", each of C clients has I records in flight, without lingering. Latency runs from send to ack.
 //
 // Mode "e2e" is open loop. Latency runs from a record's intended send time to its consumption, so a stall counts
-// against every record that it delays.
+// against every record that it delays. Each of C consumers reads all records.
 //
 // The other modes are described in transactions.go, share.go, rebalance.go, groups.go and follow.go.
 package main
@@ -49,7 +49,7 @@ func main() {
 	flags.StringVar(&o.topic, "topic", "bench", "topic")
 	flags.StringVar(&o.acks, "acks", "all", "all or 1")
 	flags.IntVar(&o.partitions, "partitions", 6, "partition count of the topic")
-	flags.IntVar(&o.clients, "clients", 1, "number of producers or members, with one connection each")
+	flags.IntVar(&o.clients, "clients", 1, "number of producers, consumers or members, with one connection each")
 	flags.IntVar(&o.inflight, "inflight", 1, "requests in flight on each client")
 	flags.IntVar(&o.size, "size", 100, "record value size in bytes, at least 8")
 	flags.IntVar(&o.records, "records", 1, "records per transaction (transactions), or in the backlog (share)")
@@ -170,7 +170,7 @@ func tiny(o options) {
 	report("tiny", total, o.seconds, failed.Load())
 }
 
-func endToEnd(o options) {
+func tailingConsumer(o options) *kgo.Client {
 	offsets := map[int32]kgo.Offset{}
 	for p := range o.partitions {
 		offsets[int32(p)] = kgo.NewOffset().AtEnd()
@@ -179,6 +179,14 @@ func endToEnd(o options) {
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: offsets}))
 	if err != nil {
 		fail(err)
+	}
+	return consumer
+}
+
+func endToEnd(o options) {
+	consumers := make([]*kgo.Client, o.clients)
+	for c := range consumers {
+		consumers[c] = tailingConsumer(o)
 	}
 	client := producer(o)
 	var failed atomic.Int64
@@ -197,9 +205,10 @@ func endToEnd(o options) {
 		time.Duration((o.warmup+o.seconds+15)*float64(time.Second)),
 	)
 	defer cancel()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var consuming sync.WaitGroup
+	var lock sync.Mutex
+	consume := func(consumer *kgo.Client) {
+		defer consuming.Done()
 		seen := int64(0)
 		for seen < count && ctx.Err() == nil {
 			fetches := consumer.PollFetches(ctx)
@@ -212,11 +221,17 @@ func endToEnd(o options) {
 				seen++
 				if n > first {
 					intended := origin.Add(time.Duration(float64(n-1) / o.rate * float64(time.Second)))
+					lock.Lock()
 					_ = h.RecordValue(max(1, arrived.Sub(intended).Microseconds()))
+					lock.Unlock()
 				}
 			})
 		}
-	}()
+	}
+	for _, consumer := range consumers {
+		consuming.Add(1)
+		go consume(consumer)
+	}
 	for n := int64(1); n <= count; n++ {
 		intended := origin.Add(time.Duration(float64(n-1) / o.rate * float64(time.Second)))
 		if wait := time.Until(intended); wait > 50*time.Microsecond {
@@ -235,6 +250,6 @@ func endToEnd(o options) {
 		)
 	}
 	_ = client.Flush(ctx)
-	<-done
+	consuming.Wait()
 	report("e2e", h, o.seconds, failed.Load())
 }

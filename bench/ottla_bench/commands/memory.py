@@ -14,6 +14,8 @@ import contextlib
 import functools
 import itertools
 import os
+import re
+import resource
 import subprocess
 import time
 
@@ -31,6 +33,8 @@ from ..units import MIB
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "leader.imbalance.check.interval.seconds": 5}
 CONNECTIONS_PER_NODE = 8
 REJECTIONS_PER_CONNECTION = 5
+LEAKY_HOST = "127.0.0.2"
+MAX_LEAKED_CONNECTIONS = 5000
 UPLOADS = 400
 UPLOAD_BYTES = 900_000
 UPLOAD_SECONDS = 3
@@ -72,8 +76,10 @@ class Application:
 
 
 class Experiment:
-    def __init__(self, cluster, options):
+    def __init__(self, cluster, connections, options):
         self.cluster, self.options = cluster, options
+        # The floods' connections stay open, because share sessions end with them.
+        self.connections = connections
         self.running = list(cluster.nodes)
         self.numbers = itertools.count()
         cluster.create_topic(TOPIC, TOPIC_PARTITIONS)
@@ -83,11 +89,12 @@ class Experiment:
 
     def run(self):
         self.report("start")
-        for kind in self.options.only:
-            self.report(kind, self.flood(kind))
-            health = self.health()
-            if f"{kind} use" not in health or (kind != "schemas" and "client leaky" not in health):
-                raise HarnessError(f"the health check does not report the flood of {kind}:\n{health}")
+        for name in self.options.only:
+            self.report(name, self.flood(name))
+            self.expect_warning(FLOODS[name][2], "" if name == "schemas" else "client leaky")
+        with contextlib.ExitStack() as leaked:
+            self.report("connections", self.leak_connections(leaked))
+            self.expect_warning("connections", LEAKY_HOST)
         Application(self.cluster, "newcomer", self.options.timeout).check()
         self.report("slow uploads", self.upload())
         victim = self.cluster.controller()
@@ -100,27 +107,43 @@ class Experiment:
         self.report("all floods again", sum(map(self.flood, self.options.only)))
         self.report("slow uploads", self.upload())
 
+    def expect_warning(self, kind, client):
+        health = self.health()
+        if not re.search(f'{kind} use [^"]*{client}', health):
+            raise HarnessError(f"the health check does not report the flood of {kind}:\n{health}")
+
+    def leak_connections(self, stack):
+        """Connects from another address until every node rejects it, and returns the number of connections."""
+        count = 0
+        for node in self.running:
+            with contextlib.suppress(ConnectionError):
+                for _ in range(MAX_LEAKED_CONNECTIONS):
+                    stack.enter_context(Connection(node.port, source=LEAKY_HOST)).metadata()
+                    count += 1
+                raise HarnessError(f"{node} accepts {MAX_LEAKED_CONNECTIONS} connections")
+        return count
+
     def flood(self, kind):
         """Creates state until every node keeps rejecting it, and returns the number of items created."""
-        send, rejection = FLOODS[kind]
+        send, rejection, _ = FLOODS[kind]
         deadline = time.monotonic() + self.options.timeout
 
         def flood_node(node):
             created = rejections = 0
-            with Connection(node.port, client_id=f"leaky-{next(self.numbers)}") as connection:
-                while rejections < REJECTIONS_PER_CONNECTION:
-                    if time.monotonic() > deadline:
-                        raise HarnessError(f"{node} does not reject {kind}; one connection has created {created}")
-                    codes = send(node, connection, next(self.numbers))
-                    created += codes.count(0)
-                    rejections += rejection in codes
+            connection = self.connections.enter_context(Connection(node.port, client_id=f"leaky-{next(self.numbers)}"))
+            while rejections < REJECTIONS_PER_CONNECTION:
+                if time.monotonic() > deadline:
+                    raise HarnessError(f"{node} does not reject {kind}; one connection has created {created}")
+                codes = send(node, connection, next(self.numbers))
+                created += codes.count(0)
+                rejections += rejection in codes
             return created
 
         tasks = [functools.partial(flood_node, node) for node in self.running]
         return sum(self.established.check_during(tasks * CONNECTIONS_PER_NODE))
 
     def upload(self):
-        """Sends many large requests slowly and at once, and returns the number that were acknowledged."""
+        """Sends many large requests slowly and at once, and returns their number. All must be acknowledged."""
         leader, topic = self.running[0], f"uploads-{next(self.numbers)}"
         self.cluster.create_topic_led_by(leader, topic, 1)
         frame = frames.produce(topic, one_record(bytes(UPLOAD_BYTES)))
@@ -132,7 +155,10 @@ class Experiment:
                     time.sleep(UPLOAD_SECONDS / 10)
                 return connection.receive(24 + len(topic)).endswith(b"\0\0")
 
-        return sum(self.established.check_during([send] * UPLOADS))
+        acknowledged = sum(self.established.check_during([send] * UPLOADS))
+        if acknowledged < UPLOADS:
+            raise HarnessError(f"only {acknowledged} of {UPLOADS} uploads were acknowledged")
+        return acknowledged
 
     def restart(self):
         for node in self.running:
@@ -171,6 +197,8 @@ def add_options(parser):
 
 def run(options):
     clusters.Ottla.prepare()
+    _, max_open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
     cluster = clusters.Ottla(SETTINGS | ({} if options.lag_monitor else {"ottla.group.lag.interval.ms": 86_400_000}))
     with contextlib.ExitStack() as stack:
         for node in cluster.nodes:
@@ -178,4 +206,4 @@ def run(options):
             node.launcher = stack.enter_context(machine.memory_cgroup(f"{node}-{os.getpid()}", options.limit_mib * MIB))
         stack.enter_context(cluster).wait()
         print_header(["step", "created", "anonymous MiB", "peak resident MiB", "estimated state MiB"])
-        Experiment(cluster, options).run()
+        Experiment(cluster, stack, options).run()

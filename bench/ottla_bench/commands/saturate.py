@@ -1,18 +1,19 @@
-"""Saturates a three-node Ottla cluster with writes, and measures what limits it.
+"""Saturates Ottla, and measures what limits it.
 
-    bench/run saturate                       both cells
-    bench/run saturate --only lock           the share of CPU time under the core lock, and the longest hold
+    bench/run saturate                       all cells
+    bench/run saturate --only lock           the share of CPU time under the core lock, for each kind of load
     bench/run saturate --only disk --gib 8   elections and fenced brokers while the disk is the bottleneck
 
-The load is that of produce-1KiB, with replication factor 3 and min.insync.replicas=2. Each round of the lock cell
-writes 1 GiB. The disk cell runs once, needs three times --gib of free space, and exits with status 1 after an election,
-a fenced broker, a stall or a failed record.
+The disk cell has the load of produce-1KiB, on three nodes with replication factor 3 and min.insync.replicas=2. It runs
+once, needs three times --gib of free space, and exits with status 1 after an election, a fenced broker, a stall or a
+failed record.
 
-Requires a C compiler, librdkafka and perf.
+Requires a C compiler, librdkafka, Go and perf.
 """
 
 import concurrent.futures
 import contextlib
+import functools
 import itertools
 import os
 import re
@@ -28,10 +29,12 @@ from ..options import add_selection, add_shared
 from ..protocol import Connection
 from ..rounds import compare, print_header, print_row
 from ..units import GIB, MIB
+from ..workloads import groups
 
 TOPIC = "saturate"
 RECORD_BYTES = 1024
-HELD = "ottla_core_lock_held_seconds_total"
+PARTITIONS = 16
+LOCK_SECONDS = 5
 PROFILE = WORK_DIR / "lock.perf"
 PROBE_INTERVAL_SECONDS = 0.1
 METADATA_CHANGE_INTERVAL_SECONDS = 2
@@ -50,9 +53,9 @@ def produce(cluster, gib):
 
 
 @contextlib.contextmanager
-def sampling(cluster):
+def sampling(nodes):
     """Samples the nodes' call stacks into PROFILE."""
-    pids = ",".join(str(node.process.pid) for node in cluster.nodes)
+    pids = ",".join(str(node.process.pid) for node in nodes)
     options = ["--quiet", "--event=cpu-clock", "--freq=499", "--call-graph=dwarf,24000", "--mmap-pages=16M"]
     with subprocess.Popen(["perf", "record", *options, f"--output={PROFILE}", f"--pid={pids}"]) as perf:
         try:
@@ -75,29 +78,37 @@ def sampled_lock_share():
     return sum(name != "execute" for name in innermost) / len(stacks)
 
 
-def lock_round():
-    machine.prepare()
-    with running_cluster() as cluster:
-        held = sum(node.metric(HELD) for node in cluster.nodes)
-        cpu = cluster.cpu()
-        with sampling(cluster):
-            written = produce(cluster, 1)
-        held = sum(node.metric(HELD) for node in cluster.nodes) - held
-        cpu = cluster.cpu() - cpu
-        longest = max(node.metric(brokers.LONGEST_HOLD) for node in cluster.nodes)
+def lock_round(kind, load):
+    machine.prepare(fresh=True)
+    with kind(groups.SETTINGS) as broker:
+        broker.wait().create_topic(TOPIC, PARTITIONS)
+        nodes = broker.nodes if kind is clusters.Ottla else [broker]
+        with sampling(nodes):
+            load(broker)
+        longest = max(node.wait_until_ready().metric(brokers.LONGEST_HOLD) for node in nodes)
     share = sampled_lock_share()
     return {
         "CPU under the lock, %": 100 * share,
-        "cores per node that saturate the lock": 1 / share,
-        "CPU under one node's lock, ms per GiB": 1000 * share * cpu / clusters.SIZE,
-        "elapsed lock time, % of CPU time": 100 * held / cpu,
+        "cores per node that would saturate the lock": 1 / share,
         "longest hold, ms": 1000 * longest,
-        "MiB/s": clients.per_gib(written, cpu)["mib_per_s"],
     }
 
 
-def lock_cell(options):
-    compare("lock", {"ottla": lock_round}, options.rounds)
+def lock_cell(name, kind, load, options):
+    compare(name, {kind.name: functools.partial(lock_round, kind, load)}, options.rounds)
+
+
+def batches(batch_bytes):
+    settings = (*clients.PRODUCER, *clients.properties(f"batch.size={batch_bytes}"))
+    return lambda broker: clients.rdk("produce", broker, TOPIC, RECORD_BYTES, LOCK_SECONDS, *settings)
+
+
+def requests(mode, **flags):
+    return lambda broker: clients.load(mode, broker, TOPIC, seconds=LOCK_SECONDS, warmup=0, **flags)
+
+
+def commits(broker):
+    requests("commits", partitions=PARTITIONS, groups=512, inflight=4, pid=broker.process.pid)(broker)
 
 
 def count_in_logs(cluster, text):
@@ -156,7 +167,16 @@ def disk_cell(options):
         raise HarnessError("the cluster was not stable while its disk was saturated")
 
 
-CELLS = {"lock": lock_cell, "disk": disk_cell}
+LOCK_LOADS = {
+    "lock-replicated": (clusters.Ottla, batches(128 << 10)),
+    "lock-large-batches": (brokers.Ottla, batches(1_000_000)),
+    "lock-small-batches": (brokers.Ottla, batches(16 << 10)),
+    "lock-single-records": (brokers.Ottla, requests("tiny", partitions=PARTITIONS, clients=16, acks=1)),
+    "lock-many-partitions": (brokers.Ottla, requests("tiny", partitions=PARTITIONS, clients=4, inflight=PARTITIONS)),
+    "lock-fan-out": (brokers.Ottla, requests("e2e", partitions=1, clients=100, rate=200)),
+    "lock-commits": (brokers.Ottla, commits),
+}
+CELLS = {name: functools.partial(lock_cell, name, *load) for name, load in LOCK_LOADS.items()} | {"disk": disk_cell}
 
 
 def add_options(parser):
@@ -168,6 +188,7 @@ def add_options(parser):
 def run(options):
     clusters.Ottla.prepare()
     clients.build_rdk()
+    clients.build_load()
     print_header()
     for name in options.only:
         CELLS[name](options)

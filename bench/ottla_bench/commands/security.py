@@ -126,7 +126,7 @@ def throughput(broker, protocol, options):
         return clients.per_gib(*transfer(mode, broker, protocol, records, RECORD_BYTES, *settings, partitions=6))
 
     results = {"produce": measure("produce", protocol, *clients.PRODUCER)}
-    # As in the catch-up workload, an earlier read leaves the data in the page cache.
+    # An earlier read leaves the data in the page cache.
     measure("consume", "PLAINTEXT", *clients.CATCH_UP, *LARGE_QUEUE)
     results["fetch"] = measure("consume", protocol, *clients.CATCH_UP, *LARGE_QUEUE)
     broker.delete_topics()

@@ -9,7 +9,7 @@
 A cell is a workload with fixed parameters. Brokers alternate (A B B A ...), and each round uses new topics. Ratios are
 relative to the first broker.
 
-Requires a C compiler, librdkafka's headers (Debian: librdkafka-dev), Go, Java and Maven.
+Requires a C compiler, librdkafka's headers (Debian: librdkafka-dev), kcat, Go, Java and Maven.
 """
 
 import contextlib
@@ -27,7 +27,7 @@ from ..workloads.cells import CELLS
 SHORT = [
     "produce-1KiB",
     "small-requests-16",
-    "catch-up",
+    "backlog-cached",
     "latency-10k",
     "durable-16x1",
     "durable-16x10",
@@ -35,6 +35,7 @@ SHORT = [
     "idle",
 ]
 KINDS = {**brokers.KINDS, "ottla-3": clusters.Ottla, "kafka-3": clusters.Kafka, **brokers.SINKS}
+SETTINGS = brokers.NO_DELETE_DELAY | {"log.cleaner.backoff.ms": 200}
 JVM_KINDS = (KINDS["kafka"], KINDS["kafka-3"])
 # A broker without a JVM needs little warm-up: it only has to open its connections and files.
 NATIVE_WARMUP_S = 5
@@ -74,7 +75,7 @@ class WarmBrokers:
         if kind in self.running:
             seconds = min(seconds, self.options.warmup * LATER_WARMUP_SHARE)
         else:
-            self.running[kind] = self.cleanup.enter_context(kind(brokers.NO_DELETE_DELAY)).wait()
+            self.running[kind] = self.cleanup.enter_context(kind(SETTINGS)).wait()
         # Short rounds stay within the clients' timeout, and keep the topics from filling the disk.
         rounds = math.ceil(seconds / WARMUP_ROUND_S)
         for _ in range(rounds):

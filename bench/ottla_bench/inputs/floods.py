@@ -12,7 +12,7 @@ import urllib.request
 from harness.connection import array, string
 
 from ..partitions import describe
-from ..protocol import one_record, produce_body
+from ..protocol import one_record, produce_body, varint
 
 TOPIC = "flooded"
 TOPIC_PARTITIONS = 100
@@ -69,6 +69,27 @@ def partitions(_node, connection, number):
     return struct.unpack_from(">h", connection.call(19, 2, body), 8 + len(name)) * PARTITIONS
 
 
+def share_sessions(_node, connection, number):
+    """One share session per request, which lasts as long as the connection."""
+    rows = compact_array(struct.pack(">i", index) + b"\1\0" for index in range(PARTITIONS))
+    topics = compact_array([number.to_bytes(15, "big") + b"\1" + rows + b"\0"])
+    member = compact_string("workers") + compact_string(unique_name(number))
+    return struct.unpack_from(">5xh", connection.call(78, 1, b"\0" + member + bytes(24) + topics + b"\1\0"))
+
+
+def share_groups(_node, connection, number):
+    """One share group per request, with state for each partition of the topic."""
+    topics = compact_array([compact_string(TOPIC) + compact_array([struct.pack(">iq", 0, 0) + b"\0"]) + b"\0"])
+    return struct.unpack_from(">5xh", connection.call(91, 0, b"\0" + compact_string(unique_name(number)) + topics + b"\0"))
+
+
+def configs(_node, connection, number):
+    """One quota per client id."""
+    entity = array([string("client-id") + string(unique_name(number))])
+    changes = array([string("producer_byte_rate") + struct.pack(">d?", 1e6, False)])
+    return struct.unpack_from(">8xh", connection.call(49, 0, array([entity + changes]) + b"\0"))
+
+
 def schemas(node, _connection, number):
     """One subject per schema, which is a record with ten fields."""
     fields = [{"name": f"field{index}", "type": "string"} for index in range(10)]
@@ -90,20 +111,32 @@ def sized(data):
     return struct.pack(">i", len(data)) + data
 
 
+def compact_string(text):
+    return varint(len(text) + 1) + text.encode()
+
+
+def compact_array(items):
+    items = list(items)
+    return varint(len(items) + 1) + b"".join(items)
+
+
 def partition_errors(response, row_format, count):
     """Returns the error codes in the last `count` rows of a response."""
     rows = response[len(response) - count * struct.calcsize(row_format) :]
     return [code for (code,) in struct.iter_unpack(row_format, rows)]
 
 
-# Each kind of state, with its flood and the code that rejects it.
+# Each flood, with the code that rejects it and the budget that it fills.
 FLOODS = {
     # These come first, because a client with too many producer ids gets no transactional ids either.
-    "transactional_ids": (transactional_ids, 15),
-    "producer_ids": (producer_ids, 19),
-    "group_members": (group_members, 15),
-    "offsets": (offsets, 15),
-    "fetch_sessions": (fetch_sessions, NO_SESSION),
-    "schemas": (schemas, 422),
-    "partitions": (partitions, 44),
+    "transactional_ids": (transactional_ids, 15, "transactional_ids"),
+    "producer_ids": (producer_ids, 19, "producer_ids"),
+    "group_members": (group_members, 15, "group_members"),
+    "share_groups": (share_groups, 15, "group_members"),
+    "offsets": (offsets, 15, "offsets"),
+    "fetch_sessions": (fetch_sessions, NO_SESSION, "fetch_sessions"),
+    "share_sessions": (share_sessions, 133, "share_sessions"),
+    "configs": (configs, 44, "configs"),
+    "schemas": (schemas, 422, "schemas"),
+    "partitions": (partitions, 44, "partitions"),
 }

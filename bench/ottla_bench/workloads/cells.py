@@ -8,7 +8,7 @@ from functools import partial
 from .. import brokers
 from ..inputs.attacks import ATTACKS
 from ..units import MIB
-from . import groups, hostile, node, records
+from . import events, groups, hostile, node, records
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,8 +36,17 @@ def all_cells():
     cells = {}
     for label, size in {"100B": 100, "1KiB": 1024, "10KiB": 10240, "1MiB": MIB}.items():
         cells[f"produce-{label}"] = steady(records.produce, tuple(brokers.SINKS), size=size)
-    cells["catch-up"] = steady(records.catch_up, ("sink-append",))
+    large_batches = {"record_bytes": 10240, "batch_bytes": 1_000_000, "mib": 1024}
+    cells["backlog-cached"] = steady(records.backlog, ("sink-append",), **large_batches)
+    cells["backlog-disk"] = steady(records.backlog, is_cached=False, **large_batches)
+    cells["backlog-small-batches"] = steady(records.backlog, record_bytes=250, batch_bytes=2000, mib=256)
     cells["first-read"] = steady(records.first_read, ("sink-append",))
+    for codec in ("none", "lz4", "zstd", "snappy", "gzip"):
+        cells[f"events-{codec}"] = steady(events.produce, codec=codec)
+    cells["events-recompressed"] = steady(events.produce, compression_type="zstd")
+    cells["events-1000-partitions"] = steady(events.produce, partitions=1000)
+    cells["events-compacted"] = steady(events.compaction)
+    cells["fan-out-50"] = steady(records.fan_out, consumers=50)
     for producers in (1, 16, 100):
         cells[f"small-requests-{producers}"] = steady(
             records.small_requests, ("sink-discard", "sink-append"), producers=producers

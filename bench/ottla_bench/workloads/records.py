@@ -1,6 +1,8 @@
 """Workloads that produce and consume records."""
 
+import collections
 import json
+import os
 import subprocess
 import time
 
@@ -26,14 +28,24 @@ def produce(broker, seconds, size):
     }
 
 
-def catch_up(broker, seconds):
-    """Measures a catch-up read of recently written data, which an earlier read has left in the page cache."""
+def backlog(broker, seconds, record_bytes, batch_bytes, mib, is_cached=True):
+    """Measures consumers that read a topic from its beginning, one after the other."""
     broker.create_topic(TOPIC)
-    clients.rdk("produce", broker, TOPIC, 1024, seconds, *clients.PRODUCER)
-    clients.rdk("consume", broker, TOPIC, 1024, 60, *clients.CATCH_UP)
-    before = broker.cpu()
-    metrics = clients.rdk("consume", broker, TOPIC, 1024, 60, *clients.CATCH_UP)
-    return clients.per_gib(metrics, broker.cpu() - before)
+    records = ("-n", mib * MIB // record_bytes)
+    batching = clients.properties(f"batch.size={batch_bytes}", "linger.ms=50")
+    clients.rdk("produce", broker, TOPIC, record_bytes, 200, *records, *clients.PRODUCER, *batching)
+    os.sync()
+    # Ottla does not verify the records of the last second.
+    time.sleep(1)
+    total = collections.Counter()
+    while total["seconds"] < seconds:
+        if not is_cached:
+            machine.evict_from_page_cache(broker.segments(TOPIC))
+        before = broker.cpu()
+        metrics = clients.rdk("consume", broker, TOPIC, record_bytes, 200, *records, *clients.BACKLOG)
+        del metrics["mode"]
+        total.update(metrics, broker_cpu=broker.cpu() - before)
+    return clients.per_gib(total, total["broker_cpu"])
 
 
 def first_read(broker, seconds):
@@ -81,6 +93,14 @@ def latency(broker, seconds, rate):
     broker.create_topic(TOPIC)
     metrics = clients.load("e2e", broker, TOPIC, rate=rate, seconds=seconds, warmup=3)
     return latency_metrics(metrics)
+
+
+def fan_out(broker, seconds, consumers):
+    """Measures consumers that all read each of 200 records per second as it arrives."""
+    broker.create_topic(TOPIC, 1)
+    before = broker.cpu()
+    metrics = clients.load("e2e", broker, TOPIC, partitions=1, clients=consumers, rate=200, seconds=seconds, warmup=0)
+    return latency_metrics(metrics, broker.cpu() - before)
 
 
 def durable(broker, seconds, producers, partitions):
