@@ -26,7 +26,10 @@ export default defineConfig({
     { name: "unit", testMatch: "*.unit.ts" },
     { name: "checks", testMatch: "*.spec.ts" },
     // The part of `checks` that `cargo xtask check` runs: the console, the live view, and a simulation.
-    { name: "smoke", testMatch: /(console\/(navigation|security|topics)|health|tests\/produce|walkthrough)\.spec\.ts$/ },
+    {
+      name: "smoke",
+      testMatch: /(console\/(navigation|security|topics)|health|tests\/produce|walkthrough)\.spec\.ts$/,
+    },
     { name: "speed", testMatch: "*.speed.ts" },
     { name: "scale", testMatch: "*.scale.ts" },
     { name: "kafka", testMatch: "*.kafka.ts" },

@@ -80,7 +80,9 @@ def share_sessions(_node, connection, number):
 def share_groups(_node, connection, number):
     """One share group per request, with state for each partition of the topic."""
     topics = compact_array([compact_string(TOPIC) + compact_array([struct.pack(">iq", 0, 0) + b"\0"]) + b"\0"])
-    return struct.unpack_from(">5xh", connection.call(91, 0, b"\0" + compact_string(unique_name(number)) + topics + b"\0"))
+    return struct.unpack_from(
+        ">5xh", connection.call(91, 0, b"\0" + compact_string(unique_name(number)) + topics + b"\0")
+    )
 
 
 def configs(_node, connection, number):
