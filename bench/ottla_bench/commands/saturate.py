@@ -172,7 +172,7 @@ LOCK_LOADS = {
     "lock-large-batches": (brokers.Ottla, batches(1_000_000)),
     "lock-small-batches": (brokers.Ottla, batches(16 << 10)),
     "lock-single-records": (brokers.Ottla, requests("tiny", partitions=PARTITIONS, clients=16, acks=1)),
-    "lock-many-partitions": (brokers.Ottla, requests("tiny", partitions=PARTITIONS, clients=4, inflight=PARTITIONS)),
+    "lock-many-partitions": (brokers.Ottla, requests("tiny", partitions=PARTITIONS, clients=4, inflight=16, acks=1)),
     "lock-fan-out": (brokers.Ottla, requests("e2e", partitions=1, clients=100, rate=200)),
     "lock-commits": (brokers.Ottla, commits),
 }
