@@ -32,7 +32,7 @@ const SIMULATION: Step = Step::new("simulation", "100 simulated runs with inject
 
 pub(crate) const TEST: Suite = Suite { name: "test", is_long: false, steps: &[TESTS, SIMULATION] };
 
-/// The cheap steps come first. All must fit into an hour on two slow cores (ADR 0029); anything else is in [`SOAK`].
+/// The cheap steps come first. All must fit into the time limit of CI (ADR 0029); anything else is in [`SOAK`].
 pub(crate) const CHECK: Suite = Suite {
     name: "check",
     is_long: false,
