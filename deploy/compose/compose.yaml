@@ -33,6 +33,7 @@ x-settings: &settings
   OTTLA_CONSOLE_ANONYMOUS_ACCESS: write
   OTTLA_DEFAULT_REPLICATION_FACTOR: "3"
   OTTLA_MIN_INSYNC_REPLICAS: "2"
+  OTTLA_BALANCER_MODE: "on"
 
 services:
   ottla-1:
@@ -61,6 +62,20 @@ services:
       OTTLA_ADVERTISED_LISTENERS: INTERNAL://ottla-3:9092,CONTROLLER://ottla-3:9093,HOST://localhost:19093
     ports: ["127.0.0.1:19093:9094", "127.0.0.1:19083:9080", "127.0.0.1:18083:8081"]
     volumes: ["ottla-3:/var/lib/ottla"]
+
+  # `docker compose run --rm apply` makes the cluster match cluster.yaml. Further arguments go to `ottla apply`.
+  apply:
+    profiles: [tools]
+    image: ${OTTLA_IMAGE:-localhost/ottla}
+    entrypoint: [ottla, apply, /etc/ottla/apply/cluster.yaml, --bootstrap, "ottla-1:9092,ottla-2:9092,ottla-3:9092"]
+    command: []
+    depends_on:
+      ottla-1: {condition: service_healthy}
+      ottla-2: {condition: service_healthy}
+      ottla-3: {condition: service_healthy}
+    read_only: true
+    cap_drop: [ALL]
+    volumes: [".:/etc/ottla/apply:ro"]
 
 volumes:
   ottla-1:

@@ -16,8 +16,18 @@ clusterDomain: cluster.local
 config:
   default.replication.factor: 3
   min.insync.replicas: 2
+  ottla.balancer.mode: "on"
 # Sources of environment variables, for properties that are secret. Example: [{secretRef: {name: ottla-secrets}}]
 envFrom: []
+
+# Runs `ottla apply` in a Job after each installation and upgrade. See docs/apply.md.
+apply:
+  # The text of the file, as from --set-file apply.file=cluster.yaml, or its sections.
+  file: null
+  # Further arguments. Example: ["--prune=topics=billing.*", "--yes"]
+  args: []
+  # Sources of environment variables, for passwords. Example: [{secretRef: {name: ottla-users}}]
+  envFrom: []
 
 # Creates the cluster from a backup in the store that `config` names. Needs empty volumes and a new `clusterId`.
 restore:

@@ -43,9 +43,13 @@ enum Kind {
     /// Limit the rates of users, clients and IP addresses.
     #[command(alias = "quotas")]
     Quota(crate::quota::QuotaArgs),
-    /// Show the cluster's state and check its health.
+    /// Make topics, configs, schemas, users, ACLs and quotas match a file.
+    Apply(crate::contents::apply::ApplyArgs),
+    /// Print the file for `ottla apply` that describes the cluster, in YAML or JSON.
+    Export(crate::contents::export::ExportArgs),
+    /// Check and heal the cluster, and change its voters and features.
     Cluster(crate::cluster::ClusterArgs),
-    /// List and drain brokers.
+    /// List and remove brokers, and take them out of service.
     #[command(alias = "brokers")]
     Broker(crate::broker::BrokerArgs),
     /// Move and balance partitions, and elect their leaders.
@@ -84,6 +88,8 @@ impl Kind {
             Self::User(args) => Box::pin(crate::user::run(args, cx)).await,
             Self::Acl(args) => Box::pin(crate::acl::run(args, cx)).await,
             Self::Quota(args) => Box::pin(crate::quota::run(args, cx)).await,
+            Self::Apply(args) => Box::pin(crate::contents::apply::run(args, cx)).await,
+            Self::Export(args) => Box::pin(crate::contents::export::run(args, cx)).await,
             Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
             Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,
             Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,

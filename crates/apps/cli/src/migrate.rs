@@ -60,13 +60,18 @@ fn report(assessment: &Assessment) -> Report {
         ("Differences", list(Severity::Difference), "none in the settings"),
         (title, steps, "none, because every node runs Ottla"),
     ];
-    sections.into_iter().fold(Report::new("Migration", [assessment]), |report, (title, lines, if_empty)| {
-        report.text(if lines.is_empty() {
-            format!("{title}: {if_empty}")
-        } else {
-            format!("{title}:\n{}", lines.join("\n"))
-        })
-    })
+    let report =
+        sections.into_iter().fold(Report::new("Migration", [assessment]), |report, (title, lines, if_empty)| {
+            report.text(if lines.is_empty() {
+                format!("{title}: {if_empty}")
+            } else {
+                format!("{title}:\n{}", lines.join("\n"))
+            })
+        });
+    report.text(
+        "Monitoring: Ottla has no JMX, so alerts on kafka_* metrics would never fire again. Before the first step, \
+         add deploy/monitoring/kafka-names.yml to the rules of Prometheus (see docs/monitoring.md).",
+    )
 }
 
 fn describe(Finding { problem, subjects, .. }: &Finding) -> String {

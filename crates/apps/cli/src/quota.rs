@@ -286,6 +286,14 @@ fn parse_key(text: &str) -> Result<QuotaKey, String> {
     key.ok_or_else(|| "expected produce, fetch, request-percentage, mutations or connections".to_owned())
 }
 
+/// Parses the name and the value of a quota.
+pub(crate) fn parse_limit(name: &str, value: &str) -> Result<(QuotaKey, f64), String> {
+    let names = Vec::from_iter(QuotaKey::ALL.iter().map(|key| key.name())).join(", ");
+    let key = parse_key(name).map_err(|_| format!("\"{name}\" is not one of {names}"))?;
+    let value = if key.name().ends_with("_byte_rate") { parse_byte_rate(value) } else { parse_number(value) };
+    Ok((key, value.map_err(|why| format!("{name} is invalid: {why}"))?))
+}
+
 fn parse_byte_rate(text: &str) -> Result<f64, String> {
     positive(parse_bytes(text.strip_suffix("/s").unwrap_or(text))? as f64)
 }

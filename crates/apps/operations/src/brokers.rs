@@ -1,6 +1,7 @@
 //! The brokers of a cluster and their load.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
@@ -8,10 +9,10 @@ use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::reassign::{BalancerStatus, disk_of};
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
-/// Free space that is enough on any volume. Other programs often fill most of a large one, as on a workstation.
-const AMPLE_BYTES: u64 = 10 << 30;
+const RESTRICTIONS_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A broker that is registered or has replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -24,6 +25,8 @@ pub struct BrokerSummary {
     pub rack: Option<String>,
     /// Whether the broker is up.
     pub state: BrokerState,
+    /// Why it gets no new replicas or leaderships, if that is known.
+    pub restriction: Option<Restriction>,
     /// The number of its replicas.
     pub replicas: usize,
     /// The number of partitions that it leads.
@@ -50,6 +53,32 @@ pub enum BrokerState {
     /// The cluster does not consider it live.
     #[default]
     Down,
+}
+
+/// How an operator has taken a broker out of service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Restriction {
+    /// All its log directories are closed to new replicas, as after a drain.
+    Cordoned,
+    /// It leads a partition only if no other broker can.
+    Maintenance,
+    /// Its removal has begun.
+    Removing,
+}
+
+/// Adds the restrictions that only the controller knows, unless it does not respond.
+pub async fn add_restrictions(brokers: &mut [BrokerSummary], forwarder: &Admin) {
+    // The list of brokers is needed most while there is no controller.
+    let forwarder = forwarder.limited_to(RESTRICTIONS_TIMEOUT);
+    let Ok(Some(status)) = BalancerStatus::read(&forwarder).await else { return };
+    for broker in brokers {
+        if status.decommissioning.contains(&broker.id) {
+            broker.restriction = Some(Restriction::Removing);
+        } else if status.maintenance.contains(&broker.id) {
+            broker.restriction = Some(Restriction::Maintenance);
+        }
+    }
 }
 
 /// Lists the brokers, sorted by id.
@@ -96,10 +125,6 @@ fn unmeasured(admin: &Admin, metadata: &Metadata) -> Results<NodeId, Vec<LogDir>
     rejected.chain(avoided).collect()
 }
 
-fn is_nearly_full(dir: &LogDir) -> bool {
-    dir.usable_bytes.zip(dir.total_bytes).is_some_and(|(usable, total)| usable < AMPLE_BYTES.min(total / 10))
-}
-
 fn summarize(
     metadata: &Metadata,
     fenced: &[BrokerDescription],
@@ -128,8 +153,11 @@ fn summarize(
                 broker.size_bytes = total(dirs.iter().flat_map(|dir| dir.replica_bytes.values().copied().map(Some)));
                 broker.free_bytes = dirs.iter().filter_map(|dir| dir.usable_bytes).min();
                 broker.offline_log_dirs = dirs.iter().filter(|it| !it.is_online).map(|it| it.path.clone()).collect();
-                let nearly_full = dirs.iter().filter(|it| is_nearly_full(it));
+                let nearly_full = dirs.iter().filter(|it| disk_of(it).is_nearly_full());
                 broker.nearly_full_log_dirs = nearly_full.map(|it| it.path.clone()).collect();
+                let is_closed =
+                    dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online);
+                broker.restriction = is_closed.then_some(Restriction::Cordoned);
                 BrokerState::Up
             }
             // A rejection is still a response, so the broker is up.

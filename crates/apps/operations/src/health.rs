@@ -4,16 +4,18 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use futures_util::future::{join, join_all, join3};
-use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Quorum, Reassignment};
+use ottla_client::admin::{Metadata, PartitionDescription, Quorum, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::brokers::{self, BrokerState, BrokerSummary};
 use crate::elections::can_elect_preferred;
+use crate::healing::Recommendation;
 use crate::problems::{self, KINDS, Kind, Problem, Problems, UNKNOWN};
 use crate::quorum::{QuorumStatus, Role};
-use crate::topics::replication;
+use crate::reassign::{BalancerMode, BalancerStatus, read_moves};
+use crate::topics::{min_insync_replicas, replication};
 use crate::{DETAIL_TIMEOUT, Listing};
 
 /// The result of one check.
@@ -37,7 +39,7 @@ pub struct Check {
 pub enum Status {
     /// Nothing was found.
     Ok,
-    /// Worth knowing, but no threat to availability or durability.
+    /// Worth knowing, but nothing has failed.
     Notice,
     /// Clients are served, but the cluster tolerates fewer failures than it should.
     Degraded,
@@ -55,7 +57,7 @@ struct Snapshot {
     running_fenced: Vec<i32>,
     quorum: Result<Quorum>,
     reassignments: BTreeMap<TopicPartition, Reassignment>,
-    /// The `min.insync.replicas` of the topics that have a replica out of sync.
+    /// The `min.insync.replicas` of the topics that have two replicas, or one that is out of sync.
     min_isr: BTreeMap<String, usize>,
 }
 
@@ -79,18 +81,19 @@ pub async fn check_with(
     brokers: Listing<BrokerSummary>,
 ) -> Listing<Check> {
     let admin = admin.limited_to(DETAIL_TIMEOUT);
-    let lagging =
-        metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
-    let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
+    // With three replicas and the usual minimum of two, only a topic that lags needs its config.
+    let is_at_risk = |it: &PartitionDescription| it.isr.len() < it.replicas.len() || it.replicas.len() == 2;
+    let at_risk = metadata.topics.iter().filter(|topic| topic.partitions.iter().any(is_at_risk));
+    let at_risk = Vec::from_iter(at_risk.map(|topic| &*topic.name));
     let Listing { items: brokers, mut warnings } = brokers;
     let responding = brokers.iter().filter(|it| it.state == BrokerState::Up).map(|it| NodeId::new(it.id));
     let fenced = problems_of_fenced(&admin, &metadata, &brokers);
     let (configs, mut problems, fenced) =
-        join3(admin.describe_configs(lagging), problems::read(&admin, responding), fenced).await;
+        join3(min_insync_replicas(&admin, at_risk.into_iter()), problems::read(&admin, responding), fenced).await;
     let running_fenced = fenced.keys().copied().collect();
     problems.items.extend(fenced.into_values().flatten());
     problems.items.sort_by_key(|it| it.broker);
-    let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
+    let (quorum, reassignments) = join(forwarder.describe_quorum(), read_moves(forwarder)).await;
     let reassignments_error = if quorum.is_ok() { reassignments.as_ref().err() } else { None };
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
@@ -100,14 +103,51 @@ pub async fn check_with(
     let errors = errors.into_iter().filter_map(|(what, error)| Some((what, error?)));
     let errors = errors.filter(|(_, error)| error.code() != Some(ErrorCode::UnsupportedVersion));
     warnings.extend(errors.map(|(what, error)| format!("cannot check {what}: {error}")));
-    let min_isr = configs.into_iter().filter_map(|(resource, entries)| {
-        let ConfigResource::Topic(name) = resource else { return None };
-        Some((name, entries.ok()?.into_iter().find(|it| it.name == "min.insync.replicas")?.value?.parse().ok()?))
-    });
-    let reassignments = reassignments.unwrap_or_default();
-    let min_isr = min_isr.collect();
+    let min_isr = configs.into_iter().filter_map(|(topic, value)| Some((topic, value.ok()?))).collect();
+    let (reassignments, balancer) = reassignments.unwrap_or_default();
+    let mut healing = Vec::new();
+    if let Some(status) = balancer {
+        healing.extend(check_restrictions(&status));
+        if status.mode != BalancerMode::Off && brokers.len() > 1 {
+            let recommendation = Box::pin(Recommendation::plan(&admin, &metadata, &reassignments, status)).await;
+            healing.extend(check_healing(&recommendation));
+        }
+    }
     let snapshot = Snapshot { metadata, brokers, problems, running_fenced, quorum, reassignments, min_isr };
-    Listing { items: snapshot.evaluate(), warnings }
+    Listing { items: [snapshot.evaluate(), healing].concat(), warnings }
+}
+
+/// Reminds of the operations that have begun, but not ended.
+fn check_restrictions(status: &BalancerStatus) -> impl Iterator<Item = Check> + use<> {
+    let names = |ids: &[i32]| Vec::from_iter(ids.iter().map(|id| format!("broker {id}")));
+    let checks = [
+        Check::new("maintenance", Status::Notice, "in maintenance", names(&status.maintenance)).advise(
+            "End it with `ottla broker maintenance ID --end`. Until then, self-healing does not replace the broker.",
+        ),
+        Check::new("removals", Status::Notice, "being removed", names(&status.decommissioning))
+            .advise("Finish the removal with `ottla broker remove ID`, or add --cancel."),
+    ];
+    checks.into_iter().filter(|it| it.status != Status::Ok)
+}
+
+fn check_healing(recommendation: &Recommendation) -> impl Iterator<Item = Check> + use<> {
+    let Recommendation { mode, pause, obstacles, .. } = recommendation;
+    let is_on = *mode == BalancerMode::On;
+    let plan = if is_on {
+        Check::new("healing", Status::Notice, "planned", recommendation.summary())
+            .advise("The controller applies the plan. `ottla cluster heal --dry-run` shows it.")
+    } else {
+        Check::new("healing", Status::Notice, "recommended", recommendation.summary())
+            .advise("Review and apply the plan with `ottla cluster heal`.")
+    };
+    let checks = [
+        plan,
+        Check::new("healing_blocked", Status::Notice, "cannot be healed", obstacles)
+            .advise("Start the broker, or add one with enough disk space."),
+        Check::new("healing_paused", Status::Notice, "self-healing waits", pause.iter().filter(|_| is_on))
+            .advise("It continues by itself once the cause is gone."),
+    ];
+    checks.into_iter().filter(|it| it.status != Status::Ok)
 }
 
 /// Returns the problems of each fenced broker that is still running.
@@ -157,7 +197,7 @@ impl Snapshot {
         let down = if is_missed { Status::Degraded } else { Status::Notice };
         let mut checks = vec![
             Check::new("brokers", down, "down", in_state(BrokerState::Down))
-                .advise("Start the broker. If it will not return, move its replicas with `ottla broker drain`."),
+                .advise("Start the broker. If it will not return, remove it with `ottla broker remove`."),
             Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable)).advise(
                 "Check the broker's host and process, and read its log. If it is running, `ottla doctor` checks \
                  its advertised address.",
@@ -170,8 +210,24 @@ impl Snapshot {
         checks.extend(self.check_quorum());
         checks.extend(self.check_controller_disks());
         checks.extend(self.check_partitions());
+        checks.extend(self.check_redundancy());
+        checks.extend(self.check_voter_count());
         checks.extend(self.check_problems());
         checks
+    }
+
+    /// Names the topics that one node's failure would interrupt. A single broker cannot do better.
+    fn check_redundancy(&self) -> Option<Check> {
+        let topics = self.metadata.topics.iter().filter(|topic| {
+            let needed = self.min_isr.get(&*topic.name).copied().unwrap_or(1);
+            self.brokers.len() > 1 && topic.partitions.iter().any(|it| it.replicas.len() <= needed)
+        });
+        let check =
+            Check::new("redundancy", Status::Notice, "would not survive the loss of a node", topics.map(|it| &it.name))
+                .advise(
+                    "Give them three replicas with `ottla partition replicate`, and set default.replication.factor=3.",
+                );
+        (check.status != Status::Ok).then_some(check)
     }
 
     fn check_heartbeats(&self) -> Option<Check> {
@@ -210,6 +266,15 @@ impl Snapshot {
             }
             Err(_) => None,
         }
+    }
+
+    /// Finds a quorum that needs every voter, although the cluster has enough nodes for three.
+    fn check_voter_count(&self) -> Option<Check> {
+        let voters = &self.quorum.as_ref().ok()?.voters;
+        let names = voters.iter().map(|it| format!("voter {}", it.id));
+        let check = Check::new("voters", Status::Notice, "the quorum cannot do without it", names)
+            .advise("Three voters survive the loss of one. Start a node with --controller-port and --join.");
+        (check.status != Status::Ok && voters.len() < 3 && self.brokers.len() >= 3).then_some(check)
     }
 
     /// Names the voters whose disks hang, except for those that report it themselves because they are brokers too.
@@ -375,6 +440,16 @@ mod tests {
         let check = last_check(vec![damage(2, false), damage(1, true)]);
         assert_eq!((check.status, &*check.subjects[0]), (Status::Failing, "t-0 on broker 1 (offsets 4 to 9)"));
         assert_eq!(last_check(vec![Problem { kind: "new".into(), ..damage(2, false) }]).check, "other_problems");
+    }
+
+    #[test]
+    fn topics_that_need_every_replica_are_listed_if_there_are_several_brokers() {
+        let cluster = |brokers, replicas: &[i32]| {
+            let broker = BrokerSummary { state: BrokerState::Up, ..Default::default() };
+            findings(&Snapshot { brokers: vec![broker; brokers], ..snapshot(1, replicas, replicas) })
+        };
+        assert_eq!([cluster(3, &[1]), cluster(3, &[1, 2])], [["redundancy"]; 2]);
+        assert!(cluster(3, &[1, 2, 3]).is_empty() && cluster(1, &[1]).is_empty());
     }
 
     #[test]

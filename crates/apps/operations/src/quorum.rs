@@ -90,6 +90,11 @@ fn is_superseded(observer: &QuorumReplica, quorum: &Quorum) -> bool {
 }
 
 impl ReplicaStatus {
+    /// Returns whether the replica has missed its fetches, as it does right after it has stopped.
+    pub(crate) fn is_silent(&self) -> bool {
+        self.last_fetch_ms_ago.is_none_or(|ms| ms > FETCH_TIMEOUT_MS.unsigned_abs())
+    }
+
     /// Returns whether the replica last caught up with the leader more than 10 s ago, or has never fetched from this
     /// leader.
     #[must_use]

@@ -295,3 +295,24 @@ pub(crate) fn partition_sizes(log_dirs: &Result<Results<NodeId, Vec<LogDir>>>) -
     }
     sizes
 }
+
+/// Returns the `min.insync.replicas` of each topic. A topic that has just been deleted is left out.
+pub(crate) async fn min_insync_replicas<'a>(
+    admin: &Admin,
+    topics: impl Iterator<Item = &'a str>,
+) -> BTreeMap<String, Result<usize>> {
+    let names = ["min.insync.replicas".to_owned()];
+    let topics = BTreeSet::from_iter(topics).into_iter().map(|it| ConfigResource::Topic(it.to_owned()));
+    let mut values = BTreeMap::new();
+    for (resource, entries) in admin.describe_named_configs(Vec::from_iter(topics), &names).await {
+        let ConfigResource::Topic(topic) = resource else { continue };
+        match entries {
+            Ok(entries) => {
+                values.extend(entries.first().and_then(|it| Some((topic, Ok(it.value.as_ref()?.parse().ok()?)))))
+            }
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {}
+            Err(error) => _ = values.insert(topic, Err(error)),
+        }
+    }
+    values
+}

@@ -93,10 +93,13 @@ pub(crate) async fn run(
                         let (contents, own) = test.as_ref().expect("only test mode has a fault API");
                         execute_call(command, outcome, &mut cluster, contents, own).await;
                     }
-                    (id, error) = cluster.failed() => {
-                        tracing::error!("Node {id} failed: {error}");
-                        drop(cluster.take(id));
-                    }
+                    (id, outcome) = cluster.next_end() => match outcome {
+                        Ok(()) => execute_line(&format!("stop {id}"), &mut cluster).await,
+                        Err(error) => {
+                            tracing::error!("Node {id} failed: {error}");
+                            drop(cluster.take(id));
+                        }
+                    },
                 }
             }
         };

@@ -61,8 +61,10 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.take("controller.quorum.voters");
         let roles = if args.controller_port.is_some() { "broker,controller" } else { "broker" };
         sources.put("process.roles", roles, Origin::Flag("--join"));
-        // A controller started with --join should become a voter.
-        sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
+        // A controller started with --join becomes a voter, unless it is meant to be a spare.
+        if sources.get("controller.quorum.auto.join.enable").is_none() {
+            sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
+        }
         sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
     }
     if args.no_registry {

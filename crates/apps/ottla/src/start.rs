@@ -240,15 +240,15 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     explorer::announce(&console, addresses);
     Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo).print();
     let demo = args.demo.then(|| Demo::start(&[addresses], admin));
-    let signal = match early {
-        Some(signal) => signal,
+    let cause = match early {
+        Some(signal) => format!("Received {signal}"),
         None => tokio::select! {
-            error = node.failed() => return Err(error.into()),
-            signal = signals.next() => signal,
+            ended = node.ended() => ended.map(|()| "The node has been removed from the cluster".to_owned())?,
+            signal = signals.next() => format!("Received {signal}"),
         },
     };
     drop(demo);
-    tracing::info!("Received {signal}; shutting down");
+    tracing::info!("{cause}; shutting down");
     let slow_shutdown_notice = async {
         tokio::time::sleep(SLOW_SHUTDOWN_THRESHOLD).await;
         tracing::info!(

@@ -34,7 +34,7 @@ pub(crate) struct StartArgs {
     /// API. Prints the addresses as one line of JSON when it is ready, and exits when the parent process does.
     #[arg(long, env = "OTTLA_TEST_MODE", value_parser = BoolishValueParser::new())]
     pub(crate) test: bool,
-    /// With --test, first create the topics, schemas and records in this JSON file. KAFKA_CREATE_TOPICS adds topics.
+    /// With --test, first apply this YAML or JSON file, as `ottla apply` does. KAFKA_CREATE_TOPICS adds topics.
     #[arg(long, value_name = "FILE", env = "OTTLA_TEST_INIT")]
     pub(crate) init: Option<PathBuf>,
     /// With --test, the port of the fault API [default: a free port].

@@ -7,6 +7,7 @@
 
 pub mod activity;
 pub mod api;
+pub mod balancer;
 pub mod coverage;
 mod downgrade;
 pub mod error_code;

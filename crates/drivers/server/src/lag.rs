@@ -5,6 +5,8 @@
 //! module adds the connections, the timer and a rate limit.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -20,6 +22,7 @@ use ottla_protocol::activity::{Fetching, LAG_CLIENT_ID};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
 use tokio::sync::watch;
+use tokio::task::block_in_place;
 use tokio::time::MissedTickBehavior;
 use tracing::Instrument as _;
 
@@ -34,6 +37,8 @@ const UNMONITORED_SPACING: Duration = Duration::from_millis(50);
 /// Bounds how long a broker that is frozen or lost can delay an HTTP request, because each measurement connects again.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// A measurement of more partitions would delay the requests of a network thread by milliseconds.
+const MAX_INLINE_PARTITIONS: usize = 500;
 
 /// The lag monitor of one node.
 #[derive(Debug)]
@@ -114,6 +119,7 @@ impl LagMonitor {
     async fn run(self: Arc<Self>, interval: Duration) {
         let mut ticks = tokio::time::interval(interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut partitions = 0;
         loop {
             ticks.tick().await;
             let state = self.driver.state().borrow().clone();
@@ -122,12 +128,24 @@ impl LagMonitor {
                 NodeState::Ready => {}
                 NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
             }
-            let measurement = self.measure().await;
-            let own = BTreeSet::from_iter(self.driver.monitored_groups().into_ids());
-            let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
-            *self.coordinated.lock() = Arc::new(groups);
+            let mut refresh = pin!(self.refresh());
+            partitions = if partitions < MAX_INLINE_PARTITIONS {
+                refresh.await
+            } else {
+                // Another thread serves the connections meanwhile.
+                poll_fn(|cx| block_in_place(|| refresh.as_mut().poll(cx))).await
+            };
             self.measured.send_replace(());
         }
+    }
+
+    /// Takes a periodic measurement, and returns the number of its partitions.
+    async fn refresh(&self) -> usize {
+        let measurement = self.measure().await;
+        let own = BTreeSet::from_iter(self.driver.monitored_groups().into_ids());
+        let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
+        *self.coordinated.lock() = Arc::new(groups);
+        measurement.groups.iter().map(|group| group.partitions.len()).sum()
     }
 
     async fn add_time_lag(&self, measurement: Measurement) -> Measurement {

@@ -175,7 +175,7 @@ impl BoundNode {
             let connectors = security.connectors().borrow().clone();
             config.cluster_id = Box::pin(cluster_to_join(&config, &connectors)).await?;
         }
-        let descriptors = Descriptors::from_process_limit(nodes);
+        let descriptors = Descriptors::from_process_limit(nodes, &config.memory);
         let storage = Arc::new(open_log_dirs(&config, &descriptors)?);
         storage.cluster_id().clone_into(&mut config.cluster_id);
         let scan = storage.scan()?;
@@ -316,12 +316,17 @@ impl RunningNode {
         async move { state.wait_for(|state| *state != NodeState::Starting).await.is_ok_and(|it| *it == NodeState::Ready) }
     }
 
-    /// Waits until the core hits a fatal error, and returns that error.
-    pub async fn failed(&self) -> NodeError {
+    /// Waits until the node ends by itself. It does so without an error if it has been removed from the cluster, and
+    /// [`Self::stop`] then closes its logs.
+    ///
+    /// # Errors
+    /// The core has hit a fatal error.
+    pub async fn ended(&self) -> Result<(), NodeError> {
         let mut state = self.state.clone();
-        match state.wait_for(|state| matches!(state, NodeState::Failed(_))).await.as_deref() {
-            Ok(NodeState::Failed(reason)) => NodeError::Failed(reason.clone()),
-            Ok(_) | Err(_) => driver_gone(),
+        match state.wait_for(|state| matches!(state, NodeState::Failed(_) | NodeState::Stopped(_))).await.as_deref() {
+            Ok(NodeState::Failed(reason)) => Err(NodeError::Failed(reason.clone())),
+            Ok(_) => Ok(()),
+            Err(_) => Err(driver_gone()),
         }
     }
 

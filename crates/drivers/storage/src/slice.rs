@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::records::{Payload, Records};
 
+use crate::open_files::SharedHandle;
 use crate::{DiskFile, OpenFiles};
 
 /// Whole record batches in a file. The handle keeps them readable even if the file is deleted.
@@ -33,11 +34,11 @@ impl FileSlice {
 
     /// Converts the slice into records: a file range if the file supports `sendfile` and the open file limit allows
     /// keeping it open, otherwise a copy in memory.
-    pub(crate) fn into_records(self, open_files: &OpenFiles) -> io::Result<Records> {
+    pub(crate) fn into_records(self, open_files: &OpenFiles, handle: &SharedHandle) -> io::Result<Records> {
         if self.len_bytes == 0 {
             Ok(Records::EMPTY)
         } else if self.file.descriptor(0..0).is_some()
-            && let Some(file) = open_files.retain(&self.file)
+            && let Some(file) = open_files.retain_shared(&self.file, handle)
         {
             Ok(Records::External(Arc::new(Self { file, ..self })))
         } else {

@@ -21,6 +21,33 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
+{{- define "ottla.podSecurityContext" -}}
+runAsNonRoot: true
+runAsUser: 65532
+runAsGroup: 65532
+fsGroup: 65532
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{- define "ottla.securityContext" -}}
+allowPrivilegeEscalation: false
+readOnlyRootFilesystem: true
+capabilities: {drop: [ALL]}
+{{- end }}
+
+{{- define "ottla.tlsVolume" -}}
+{{- with .Values.tls }}{{ if .secretName -}}
+- name: tls
+  secret:
+    secretName: {{ .secretName | quote }}
+    defaultMode: 288 # 0440
+    items:
+      - {key: {{ .keystoreKey | quote }}, path: keystore.pem}
+      - {key: {{ .truststoreKey | quote }}, path: truststore.pem}
+{{- end }}{{ end }}
+{{- end }}
+
 {{/* What the containers of the node and of the restore have in common. */}}
 {{- define "ottla.container" -}}
 image: {{ required "image is required; see docs/deploying.md for how to build one" .Values.image | quote }}
@@ -31,10 +58,7 @@ env:
 envFrom: {{- toYaml . | nindent 2 }}
 {{- end }}
 resources: {{- toYaml .Values.resources | nindent 2 }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+securityContext: {{- include "ottla.securityContext" . | nindent 2 }}
 volumeMounts:
   - {name: data, mountPath: /var/lib/ottla}
   - {name: config, mountPath: /etc/ottla/config, readOnly: true}

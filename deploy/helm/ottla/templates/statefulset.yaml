@@ -29,13 +29,7 @@ spec:
       automountServiceAccountToken: false
       # Disabled, because a Service named ottla would inject OTTLA_* variables, which look like Ottla's settings.
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {{- include "ottla.podSecurityContext" . | nindent 8 }}
       {{- if .Values.restore.from }}
       initContainers:
         - name: restore
@@ -82,15 +76,7 @@ spec:
       volumes:
         - name: config
           configMap: {name: {{ include "ottla.name" . }}}
-        {{- with .Values.tls }}{{ if .secretName }}
-        - name: tls
-          secret:
-            secretName: {{ .secretName | quote }}
-            defaultMode: 288 # 0440
-            items:
-              - {key: {{ .keystoreKey | quote }}, path: keystore.pem}
-              - {key: {{ .truststoreKey | quote }}, path: truststore.pem}
-        {{- end }}{{ end }}
+        {{- include "ottla.tlsVolume" . | nindent 8 }}
       {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "affinity" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{- toYaml . | nindent 8 }}

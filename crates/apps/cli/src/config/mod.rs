@@ -169,34 +169,35 @@ impl From<ResourceArgs> for ConfigResource {
 
 /// Returns all configs of a resource. For a topic, also requests any of `keys` that the broker's full list omits.
 async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: &[String]) -> Result<Vec<ConfigEntry>> {
-    let mut resources = vec![resource.clone()];
-    if !matches!(resource, ConfigResource::Topic(_) | ConfigResource::Group(_)) {
-        let brokers: Vec<_> = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id).collect();
-        match resource {
-            ConfigResource::Broker(id) | ConfigResource::BrokerLogger(id) if !brokers.contains(id) => {
-                let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
-                return Err(error.hint("`ottla broker list` shows the brokers"));
-            }
-            // Describing the cluster returns only the configs that are set, so take the remaining configs from a
-            // broker.
-            ConfigResource::Cluster => {
-                let responsive = brokers.iter().find(|id| !admin.avoided_brokers().any(|it| it == **id));
-                resources.extend(responsive.copied().map(ConfigResource::Broker));
-            }
-            ConfigResource::Broker(_)
-            | ConfigResource::BrokerLogger(_)
-            | ConfigResource::Topic(_)
-            | ConfigResource::Group(_) => {}
+    if let ConfigResource::Broker(id) | ConfigResource::BrokerLogger(id) = resource
+        && admin.describe_cluster().await?.brokers.iter().all(|it| it.id != *id)
+    {
+        let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
+        return Err(error.hint("`ottla broker list` shows the brokers"));
+    }
+    match (read_entries(admin, resource, keys).await, resource) {
+        (Ok(entries), _) => Ok(entries),
+        (Err(error), ConfigResource::Topic(name)) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
+            Err(cx.topic_not_found(name).await)
         }
+        (Err(error), _) => Err(Error::from(error).context(format!("cannot read the configs of {resource}"))),
+    }
+}
+
+/// Returns all configs of a resource, sorted by name. They include the `keys` that are described only on request.
+pub(crate) async fn read_entries(
+    admin: &Admin,
+    resource: &ConfigResource,
+    keys: &[String],
+) -> ottla_client::Result<Vec<ConfigEntry>> {
+    let mut resources = vec![resource.clone()];
+    // Describing the cluster returns only the configs that are set, so take the remaining configs from a broker.
+    if *resource == ConfigResource::Cluster {
+        let mut brokers = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id);
+        resources.extend(brokers.find(|id| !admin.avoided_brokers().any(|it| it == *id)).map(ConfigResource::Broker));
     }
     let mut described = admin.describe_configs(resources).await;
-    let mut entries = match (described.remove(resource).transpose(), resource) {
-        (Ok(entries), _) => entries.unwrap_or_default(),
-        (Err(error), ConfigResource::Topic(name)) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
-            return Err(cx.topic_not_found(name).await);
-        }
-        (Err(error), _) => return Err(Error::from(error).context(format!("cannot read the configs of {resource}"))),
-    };
+    let mut entries = described.remove(resource).transpose()?.unwrap_or_default();
     for entry in described.into_values().next().transpose()?.unwrap_or_default() {
         if !entries.iter().any(|it| it.name == entry.name) {
             entries.push(built_in_default(entry));
@@ -244,7 +245,7 @@ fn built_in_default(mut entry: ConfigEntry) -> ConfigEntry {
     ConfigEntry { source: ConfigSource::Default, ..entry }
 }
 
-fn find<'a>(entries: &'a [ConfigEntry], key: &str, resource: &ConfigResource) -> Result<&'a ConfigEntry> {
+pub(crate) fn find<'a>(entries: &'a [ConfigEntry], key: &str, resource: &ConfigResource) -> Result<&'a ConfigEntry> {
     let entry = entries.iter().find(|it| it.name == key);
     let error = || Error::new(Exit::NotFound, format!("{resource} has no config \"{key}\""));
     entry.ok_or_else(|| error().suggest(key, entries.iter().map(|it| &it.name)))

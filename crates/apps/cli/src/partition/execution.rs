@@ -6,6 +6,7 @@ use clap::Args;
 use ottla_client::Admin;
 use ottla_client::admin::Election;
 use ottla_operations::elections;
+use ottla_operations::reassign::throttle::delegate;
 use ottla_operations::reassign::{Move, Plan, Progress};
 
 use super::throttle::{self, REMOVE_HINT, format_rate, parse_rate};
@@ -31,14 +32,17 @@ pub(crate) struct Execution {
     /// By default, the command waits for as long as the moves take. --timeout limits each request, not that wait.
     #[arg(long)]
     no_wait: bool,
-    /// Limit the copying to this many bytes per second for each broker, such as 50MiB [default: no limit].
+    /// Limit the copying to this many bytes per second for each broker, such as 50MiB.
     ///
     /// The limit must exceed the rate at which the moving partitions are written, or the moves never finish. The
     /// command removes the throttle when they do. `ottla partition throttle` changes it in the meantime.
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
     throttle: Option<u64>,
+    /// The controller's throttle, which applies without `--throttle`.
+    #[arg(skip)]
+    default_throttle: Option<u64>,
     #[command(flatten)]
-    confirm: Confirm,
+    pub(crate) confirm: Confirm,
 }
 
 impl Execution {
@@ -46,19 +50,42 @@ impl Execution {
         self.confirm.dry_run.is_set()
     }
 
-    /// Shows and executes `plan`. `if_empty` is the message to print if the plan has no moves.
+    /// Returns whether [`Self::execute`] waits for the moves.
+    pub(crate) const fn waits(self) -> bool {
+        !self.no_wait
+    }
+
+    /// Lets the controller throttle the moves to its own rate, unless `--throttle` was given.
+    pub(crate) const fn throttled_by_default(self, bytes_per_second: Option<u64>) -> Self {
+        Self { default_throttle: bytes_per_second, ..self }
+    }
+
+    /// Shows `plan`, asks for confirmation and executes it. `if_empty` is the message to print if the plan has no moves.
     pub(crate) async fn run(self, cx: &Context, plan: &Plan, if_empty: &str) -> Result<()> {
-        let mut plan = plan.clone();
-        plan.moves.iter_mut().for_each(|it| it.set_throttle(self.throttle));
-        let report = Report::new("ReassignmentPlan", [&plan]).table(moves_table(&plan.moves));
+        let report = self.report(cx, plan).await?;
         if plan.moves.is_empty() {
             return cx.print(&report.text(if_empty));
         }
-        let report = report.table(loads_table(&plan)).text(summary(&plan, self.throttle));
-        cx.print(&report.with_warnings(warnings(cx, &plan).await?))?;
-        if !self.confirm.ask(cx, format!("Reassign {}?", plural(plan.moves.len(), "partition")))? {
-            return Ok(());
+        cx.print(&report)?;
+        if self.confirm.ask(cx, format!("Reassign {}?", plural(plan.moves.len(), "partition")))? {
+            self.execute(cx, plan).await?;
         }
+        Ok(())
+    }
+
+    pub(crate) async fn report(self, cx: &Context, plan: &Plan) -> Result<Report> {
+        let rate = self.throttle.or(self.default_throttle);
+        let plan = throttled(plan, rate);
+        let report = Report::new("ReassignmentPlan", [&plan]).table(moves_table(&plan.moves));
+        if plan.moves.is_empty() {
+            return Ok(report);
+        }
+        Ok(report.table(loads_table(&plan)).text(summary(&plan, rate)).with_warnings(warnings(cx, &plan).await?))
+    }
+
+    /// Starts the moves and, without `--no-wait`, follows them and elects their leaders.
+    pub(crate) async fn execute(self, cx: &Context, plan: &Plan) -> Result<()> {
+        let plan = throttled(plan, self.throttle);
         self.start(cx, &plan).await?;
         if self.no_wait {
             cx.note(format!("Started {}; {FOLLOW_HINT}.", plural(plan.moves.len(), "move")));
@@ -73,7 +100,15 @@ impl Execution {
         if let Some(bytes_per_second) = self.throttle {
             throttle::set(cx, &plan.moves, bytes_per_second).await?;
         }
-        let Err(error) = all_succeeded("move", "partition", plan.start(&cx.admin().await?).await) else {
+        let admin = cx.admin().await?;
+        let results = plan.start(&admin).await;
+        if self.throttle.is_none()
+            && self.default_throttle.is_some()
+            && let Err(error) = delegate(&admin, &plan.accepted(&results)).await
+        {
+            cx.warn(format!("the moves are not throttled: {error}"));
+        }
+        let Err(error) = all_succeeded("move", "partition", results) else {
             return Ok(());
         };
         if self.throttle.is_some() {
@@ -87,22 +122,31 @@ impl Execution {
     }
 }
 
+fn throttled(plan: &Plan, bytes_per_second: Option<u64>) -> Plan {
+    let mut plan = plan.clone();
+    plan.moves.iter_mut().for_each(|it| it.set_throttle(bytes_per_second));
+    plan
+}
+
 pub(super) fn moves_table(moves: &[Move]) -> Table {
     let rows = moves.iter().map(|it| {
         let copied = if it.copies_data() { it.size_bytes.map(Cell::bytes) } else { None };
         let rate = it.throttle_bytes_per_second.map(Cell::bytes);
-        [(*it.topic).into(), it.partition.into(), Cell::list(&it.from), Cell::list(&it.to), copied.into(), rate.into()]
+        let [from, to] = [&it.from, &it.to].map(Cell::list);
+        [(*it.topic).into(), it.partition.into(), from, to, copied.into(), rate.into(), it.reason.as_ref().into()]
     });
-    Table::new(["TOPIC", "PARTITION", "FROM", "TO", "SIZE", "THROTTLE/S"], rows)
+    Table::new(["TOPIC", "PARTITION", "FROM", "TO", "SIZE", "THROTTLE/S", "REASON"], rows)
 }
 
 fn loads_table(plan: &Plan) -> Table {
     let change =
-        |before, after| Cell::from(if before == after { format!("{after}") } else { format!("{before} -> {after}") });
+        |[before, after]: [String; 2]| Cell::from(if before == after { after } else { format!("{before} -> {after}") });
     let loads = plan.brokers.iter().map(|it| {
-        [it.broker.into(), change(it.replicas_before, it.replicas_after), change(it.leaders_before, it.leaders_after)]
+        let replicas = change([it.replicas_before, it.replicas_after].map(|count| count.to_string()));
+        let leaders = change([it.leaders_before, it.leaders_after].map(|count| count.to_string()));
+        [it.broker.into(), replicas, leaders, change([it.bytes_before, it.bytes_after].map(format_bytes))]
     });
-    Table::new(["BROKER", "REPLICAS", "LEADERS"], loads)
+    Table::new(["BROKER", "REPLICAS", "LEADERS", "SIZE"], loads)
 }
 
 async fn warnings(cx: &Context, plan: &Plan) -> Result<Vec<String>> {
@@ -124,7 +168,7 @@ fn note_remaining_throttle(cx: &Context, moves: &[Move]) {
 
 /// Waits until the moves have ended, and removes their throttles. If polling fails or is interrupted, the moves
 /// continue and stay throttled.
-pub(super) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
+pub(crate) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
     let admin = cx.admin().await?;
     let interrupt = cx.catch_interrupt("the moves continue");
     let started = Instant::now();

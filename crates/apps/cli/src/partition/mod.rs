@@ -10,11 +10,12 @@ use clap::{Args, Subcommand};
 use ottla_client::TopicPartition;
 use ottla_operations::reassign::{Layout, Move, Plan, PlanError};
 
-pub(crate) use self::execution::Execution;
-use self::execution::{follow, moves_table};
+use self::execution::moves_table;
+pub(crate) use self::execution::{Execution, follow};
+pub(crate) use self::throttle::parse_rate;
 use crate::confirm::Confirm;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, Result};
 use crate::help::examples;
 use crate::outcome::all_succeeded;
 use crate::output::{Report, shell_word};
@@ -34,10 +35,12 @@ pub(crate) struct PartitionArgs {
 enum Command {
     /// Move partitions to other brokers, or change their replication factor.
     Move(MoveArgs),
-    /// Even out the replicas and leaders of the brokers.
+    /// Add replicas to the partitions that have too few.
+    Replicate(ReplicateArgs),
+    /// Even out the data and the leaders of the brokers.
     ///
-    /// The plan spreads each partition over the racks, and copies as few replicas as it can. It balances the number of
-    /// replicas, not their size or traffic.
+    /// The plan spreads each partition over the racks. It evens out the bytes of large partitions to within a tenth, and
+    /// the number of small ones. Where it has a choice, it also evens out the write rates.
     Balance(BalanceArgs),
     /// Hand leadership back to the preferred replicas, or force an election in offline partitions.
     Elect(elect::ElectArgs),
@@ -84,6 +87,19 @@ struct BalanceArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla partition replicate --topic orders --dry-run"]))]
+struct ReplicateArgs {
+    /// Add replicas only to this topic; may be repeated [default: all topics].
+    #[arg(short, long = "topic", value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// The number of replicas that each partition should have at least.
+    #[arg(short, long, value_name = "N", default_value_t = 3)]
+    replication_factor: u16,
+    #[command(flatten)]
+    execution: Execution,
+}
+
+#[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla partition status", "ottla partition status --wait"]))]
 struct StatusArgs {
     /// Show their progress until they are complete, even if that takes longer than --timeout. Then remove their
@@ -118,6 +134,11 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
                 cx.note_undo(&command);
             }
             Ok(())
+        }
+        Command::Replicate(args) => {
+            let layout = read_layout(cx, partitions_of(cx, &args.topics).await?).await?;
+            let plan = layout.plan_replication(args.replication_factor.into())?;
+            args.execution.run(cx, &plan, "The partitions already have enough replicas.").await
         }
         Command::Balance(args) => {
             let plan = read_layout(cx, partitions_of(cx, &args.topics).await?).await?.plan_balance()?;
@@ -200,19 +221,8 @@ pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartit
 }
 
 impl From<PlanError> for Error {
-    #[allow(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
     fn from(error: PlanError) -> Self {
-        let message = error.to_string();
-        match error {
-            PlanError::UnknownBroker(_) => {
-                Self::new(Exit::NotFound, message).hint("`ottla broker list` shows the brokers")
-            }
-            PlanError::BrokerDown(id) => Self::new(Exit::Conflict, message)
-                .hint(format!("start it, or move its replicas away with `ottla broker drain {id}`")),
-            PlanError::TooFewBrokers { .. } => Self::new(Exit::Conflict, message)
-                .hint("add a broker first, or lower the replication factor with `ottla partition move`"),
-            _ => Self::usage(message),
-        }
+        ottla_operations::failure::Error::from(error).into()
     }
 }
 

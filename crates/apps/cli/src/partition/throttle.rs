@@ -90,7 +90,7 @@ fn note_removed(cx: &Context, count: usize) {
 }
 
 /// Parses `50MiB` or `50MiB/s` into bytes per second.
-pub(super) fn parse_rate(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_rate(text: &str) -> Result<u64, String> {
     let rate = parse_bytes(text.strip_suffix("/s").unwrap_or(text)).ok();
     rate.filter(|rate| (1..i64::MAX.unsigned_abs()).contains(rate))
         .ok_or_else(|| "expected a positive number of bytes per second, such as 50MiB".to_owned())

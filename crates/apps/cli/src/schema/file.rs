@@ -66,7 +66,7 @@ fn read_bounded(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn parse_format(text: &str) -> Result<Format, String> {
+pub(crate) fn parse_format(text: &str) -> Result<Format, String> {
     Format::from_name(text).ok_or_else(|| "expected avro, protobuf or json".to_owned())
 }
 

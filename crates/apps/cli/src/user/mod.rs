@@ -9,6 +9,7 @@ use ottla_client::admin::ScramUser;
 use serde::Serialize;
 
 use self::password::PasswordArgs;
+pub(crate) use self::password::from_line as password_from_line;
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};

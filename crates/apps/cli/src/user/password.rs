@@ -77,7 +77,7 @@ impl Drop for HiddenInput {
 }
 
 /// Removes the line break. Spaces are part of the password.
-fn from_line(text: &str) -> Result<String> {
+pub(crate) fn from_line(text: &str) -> Result<String> {
     match text.lines().collect::<Vec<_>>()[..] {
         [] | [""] => Err(Error::usage("the password is empty")),
         [password] => Ok(password.to_owned()),

@@ -1,5 +1,6 @@
 //! Brokers, the metadata quorum and reassignments.
 
+use ottla_access::acl::Operation;
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::quorum::QuorumStatus;
 use ottla_operations::reassign::{Move, Progress};
@@ -24,7 +25,11 @@ pub(super) fn routes(routes: &mut Routes) {
 }
 
 async fn list(user: User, _: NoQuery) -> Result<List<BrokerSummary>> {
-    Ok(brokers::list(user.admin(), &user.admin().metadata().await?).await.into())
+    let mut brokers = brokers::list(user.admin(), &user.admin().metadata().await?).await;
+    if user.may_on_cluster(Operation::Describe) {
+        brokers::add_restrictions(&mut brokers.items, user.forwarder()).await;
+    }
+    Ok(brokers.into())
 }
 
 async fn quorum(user: User, _: NoQuery) -> Result<QuorumStatus> {

@@ -9,6 +9,7 @@ mod command;
 mod delegation;
 mod error;
 mod json;
+mod nodes;
 mod openapi;
 mod policy;
 mod routes;
@@ -103,6 +104,7 @@ fn routes() -> Routes {
     groups::routes(&mut routes);
     brokers::routes(&mut routes);
     partitions::routes(&mut routes);
+    nodes::routes(&mut routes);
     trim::routes(&mut routes);
     transactions::routes(&mut routes);
     schemas::routes(&mut routes);

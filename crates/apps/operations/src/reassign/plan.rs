@@ -1,40 +1,19 @@
-//! The input and the output of the planners.
+//! A plan of moves, as commands show it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client::TopicPartition;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The brokers of a cluster, and where its replicas are.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Layout {
-    /// The live brokers and their racks. Brokers without a rack count as one rack.
-    pub brokers: BTreeMap<i32, Option<String>>,
-    /// The brokers whose log directories are all cordoned. Balancing and draining give them no replicas.
-    pub cordoned: BTreeSet<i32>,
-    /// The partitions that a plan may move.
-    pub partitions: Vec<Placement>,
-}
-
-/// Where the replicas of a partition are.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Placement {
-    /// The partition.
-    pub partition: TopicPartition,
-    /// The brokers that have a replica. The first is the preferred leader.
-    pub replicas: Vec<i32>,
-    /// The size of the largest replica, if a broker reported one.
-    pub size_bytes: Option<u64>,
-}
+use crate::failure::{Error, Failure, Rejection};
 
 /// A set of reassignments, and their effect on the brokers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Plan {
     /// The partitions whose replicas change.
     pub moves: Vec<Move>,
-    /// The load of each broker, counting only the partitions of the [`Layout`].
+    /// The load of each broker, counting only the partitions of the [`Layout`](super::Layout).
     pub brokers: Vec<BrokerLoad>,
 }
 
@@ -51,6 +30,8 @@ pub struct Move {
     pub to: Vec<i32>,
     /// The size of one replica, if known.
     pub size_bytes: Option<u64>,
+    /// Why the planner moves the partition, or that self-healing has started the move.
+    pub reason: Option<String>,
     /// The rate of the move's throttle, if it is known to have one. All throttled moves on a broker share its rate.
     pub throttle_bytes_per_second: Option<u64>,
 }
@@ -68,6 +49,10 @@ pub struct BrokerLoad {
     pub leaders_before: usize,
     /// The number of partitions that have this broker as their preferred leader afterwards.
     pub leaders_after: usize,
+    /// The size of its replicas now, as far as it is known.
+    pub bytes_before: u64,
+    /// The size of its replicas afterwards.
+    pub bytes_after: u64,
 }
 
 /// The reason that no plan exists.
@@ -83,6 +68,9 @@ pub enum PlanError {
     /// The requested replicas are empty, or name a broker twice.
     #[error("a partition needs at least one replica, and each replica needs its own broker")]
     InvalidReplicas,
+    /// Every broker that could take a replica would be left nearly full.
+    #[error("no other broker has enough disk space for {0}")]
+    NoSpace(TopicPartition),
     /// Too few brokers would be left for a partition's replicas.
     #[error(
         "{partition} has replication factor {replication_factor}, but the remaining brokers can hold only {brokers}"
@@ -97,54 +85,19 @@ pub enum PlanError {
     },
 }
 
-impl Layout {
-    /// Plans to put every partition on `replicas`, which may change the replication factor.
-    ///
-    /// # Errors
-    /// Fails if `replicas` is empty, has duplicates, or would add a replica to a broker that is not live.
-    pub fn plan_move(&self, replicas: &[i32]) -> Result<Plan, PlanError> {
-        if replicas.is_empty() || BTreeSet::from_iter(replicas).len() < replicas.len() {
-            return Err(PlanError::InvalidReplicas);
-        }
-        for broker in replicas.iter().filter(|broker| !self.brokers.contains_key(broker)) {
-            match self.partitions.iter().filter(|it| it.replicas.contains(broker)).count() {
-                0 => return Err(PlanError::UnknownBroker(*broker)),
-                count if count < self.partitions.len() => return Err(PlanError::BrokerDown(*broker)),
-                _ => {}
+impl From<PlanError> for Error {
+    fn from(error: PlanError) -> Self {
+        let rejection = |failure| Rejection::new(failure, error.to_string());
+        Self::from(match error {
+            PlanError::UnknownBroker(_) => rejection(Failure::NotFound).hint("`ottla broker list` shows the brokers"),
+            PlanError::BrokerDown(id) => {
+                rejection(Failure::Conflict).hint(format!("start it, or remove it with `ottla broker remove {id}`"))
             }
-        }
-        Ok(self.plan(vec![replicas.to_vec(); self.partitions.len()]))
-    }
-
-    /// Returns the plan that assigns the replicas `targets[i]` to `self.partitions[i]`.
-    pub(super) fn plan(&self, targets: Vec<Vec<i32>>) -> Plan {
-        let mut loads: BTreeMap<_, _> = self.brokers.keys().map(|broker| (*broker, BrokerLoad::default())).collect();
-        let mut moves = Vec::new();
-        for (Placement { partition, replicas, size_bytes }, to) in self.partitions.iter().zip(targets) {
-            for (index, broker) in replicas.iter().enumerate() {
-                let load = loads.entry(*broker).or_default();
-                load.replicas_before += 1;
-                load.leaders_before += usize::from(index == 0);
-            }
-            for (index, broker) in to.iter().enumerate() {
-                let load = loads.entry(*broker).or_default();
-                load.replicas_after += 1;
-                load.leaders_after += usize::from(index == 0);
-            }
-            if to != *replicas {
-                let topic = Arc::clone(&partition.topic);
-                let partition = partition.partition.get();
-                moves.push(Move {
-                    topic,
-                    partition,
-                    from: replicas.clone(),
-                    to,
-                    size_bytes: *size_bytes,
-                    ..Move::default()
-                });
-            }
-        }
-        Plan { moves, brokers: loads.into_iter().map(|(broker, load)| BrokerLoad { broker, ..load }).collect() }
+            PlanError::InvalidReplicas => rejection(Failure::Invalid),
+            PlanError::TooFewBrokers { .. } => rejection(Failure::Conflict)
+                .hint("add a broker first, or lower the replication factor with `ottla partition move`"),
+            PlanError::NoSpace(_) => rejection(Failure::Conflict).hint("add a broker first, or free disk space"),
+        })
     }
 }
 

@@ -8,7 +8,9 @@ use ottla_client::{Admin, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Move, throttle};
+use super::balancer::read_moves;
+use super::plan::Move;
+use super::throttle;
 use crate::{DETAIL_TIMEOUT, ids};
 
 /// How far some moves have come.
@@ -50,7 +52,8 @@ impl Progress {
         let is_throttled = |it: &&Move| it.throttle_bytes_per_second.is_some();
         if let Some(it) = moves.iter().filter(is_throttled).find(|it| running.contains_key(&it.topic_partition())) {
             let rates = throttle::read_rates(&admin.limited_to(DETAIL_TIMEOUT), std::slice::from_ref(it)).await;
-            progress.throttle_bytes_per_second = rates.unwrap_or_default().pop().flatten();
+            progress.throttle_bytes_per_second =
+                rates.unwrap_or_default().pop().flatten().or(it.throttle_bytes_per_second);
         }
         Ok(progress)
     }
@@ -117,19 +120,27 @@ impl Move {
         let mut rates = throttle::read_rates(&admin, &moves).await.unwrap_or_default().into_iter();
         for it in &mut moves {
             it.size_bytes = sizes.get(&it.topic_partition()).copied();
-            it.set_throttle(rates.next().flatten());
+            it.set_throttle(rates.next().flatten().or(it.throttle_bytes_per_second));
         }
         Ok(moves)
     }
 
-    /// Like [`Self::list_running`], but without sizes and throttles.
-    pub(super) async fn list(admin: &Admin) -> Result<Vec<Self>> {
-        let moves = admin.list_partition_reassignments().await?.into_iter().map(|(partition, it)| {
+    /// Like [`Self::list_running`], but without sizes, and with only the balancer's throttle.
+    ///
+    /// # Errors
+    /// Fails if the controller does not respond in time.
+    pub async fn list(admin: &Admin) -> Result<Vec<Self>> {
+        let (running, balancer) = read_moves(admin).await?;
+        let moves = running.into_iter().map(|(TopicPartition { topic, partition }, it)| {
             let without =
                 |nodes: &[NodeId]| it.replicas.iter().filter(|it| !nodes.contains(it)).map(|it| it.get()).collect();
             let from = without(&it.adding);
             let to = without(&it.removing);
-            Self { topic: partition.topic, partition: partition.partition.get(), from, to, ..Self::default() }
+            let partition = partition.get();
+            let owner = balancer.as_ref().filter(|it| it.is_moving(&topic, partition));
+            let reason = owner.map(|_| "self-healing".to_owned());
+            let throttle_bytes_per_second = owner.map(|it| it.throttle_bytes_per_second);
+            Self { topic, partition, from, to, size_bytes: None, reason, throttle_bytes_per_second }
         });
         Ok(moves.collect())
     }
@@ -150,7 +161,7 @@ mod tests {
             from: vec![1],
             to: vec![2],
             size_bytes: Some(100),
-            throttle_bytes_per_second: None,
+            ..Move::default()
         });
         let partitions = (0..).zip([2, 1, 1]).map(|(index, broker)| PartitionDescription {
             id: PartitionId::new(index),
@@ -170,6 +181,7 @@ mod tests {
             total_bytes: None,
             usable_bytes: None,
             replica_bytes,
+            written_bytes_per_second: BTreeMap::new(),
         };
         let progress = Progress::new(&moves, &running, &metadata, &[(NodeId::new(2), Ok(vec![dir]))].into());
         let waiting_for_brokers = vec![1, 2];

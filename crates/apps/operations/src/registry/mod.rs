@@ -32,6 +32,7 @@ pub use self::encoder::Encoder;
 pub use self::error::{Error, ErrorKind, Result};
 use self::http::HttpClient;
 pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVersion, Verdict, Version, pretty};
+pub use self::references::Unregistered;
 pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
 use self::security::{Security, connector};
 pub use self::url::Url;

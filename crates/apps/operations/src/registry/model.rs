@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// A schema as it is registered: its text, and the versions that it depends on.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Definition {
     /// Avro, Protobuf or JSON Schema.
     #[serde(rename = "schemaType", default, serialize_with = "write_format", deserialize_with = "read_format")]

@@ -1,6 +1,6 @@
 //! Fetches the schemas that a schema depends on, and parses it.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use ottla_schema::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES};
 use ottla_schema::{Schema, Strictness};
@@ -8,6 +8,9 @@ use ottla_schema::{Schema, Strictness};
 use super::{
     Definition, Entry, Error, ErrorKind, Reference, Registry, Result, SubjectVersion, escape, unexpected_response,
 };
+
+/// Schemas that are about to be registered, by subject and version.
+pub type Unregistered = BTreeMap<(String, i32), Definition>;
 
 /// A step of the depth-first traversal of the references.
 enum Step {
@@ -23,7 +26,17 @@ impl Registry {
     /// Parses a schema with its direct and indirect references. `subject` is the schema's subject, if it is known. It
     /// determines the context in which the references are resolved.
     pub async fn parse(&mut self, definition: &Definition, subject: Option<&str>) -> Result<Schema> {
-        let texts = self.fetch_references(definition, subject).await?;
+        self.parse_among(definition, subject, &Unregistered::new()).await
+    }
+
+    /// Like [`Self::parse`], but the references may also be among the `unregistered` schemas.
+    pub async fn parse_among(
+        &mut self,
+        definition: &Definition,
+        subject: Option<&str>,
+        unregistered: &Unregistered,
+    ) -> Result<Schema> {
+        let texts = self.fetch_references(definition, subject, unregistered).await?;
         let references: Vec<_> = texts.iter().map(|(name, text)| ottla_schema::Reference { name, text }).collect();
         Schema::parse(definition.format, &definition.text, &references, Strictness::Stored)
             .map_err(|error| Error::new(ErrorKind::Invalid, format!("invalid {} schema", definition.format)).why(error))
@@ -36,7 +49,12 @@ impl Registry {
     }
 
     /// Returns the name and text of each referenced schema, with dependencies before their dependents.
-    async fn fetch_references(&mut self, root: &Definition, subject: Option<&str>) -> Result<Vec<(String, String)>> {
+    async fn fetch_references(
+        &mut self,
+        root: &Definition,
+        subject: Option<&str>,
+        unregistered: &Unregistered,
+    ) -> Result<Vec<(String, String)>> {
         let mut steps = fetch_steps(root, subject.unwrap_or_default());
         let mut texts = Vec::new();
         let mut names = HashSet::new();
@@ -52,15 +70,18 @@ impl Registry {
             };
             // Include soft-deleted versions, because they are still needed to decode old records.
             let path = format!("/subjects/{}/versions/{version}?deleted=true", escape(&subject));
-            let entry = self.get::<Entry>(&path).await;
-            let entry = entry.map_err(|error| error.context(format!("cannot get the reference \"{name}\"")))?;
-            size_bytes += entry.definition.text.len();
+            let failed = |error: Error| error.context(format!("cannot get the reference \"{name}\""));
+            let definition = match unregistered.get(&(subject.clone(), version)) {
+                Some(definition) => definition.clone(),
+                None => self.get::<Entry>(&path).await.map_err(failed)?.definition,
+            };
+            size_bytes += definition.text.len();
             names.insert(name.clone());
             if names.len() > MAX_REFERENCES || size_bytes > MAX_REFERENCED_BYTES {
                 return Err(Error::new(ErrorKind::Other, "the schema's references exceed the count or size limit"));
             }
-            let dependencies = fetch_steps(&entry.definition, &subject);
-            steps.push(Step::Finish { name, text: entry.definition.text });
+            let dependencies = fetch_steps(&definition, &subject);
+            steps.push(Step::Finish { name, text: definition.text });
             steps.extend(dependencies);
         }
         Ok(texts)

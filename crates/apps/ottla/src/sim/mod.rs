@@ -44,6 +44,9 @@ enum SimCommand {
         /// Without FILE: add tiered storage even if the seed has none.
         #[arg(long, conflicts_with = "file")]
         tiering: bool,
+        /// Without FILE: turn self-healing on even if the seed does not.
+        #[arg(long, conflicts_with = "file", requires = "replicas")]
+        self_healing: bool,
         /// Without FILE: simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["file", "replicas", "transactions", "share_group", "tiering", "history"])]
         disasters: bool,
@@ -93,6 +96,9 @@ enum SimCommand {
         /// Add tiered storage to every seed, instead of a fifth of them.
         #[arg(long)]
         tiering: bool,
+        /// Turn self-healing on in every seed.
+        #[arg(long, requires = "replicas")]
+        self_healing: bool,
         /// Simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["replicas", "transactions", "share_group", "tiering"])]
         disasters: bool,
@@ -131,6 +137,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
             transactions,
             share_group,
             tiering,
+            self_healing,
             disasters,
             events,
             history,
@@ -141,13 +148,25 @@ fn execute(command: &SimCommand) -> Result<bool> {
                 transactions: *transactions,
                 share_group: *share_group,
                 tiering: *tiering,
+                self_healing: *self_healing,
                 disasters: *disasters,
             };
             seeds::run_seed(seed.expect("clap requires a file or a seed"), options, *events, *history)
         }
         SimCommand::Replay { file, events } => scenarios::replay(scenarios::load(file, None, None)?, *events),
         SimCommand::Check { file, variant, seed } => scenarios::check(file.as_deref(), variant.as_ref(), *seed),
-        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, tiering, disasters, coverage, jobs } => {
+        SimCommand::Sweep {
+            seeds,
+            from,
+            replicas,
+            transactions,
+            share_group,
+            tiering,
+            self_healing,
+            disasters,
+            coverage,
+            jobs,
+        } => {
             let has_passed = seeds::sweep(
                 *from,
                 *seeds,
@@ -156,6 +175,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
                     transactions: *transactions,
                     share_group: *share_group,
                     tiering: *tiering,
+                    self_healing: *self_healing,
                     disasters: *disasters,
                 },
                 *jobs,

@@ -17,6 +17,7 @@ pub(super) struct PlanOptions {
     pub(super) transactions: bool,
     pub(super) share_group: bool,
     pub(super) tiering: bool,
+    pub(super) self_healing: bool,
     pub(super) disasters: bool,
 }
 
@@ -38,6 +39,7 @@ impl PlanOptions {
         required.extend(self.transactions.then_some(Feature::Transactions));
         required.extend(self.share_group.then_some(Feature::ShareGroup));
         required.extend(self.tiering.then_some(Feature::Tiering));
+        required.extend(self.self_healing.then_some(Feature::SelfHealing));
         Features::of(seed, self.replicas, &required)
     }
 }
@@ -119,6 +121,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
             (options.transactions, " --transactions"),
             (options.share_group, " --share-group"),
             (options.tiering, " --tiering"),
+            (options.self_healing, " --self-healing"),
             (options.disasters, " --disasters"),
         ];
         let flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, exit, poll_until, wait_until};
+use crate::testkit::{Cluster, TempDir, exit, poll_until, wait_until};
 
 const SETTINGS: [&str; 7] = [
     "listeners=SASL_PLAINTEXT://127.0.0.1:9092",
@@ -104,4 +104,44 @@ fn quotas_are_set_listed_and_deleted() {
     await_quotas(json!([quota("controller_mutation_rate", 10.0)]));
     it.admin("quota delete --user bob fetch").failure(exit::NOT_FOUND);
     it.admin("quota set --user bob --connections 5").failure(exit::USAGE);
+}
+
+#[test]
+fn a_file_declares_users_acls_and_quotas_and_rotates_a_password() {
+    let it = Secured::start();
+    let dir = TempDir::new("apply");
+    let file = "\
+        users: [{name: ops, password_file: ops}, {name: alice, password_file: alice}]\n\
+        acls:\n\
+        - {principal: ops, cluster: true, operations: [all]}\n\
+        - {principal: alice, topic: shop., prefix: true, operations: [read, describe-configs]}\n\
+        quotas: [{user: alice, client_id: <default>, limits: {producer_byte_rate: 1MiB}}]\n";
+    for (name, text) in [("cluster.yaml", file), ("ops", "ops-secret\n"), ("alice", "first\n")] {
+        std::fs::write(dir.join(name), text).unwrap();
+    }
+    let apply = format!("apply {}", dir.join("cluster.yaml"));
+    let ops = |flags: &str| it.run("SCRAM-SHA-512", "ops", "ops-secret", &format!("{apply} {flags}"));
+    let alice = |password| it.run("SCRAM-SHA-512", "alice", password, "topic list");
+    assert!(!it.admin(&apply).success().contains("first"));
+    until(exit::SUCCESS, || ops("--check"));
+
+    for denial in ["principal: a, topic: '*', prefix: true", "principal: a, group: x*", "principal: 'user:a', topic: x"]
+    {
+        std::fs::write(dir.join("deny.yaml"), format!("acls: [{{{denial}, deny: true, operations: [read]}}]")).unwrap();
+        it.admin(&format!("apply {}", dir.join("deny.yaml"))).failure(exit::USAGE);
+    }
+
+    std::fs::write(dir.join("alice"), "second\n").unwrap();
+    assert!(it.admin(&apply).stderr.contains("--reset-passwords"), "PLAIN cannot compare the passwords");
+    ops("--check").failure(exit::CHECK_FAILED);
+    ops("--yes").success();
+    until(exit::SUCCESS, || alice("second"));
+
+    std::fs::write(dir.join("cluster.yaml"), it.admin("export --only users,acls,quotas").success()).unwrap();
+    let prune = "--prune users=* --prune acls=User:* --prune quotas=*";
+    ops(&format!("{prune} --check")).success();
+    std::fs::write(dir.join("cluster.yaml"), "{users: [], acls: [], quotas: []}").unwrap();
+    assert!(ops(&format!("{prune} --yes")).stderr.contains("logs in as that user"));
+    until(exit::AUTHENTICATION, || alice("second"));
+    until(exit::SUCCESS, || ops(&format!("{prune} --check")));
 }

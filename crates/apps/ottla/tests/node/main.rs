@@ -29,6 +29,7 @@ mod metrics;
 mod monitoring;
 #[cfg(target_os = "linux")]
 mod open_files;
+mod operations;
 mod outage;
 mod producer;
 mod quorum;

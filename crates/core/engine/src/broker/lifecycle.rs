@@ -12,6 +12,7 @@
 //! - `Serving` to `ControlledShutdown`, when the node stops and a controlled shutdown is possible. The broker requests
 //!   shutdown with BrokerHeartbeat.
 //! - `ControlledShutdown` to `Stopping`, when leadership has moved or cannot move, or the wait times out.
+//! - `Serving` to `Stopping`, when the broker has been removed from the cluster.
 //! - Any state to `Stopping`, when the node stops without a controlled shutdown.
 
 use alloc::format;
@@ -28,11 +29,11 @@ use super::channel::Purpose;
 use super::heartbeats::Heartbeats;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
-use crate::config::{Listener, NodeConfig};
+use crate::config::{BalancerConfig, Listener, NodeConfig};
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::interface::event::{Cause, EventKind};
-use crate::metadata::{FEATURES, Feature, MetadataCause};
+use crate::metadata::{self, FEATURES, Feature, MetadataCause, OTTLA_BROKER};
 use crate::primitives::time::Mono;
 
 /// The backoff between registration attempts.
@@ -97,7 +98,7 @@ impl Lifecycle {
             cluster_id: config.cluster_id.clone(),
             incarnation_id: self.incarnation_id,
             listeners: config.listeners.iter().filter(|listener| !listener.is_controller).map(listener).collect(),
-            features: FEATURES.iter().map(feature).collect(),
+            features: FEATURES.iter().chain([&Feature { name: OTTLA_BROKER, min: 0, max: 0 }]).map(feature).collect(),
             rack: config.rack.clone(),
             log_dirs: log_dirs.online().iter().copied().collect(),
             previous_broker_epoch: self.previous_broker_epoch.unwrap_or(-1),
@@ -109,6 +110,7 @@ impl Lifecycle {
     pub(super) fn on_registration_response(
         &mut self,
         response: &BrokerRegistrationResponse,
+        log_dirs: &LogDirs,
         shared: &mut Shared,
         cx: &mut Context<'_>,
     ) {
@@ -134,6 +136,13 @@ impl Lifecycle {
                     cx.events.report(Cause::Node, || EventKind::BrokerRegistrationPending { node, code });
                 }
                 cx.timers.set(cx.now.mono.plus_ms(REGISTRATION_RETRY_MS), Timer::Register);
+            }
+            Some(ErrorCode::InvalidRegistration) if is_removed(log_dirs, cx) => {
+                let reason = format!(
+                    "broker {node} has been removed from the cluster; to add this machine again, start it with --join \
+                     and an empty data directory"
+                );
+                cx.effects.push(Effect::Fatal(reason));
             }
             code => {
                 let name = code.map_or_else(|| response.error_code.to_string(), |code| code.to_string());
@@ -200,9 +209,10 @@ impl Lifecycle {
 /// Returns the state to enter because of this broker's registration in the committed metadata, if any.
 ///
 /// A broker that has lost its registration exits, because its partitions have new leaders and the controller would
-/// reject its requests.
+/// reject its requests. That is an error, unless `ottla broker remove` has removed it.
 pub(super) fn check_registration(
     shared: &Shared,
+    log_dirs: &LogDirs,
     heartbeats: &Heartbeats,
     cx: &mut Context<'_>,
 ) -> Option<BrokerState> {
@@ -213,6 +223,10 @@ pub(super) fn check_registration(
         (BrokerState::Unfencing, Some(registered)) if !registered.is_fenced => Some(BrokerState::Serving),
         (BrokerState::ControlledShutdown, Some(_)) if needs_controlled_shutdown(heartbeats, cx) => None,
         (BrokerState::ControlledShutdown, _) => Some(BrokerState::Stopping),
+        (BrokerState::Serving, None) if is_removed(log_dirs, cx) => {
+            cx.events.report(Cause::Node, || EventKind::BrokerRemoved { node });
+            Some(BrokerState::Stopping)
+        }
         (BrokerState::Recovering | BrokerState::Unfencing | BrokerState::Serving, None) => {
             let reason = if found.is_some() {
                 "another node uses this node.id: stop that node, or start this one with a different node.id and an \
@@ -225,6 +239,10 @@ pub(super) fn check_registration(
         }
         _ => None,
     }
+}
+
+fn is_removed(log_dirs: &LogDirs, cx: &Context<'_>) -> bool {
+    BalancerConfig::read(metadata::layers(cx.image, cx.config)).has_removed(log_dirs.online().iter())
 }
 
 /// Returns whether the controller should be notified of the shutdown. A remote controller is always notified, so that

@@ -104,6 +104,8 @@ impl Entry {
     }
 }
 
+/// Returns the leading letters of an id, or none if they may be the start of a UUID.
 fn first_word(id: &str) -> impl Iterator<Item = u8> {
-    id.bytes().take(MAX_ID_CHARS).take_while(u8::is_ascii_alphabetic)
+    let is_random = id.as_bytes().first_chunk::<8>().is_some_and(|start| start.iter().all(u8::is_ascii_hexdigit));
+    id.bytes().take(if is_random { 0 } else { MAX_ID_CHARS }).take_while(u8::is_ascii_alphabetic)
 }

@@ -45,6 +45,14 @@ fn flooding_client_is_named_and_rejected_before_the_others() {
 }
 
 #[test]
+fn ids_that_are_uuids_count_as_one_client() {
+    let mut it = Fixture::default();
+    let id = |number: u32| format!("{:08x}-4a7c-4be1", number.wrapping_mul(0x9e37_79b9));
+    let admitted = (0..1000).filter(|number| it.admits("a", &id(*number), Growth::New(100))).count();
+    assert_eq!(admitted, 480);
+}
+
+#[test]
 fn many_flooding_clients_leave_memory_for_existing_state() {
     let mut it = Fixture::default();
     (0..200).for_each(|host| it.flood(&format!("{host}")));

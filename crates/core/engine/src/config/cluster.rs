@@ -77,6 +77,8 @@ pub struct RebalanceConfig {
     pub is_enabled: bool,
     /// `leader.imbalance.check.interval.seconds`, in ms.
     pub check_interval_ms: i64,
+    /// `ottla.leader.return.delay.ms`, unless it is -1.
+    pub return_delay_ms: Option<i64>,
 }
 
 /// Settings for replica fetchers and ISR maintenance.
@@ -107,9 +109,10 @@ pub struct ReplicationConfig {
     /// Whether `replica.selector.class` is Kafka's `RackAwareReplicaSelector`, which lets a consumer fetch from a
     /// follower in its own rack (KIP-392).
     pub has_rack_aware_selector: bool,
-    /// `leader.replication.throttled.rate`, in bytes per second (KIP-73).
+    /// `leader.replication.throttled.rate`, in bytes per second (KIP-73). If it is not set, only the
+    /// balancer's moves are throttled, and this is their rate.
     pub leader_throttled_rate: i64,
-    /// `follower.replication.throttled.rate`, in bytes per second.
+    /// The same for `follower.replication.throttled.rate`.
     pub follower_throttled_rate: i64,
     /// `replica.alter.log.dirs.io.max.bytes.per.second` (KIP-113).
     pub log_dir_move_rate: u64,
@@ -189,6 +192,7 @@ impl Reader<'_> {
         RebalanceConfig {
             is_enabled: self.boolean("auto.leader.rebalance.enable"),
             check_interval_ms: self.integer("leader.imbalance.check.interval.seconds").saturating_mul(1000),
+            return_delay_ms: Some(self.integer("ottla.leader.return.delay.ms")).filter(|ms| *ms >= 0),
         }
     }
 
@@ -207,8 +211,8 @@ impl Reader<'_> {
             fetchers_per_leader: self.unsigned("num.replica.fetchers"),
             socket_timeout_ms: self.integer("replica.socket.timeout.ms"),
             has_rack_aware_selector: self.text("replica.selector.class").as_deref() == Some(RACK_AWARE),
-            leader_throttled_rate: self.integer("leader.replication.throttled.rate"),
-            follower_throttled_rate: self.integer("follower.replication.throttled.rate"),
+            leader_throttled_rate: self.throttled_rate("leader.replication.throttled.rate"),
+            follower_throttled_rate: self.throttled_rate("follower.replication.throttled.rate"),
             log_dir_move_rate: self.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs(),
         }
     }

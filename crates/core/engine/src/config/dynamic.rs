@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::broker::is_balancer_property;
 use super::connections::is_connection_property;
 use super::cordoned::CORDONED_LOG_DIRS;
 use super::error::ConfigError;
@@ -77,7 +78,7 @@ const RECONFIGURABLE: &[&str] = &[
 /// Returns whether this property can change without a restart. Returns `false` for topic defaults even though they are
 /// dynamic, so callers must check for those separately.
 pub(crate) fn is_reconfigurable(name: &str) -> bool {
-    RECONFIGURABLE.contains(&name) || is_connection_property(name)
+    RECONFIGURABLE.contains(&name) || is_connection_property(name) || is_balancer_property(name)
 }
 
 impl NodeConfig {
@@ -99,8 +100,8 @@ impl NodeConfig {
         changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
         changed.replication.has_stall_failover = reader.boolean("ottla.stall.failover.enable");
         changed.replication.stall_timeout_ms = reader.integer("ottla.stall.timeout.ms");
-        changed.replication.leader_throttled_rate = reader.integer("leader.replication.throttled.rate");
-        changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
+        changed.replication.leader_throttled_rate = reader.throttled_rate("leader.replication.throttled.rate");
+        changed.replication.follower_throttled_rate = reader.throttled_rate("follower.replication.throttled.rate");
         changed.replication.log_dir_move_rate =
             reader.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs();
         changed.remote_storage = reader.remote_storage(self.remote_storage.store.clone());

@@ -45,6 +45,8 @@ pub enum Validator {
     ListOf(&'static [&'static str]),
     /// Any non-empty string.
     NonEmpty,
+    /// A list of node ids or partition indexes.
+    Ids,
     /// `*`, or `partition:broker` pairs.
     ThrottledReplicas,
     /// `earliest`, `latest`, or `by_duration:` followed by an ISO 8601 duration (KIP-1106).

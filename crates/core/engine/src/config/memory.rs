@@ -27,6 +27,8 @@ pub enum StateKind {
     ShareSessions,
     /// Topics, partitions and replicas.
     Partitions,
+    /// The segments of all logs.
+    Segments,
     /// Dynamic configs, ACLs, SCRAM credentials and quotas.
     Configs,
     /// The contents of the schema registry.
@@ -37,7 +39,7 @@ pub enum StateKind {
 
 impl StateKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::ProducerIds,
         Self::TransactionalIds,
         Self::GroupMembers,
@@ -45,6 +47,7 @@ impl StateKind {
         Self::FetchSessions,
         Self::ShareSessions,
         Self::Partitions,
+        Self::Segments,
         Self::Configs,
         Self::Schemas,
         Self::Connections,
@@ -61,6 +64,7 @@ impl StateKind {
             Self::FetchSessions => "fetch_sessions",
             Self::ShareSessions => "share_sessions",
             Self::Partitions => "partitions",
+            Self::Segments => "segments",
             Self::Configs => "configs",
             Self::Schemas => "schemas",
             Self::Connections => "connections",
@@ -78,6 +82,7 @@ impl StateKind {
             Self::FetchSessions => "ottla.fetch.session.memory.max.bytes",
             Self::ShareSessions => "ottla.share.session.memory.max.bytes",
             Self::Partitions => "ottla.partition.memory.max.bytes",
+            Self::Segments => "ottla.segment.memory.max.bytes",
             Self::Configs => "ottla.config.memory.max.bytes",
             Self::Schemas => "ottla.registry.memory.max.bytes",
             Self::Connections => "ottla.connection.memory.max.bytes",
@@ -87,7 +92,7 @@ impl StateKind {
     const fn share_of(self, max_bytes: u64) -> u64 {
         match self {
             Self::ProducerIds | Self::Offsets | Self::Partitions => max_bytes / 8,
-            Self::Connections => max_bytes / 16,
+            Self::Segments | Self::Connections => max_bytes / 16,
             Self::TransactionalIds | Self::GroupMembers | Self::FetchSessions | Self::Configs | Self::Schemas => {
                 max_bytes / 32
             }
@@ -113,8 +118,8 @@ pub struct MemoryConfig {
     pub remote_cache_bytes: u64,
     /// The records that share-partitions keep for later requests.
     pub share_cache_bytes: u64,
-    /// The size of a produced batch after decompression, unless `max.decompressed.message.bytes` is set. Compaction and
-    /// timestamp lookups hold a whole batch in memory.
+    /// The size of a produced batch after decompression, unless `max.decompressed.message.bytes` is set. Compaction
+    /// holds a whole batch in memory.
     pub decompressed_batch_bytes: u64,
     state_bytes: [u64; StateKind::ALL.len()],
 }

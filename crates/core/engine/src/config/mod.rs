@@ -4,6 +4,7 @@
 //! The same tables drive `server.properties` parsing, CreateTopics, the config-altering APIs, DescribeConfigs and the
 //! node's typed settings. Values stay unparsed until [`ConfigKey::check`] validates them.
 
+mod balancer;
 pub mod broker;
 pub(crate) mod classic_group;
 mod client_metrics;
@@ -38,6 +39,7 @@ mod topic_config;
 mod transactions;
 mod value;
 
+pub(crate) use balancer::{BalancerConfig, BalancerMode};
 pub use client_metrics::CLIENT_METRICS;
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig, SoleVoter};
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};

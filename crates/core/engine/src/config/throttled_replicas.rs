@@ -10,8 +10,8 @@ use ottla_protocol::ids::{NodeId, PartitionId};
 pub enum ThrottledReplicas {
     /// `*`: every replica of the topic.
     All,
-    /// The listed `partition:broker` pairs.
-    Listed(OrdSet<(PartitionId, NodeId)>),
+    /// The listed `partition:broker` pairs. `None` stands for every replica of the partition.
+    Listed(OrdSet<(PartitionId, Option<NodeId>)>),
 }
 
 impl ThrottledReplicas {
@@ -20,7 +20,7 @@ impl ThrottledReplicas {
         let id = |text: &str| text.parse::<i32>().ok().filter(|id| *id >= 0);
         let pair = |item: &String| {
             let (partition, broker) = item.split_once(':')?;
-            Some((PartitionId::new(id(partition)?), NodeId::new(id(broker)?)))
+            Some((PartitionId::new(id(partition)?), Some(NodeId::new(id(broker)?))))
         };
         match items {
             [only] if only == "*" => Some(Self::All),
@@ -28,12 +28,20 @@ impl ThrottledReplicas {
         }
     }
 
+    /// Adds every replica of these partitions.
+    pub(super) fn with_partitions(mut self, partitions: impl Iterator<Item = i32>) -> Self {
+        if let Self::Listed(replicas) = &mut self {
+            replicas.extend(partitions.map(|index| (PartitionId::new(index), None)));
+        }
+        self
+    }
+
     /// Returns whether the replica of `partition` on `broker` is throttled.
     #[must_use]
     pub fn contains(&self, partition: PartitionId, broker: NodeId) -> bool {
         match self {
             Self::All => true,
-            Self::Listed(replicas) => replicas.contains(&(partition, broker)),
+            Self::Listed(replicas) => [Some(broker), None].iter().any(|it| replicas.contains(&(partition, *it))),
         }
     }
 }

@@ -6,6 +6,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::balancer::MOVING_PARTITIONS;
 use ottla_protocol::log::{CleanupPolicy, LogConfig, Tiering};
 use ottla_protocol::records::{
     Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
@@ -13,6 +14,7 @@ use ottla_protocol::records::{
 
 use super::layers::{ConfigMap, Layers, Source};
 use super::memory::MemoryConfig;
+use super::reader::Reader;
 use super::remote_storage::REMOTE_STORAGE_URL;
 use super::topic::schema_validation;
 use super::value::ConfigValue;
@@ -36,9 +38,9 @@ pub struct TopicConfig {
     pub key_schema: Option<SchemaRule>,
     /// How values are validated against the schema registry, if at all.
     pub value_schema: Option<SchemaRule>,
-    /// `leader.replication.throttled.replicas`, or `None` if the list is empty.
+    /// `leader.replication.throttled.replicas` and the balancer's moves, or `None` if there are none.
     pub leader_throttled_replicas: Option<Arc<ThrottledReplicas>>,
-    /// `follower.replication.throttled.replicas`, or `None` if the list is empty.
+    /// `follower.replication.throttled.replicas` and the balancer's moves, or `None` if there are none.
     pub follower_throttled_replicas: Option<Arc<ThrottledReplicas>>,
 }
 
@@ -128,8 +130,8 @@ impl TopicReader<'_> {
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
             key_schema: self.schema_rule(schema_validation::FOR_KEYS),
             value_schema: self.schema_rule(schema_validation::FOR_VALUES),
-            leader_throttled_replicas: self.throttled_replicas("leader.replication.throttled.replicas"),
-            follower_throttled_replicas: self.throttled_replicas("follower.replication.throttled.replicas"),
+            leader_throttled_replicas: self.throttled_replicas("leader"),
+            follower_throttled_replicas: self.throttled_replicas("follower"),
         }
     }
 
@@ -186,12 +188,20 @@ impl TopicReader<'_> {
         Ok(())
     }
 
-    fn throttled_replicas(&self, name: &str) -> Option<Arc<ThrottledReplicas>> {
-        let items = self.list(name);
-        if items.is_empty() {
+    /// `side` is `leader` or `follower`.
+    fn throttled_replicas(&self, side: &str) -> Option<Arc<ThrottledReplicas>> {
+        let mut items = self.list(&format!("{side}.replication.throttled.replicas"));
+        // As in Apache Kafka, the list has no effect without a rate. The balancer's rate is only for its own moves.
+        if !items.is_empty() && !(Reader { layers: *self.layers }).is_set(&format!("{side}.replication.throttled.rate"))
+        {
+            items.clear();
+        }
+        let moving = self.list(MOVING_PARTITIONS);
+        if items.is_empty() && moving.is_empty() {
             return None;
         }
-        Some(Arc::new(ThrottledReplicas::parse(&items).expect("the validator uses the same parser")))
+        let replicas = ThrottledReplicas::parse(&items).expect("the validator uses the same parser");
+        Some(Arc::new(replicas.with_partitions(moving.iter().filter_map(|index| index.parse().ok()))))
     }
 
     fn schema_rule(&self, [id_validation, strategy, payload_validation]: [&str; 3]) -> Option<SchemaRule> {

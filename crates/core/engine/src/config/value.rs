@@ -141,6 +141,11 @@ impl ConfigKey {
             (Validator::NotInternal, ConfigValue::Text(text)) if text.starts_with("__") => {
                 Err("a name that does not start with __".to_owned())
             }
+            (Validator::Ids, ConfigValue::List(items))
+                if !items.iter().all(|item| item.parse::<i32>().is_ok_and(|id| id >= 0)) =>
+            {
+                Err("numbers separated by commas".to_owned())
+            }
             (Validator::ThrottledReplicas, ConfigValue::List(items)) => check_throttled(items),
             (Validator::ClientMatch, ConfigValue::List(items)) => check_client_match(items),
             _ => Ok(()),

@@ -53,6 +53,7 @@ impl Controller {
         self.elect_missing_leaders(None);
         self.has_imbalance = self.image.topics.partition_counts().leader_not_preferred > 0;
         self.find_recoveries();
+        self.load_balancer();
         append(self, raft)?;
         self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
         Ok(())

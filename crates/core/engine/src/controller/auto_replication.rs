@@ -12,7 +12,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::ConfigRecord;
 
 use super::Controller;
 use super::leadership::Excluded;
@@ -34,10 +33,7 @@ impl Controller {
     /// Disables a topic's automatic expansion, because an operator has assigned its replicas.
     pub(super) fn on_explicit_assignment(&mut self, topic: &str) {
         if let Some(topic) = self.expanding_topics().into_iter().find(|system| system.name == topic) {
-            let name = topic.property.into();
-            let value = Some("false".into());
-            let ConfigResource { kind, name: resource_name } = ConfigResource::cluster();
-            self.emit(ConfigRecord { resource_type: kind.code(), resource_name, name, value, ..Default::default() });
+            self.set_config(ConfigResource::cluster(), topic.property, Some("false".into()));
         }
     }
 
@@ -77,8 +73,8 @@ impl Controller {
     fn expand(&mut self, system: &SystemTopic) {
         let Some(topic) = self.image.topics.by_name(&system.name).cloned() else { return };
         let target_count = usize::try_from(system.replication_factor).unwrap_or(1);
-        let brokers: Vec<NodeId> =
-            self.image.brokers.iter().filter(|(_, broker)| broker.is_active()).map(|(node, _)| *node).collect();
+        let is_open = |node: &NodeId| self.image.is_active(*node) && !self.settings.decommissioning.contains(node);
+        let brokers: Vec<NodeId> = self.image.brokers.keys().copied().filter(is_open).collect();
         let target_count = target_count.min(brokers.len());
         let mut load = self.log_dir_load();
         let config = self.election_config(&topic, &mut None);

@@ -6,12 +6,13 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::RequestBody;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
 use ottla_protocol::messages::alter_configs_response::{self, AlterConfigsResponse};
 use ottla_protocol::messages::incremental_alter_configs_request::IncrementalAlterConfigsRequest;
 use ottla_protocol::messages::incremental_alter_configs_response::{self, IncrementalAlterConfigsResponse};
-use ottla_protocol::messages::{ConfigRecord, RequestBody};
 
 use super::Controller;
 use super::features::MIN_INSYNC_REPLICAS;
@@ -217,14 +218,12 @@ impl Controller {
         *budget = remaining;
         if !validate_only {
             let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));
+            let maintenance = self.settings.maintenance.clone();
             for (name, value) in records {
-                self.emit(ConfigRecord {
-                    resource_type: resource.kind.code(),
-                    resource_name: resource.name.clone(),
-                    name,
-                    value,
-                    ..Default::default()
-                });
+                self.set_config(resource.clone(), &name, value);
+            }
+            if maintenance != self.settings.maintenance {
+                self.apply_maintenance(&maintenance);
             }
             if affects_elections {
                 self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
@@ -331,6 +330,9 @@ fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
         Some(UpdateMode::PerBroker) if resource.name.is_empty() => reject(format!(
             "Cannot update these configs at default cluster level, broker id must be specified: [{name}]"
         )),
+        Some(_) if !resource.name.is_empty() && broker::is_balancer_property(name) => {
+            reject(format!("{name} applies to the whole cluster, so it cannot be set for one broker."))
+        }
         Some(UpdateMode::PerBroker | UpdateMode::ClusterWide) | None => Ok(()),
     }
 }
@@ -350,7 +352,10 @@ impl Editor<'_> {
         }
         let mut result = if update.replaces_all { ConfigMap::new() } else { self.image.configs.get(resource).clone() };
         for (name, change) in changes {
-            match self.new_value(resource, &name, change)? {
+            // An empty list of brokers is removed, so that Apache Kafka never inherits it.
+            let is_kept =
+                |value: &String| !value.is_empty() || ![MAINTENANCE_BROKERS, DECOMMISSIONING_BROKERS].contains(&&*name);
+            match self.new_value(resource, &name, change)?.filter(is_kept) {
                 Some(value) => result.insert(name, value),
                 None => result.remove(&name),
             };
@@ -381,7 +386,8 @@ impl Editor<'_> {
         check_changeable(resource, name)?;
         check_value(resource, name, &value)?;
         if name == CORDONED_LOG_DIRS && !self.image.has_cordoning() {
-            let message = format!("{name} requires metadata.version 4.3 or later; upgrade it with kafka-features.");
+            let message =
+                format!("{name} requires metadata.version 4.3 or later; upgrade it with `ottla cluster features`.");
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
         if resource.kind == ResourceType::Group {

@@ -3,15 +3,17 @@
 //! A partition's first replica is its preferred leader. A broker loses its leaderships while it is down. With
 //! `auto.leader.rebalance.enable`, the controller schedules a rebalance when any partition gets a non-preferred leader.
 //! The rebalance runs after the delay set by `leader.imbalance.check.interval.seconds`, and elects every preferred
-//! replica that is back in the ISR by then.
+//! replica that is back in the ISR by then. If the replica's broker has restarted or left maintenance, the delay is only
+//! `ottla.leader.return.delay.ms` from when it is in sync.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{NodeId, PartitionId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::MetadataRecord;
 use ottla_protocol::messages::elect_leaders_request::{ElectLeadersRequest, TopicPartitions};
@@ -50,14 +52,23 @@ impl Controller {
         let MetadataRecord::PartitionChangeRecord(change) = record else { return };
         let topic = self.image.topics.by_id(change.topic_id);
         let partition = topic.and_then(|topic| topic.partition(PartitionId::new(change.partition_id)));
-        self.has_imbalance |= partition.is_some_and(is_imbalanced);
+        let Some(partition) = partition.filter(|it| is_imbalanced(it)) else { return };
+        self.has_imbalance = true;
+        let is_back = |node: &NodeId| self.returning.contains(node) && partition.isr.contains(node);
+        self.is_return_due |= partition.replicas.first().is_some_and(is_back);
     }
 
     /// Schedules [`Self::rebalance_leaders`] if a partition is imbalanced and automatic rebalancing is enabled.
     pub(super) fn maybe_schedule_rebalance(&mut self, now: Mono) {
-        let RebalanceConfig { is_enabled, check_interval_ms } = self.config.leader_rebalance;
+        let RebalanceConfig { is_enabled, check_interval_ms, return_delay_ms } = self.config.leader_rebalance;
         if core::mem::take(&mut self.has_imbalance) && is_enabled && self.rebalance_at.is_none() {
             self.rebalance_at = Some(now.plus_ms(check_interval_ms));
+        }
+        if core::mem::take(&mut self.is_return_due)
+            && is_enabled
+            && let Some(delay_ms) = return_delay_ms
+        {
+            self.rebalance_at = self.rebalance_at.into_iter().chain([now.plus_ms(delay_ms)]).min();
         }
     }
 
@@ -66,9 +77,11 @@ impl Controller {
         self.rebalance_at = None;
         let mut changes = Vec::new();
         let mut shared = None;
+        let mut out_of_sync = OrdSet::<NodeId>::new();
         'topics: for topic in self.image.topics.iter() {
             for (id, partition) in topic.iter().filter(|(_, partition)| is_imbalanced(partition)) {
                 self.has_imbalance = true;
+                out_of_sync.extend(partition.replicas.first().filter(|node| !partition.isr.contains(node)));
                 let config = self.election_config(topic, &mut shared);
                 let next = partition.clone();
                 changes.extend(self.plan_change(
@@ -84,6 +97,9 @@ impl Controller {
                     break 'topics;
                 }
             }
+        }
+        if self.rebalance_at.is_none() {
+            self.returning.retain(|node| out_of_sync.contains(node));
         }
         self.emit_all(changes);
     }

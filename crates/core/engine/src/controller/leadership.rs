@@ -87,6 +87,12 @@ impl Controller {
         }
     }
 
+    /// Moves a broker's leaderships to other in-sync replicas, where the rules of an election prefer those.
+    pub(super) fn reelect_leaders_on(&mut self, node: NodeId) {
+        let edit = |partition: &Partition| (partition.leader == Some(node)).then(|| partition.clone());
+        self.change_partitions(Some(node), Excluded::default(), edit);
+    }
+
     /// Re-evaluates partitions after a change of `min.insync.replicas` or `unclean.leader.election.enable`, for one
     /// topic or for all (`None`).
     ///
@@ -167,6 +173,7 @@ impl Controller {
             has_eligible_replicas: self.has_eligible_leader_replicas(),
             preference,
             can_lead: &can_lead,
+            maintenance: &self.settings.maintenance,
             leaving: excluded.node,
             unclean: if excluded.is_unclean { excluded.node } else { None },
         };

@@ -9,6 +9,7 @@ mod acls;
 mod activation;
 mod alter_partition;
 mod auto_replication;
+mod balancer;
 mod configs;
 mod credentials;
 mod directories;
@@ -18,6 +19,7 @@ mod features;
 mod heartbeats;
 mod ids;
 mod leadership;
+mod membership;
 mod memory;
 mod mutation_quota;
 mod partition_change;
@@ -39,27 +41,31 @@ mod voters;
 
 use alloc::collections::VecDeque;
 use alloc::format;
+use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_access::quota::Throttler;
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::messages::MetadataRecord;
 use ottla_protocol::messages::voters_record::Voter;
+use ottla_protocol::messages::{ConfigRecord, MetadataRecord};
 
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::budget::Budgets;
-use crate::config::{Layers, NodeConfig};
-use crate::metadata::{self, Image, ReplayError};
+use crate::config::{BalancerConfig, Layers, NodeConfig};
+use crate::metadata::{self, ConfigResource, Image, ReplayError};
 use crate::primitives::time::Mono;
 use crate::quorum::raft::Raft;
 use crate::quorum::raft::batches::VersionedRecord;
 
+pub(crate) use balancer::SurveyRequest;
 pub(crate) use configs::{BrokerUpdate, broker_updates};
 pub(crate) use recovery::LogRequest;
 pub(crate) use requests::{ControllerRequest, ControllerResponse, Forwarded, Requester};
 
+use balancer::Balancer;
 use ids::IdSource;
 use recovery::Recoveries;
 use requests::Pending;
@@ -84,6 +90,9 @@ struct Operation {
 pub(crate) struct Controller {
     image: Image,
     config: Arc<NodeConfig>,
+    /// The settings of the balancer and the states of the brokers, as of `image`.
+    settings: BalancerConfig,
+    balancer: Balancer,
     ids: IdSource,
     /// Records that have been emitted but not yet appended.
     records: Vec<VersionedRecord>,
@@ -101,6 +110,10 @@ pub(crate) struct Controller {
     has_imbalance: bool,
     /// When the next automatic leader rebalance is due.
     rebalance_at: Option<Mono>,
+    /// The brokers that have restarted or left maintenance, and may still lack some of their leaderships.
+    returning: OrdSet<NodeId>,
+    /// Whether one of them could lead a partition again.
+    is_return_due: bool,
     /// Whether elections have modified topics in the controller's image. If so, that image holds its own copy of each
     /// modified topic, instead of sharing the topic with the committed image.
     has_unshared_topics: bool,
@@ -115,6 +128,8 @@ impl Controller {
             recoveries: Recoveries::new(epoch),
             mutations: Throttler::new(config.security.controller_quota_burst_seconds.into()),
             budgets: Budgets::default(),
+            settings: BalancerConfig::read(metadata::layers(&image, &config)),
+            balancer: Balancer::new(epoch),
             image,
             config,
             ids: IdSource::new(seed, epoch),
@@ -124,6 +139,8 @@ impl Controller {
             voters_for_log: None,
             has_imbalance: false,
             rebalance_at: None,
+            returning: OrdSet::new(),
+            is_return_due: false,
             has_unshared_topics: false,
         }
     }
@@ -143,6 +160,7 @@ impl Controller {
         self.image = image;
         self.records.clear();
         self.find_recoveries();
+        self.load_balancer();
     }
 
     /// Once all records are committed, replaces the controller's image with a clone of the committed image, so that the
@@ -184,7 +202,23 @@ impl Controller {
         replayed.expect("the controller validates a record against the image before emitting it");
         self.track_imbalance(&record);
         self.track_recoveries(&record);
+        self.track_balancer(&record);
         self.records.push(VersionedRecord::of(record));
+    }
+
+    /// Sets a dynamic config, or removes it if `value` is `None`. Emits nothing if it already has that value.
+    fn set_config(&mut self, resource: ConfigResource, name: &str, value: Option<String>) {
+        if self.image.configs.get(&resource).get(name) != value.as_ref() {
+            let resource_type = resource.kind.code();
+            let name = name.into();
+            self.emit(ConfigRecord { resource_type, resource_name: resource.name, name, value, ..Default::default() });
+        }
+    }
+
+    /// Sets a dynamic config to a list, or removes it if the list is empty.
+    fn set_list_config(&mut self, resource: ConfigResource, name: &str, items: impl IntoIterator<Item: ToString>) {
+        let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+        self.set_config(resource, name, (!items.is_empty()).then(|| items.join(",")));
     }
 
     /// Queues a record that the image already reflects. Used to bootstrap a new log.

@@ -5,6 +5,7 @@
 //! - If the current leader is in the ISR and can lead, it stays the leader. A preferred election instead picks the
 //!   first replica, if that replica is in the ISR and can lead.
 //! - If other ISR members can lead, the first of them in assignment order is elected.
+//!   Both rules pass over a broker in maintenance, unless no other member of the ISR can lead.
 //! - If the ISR is empty, the first ELR member that can lead is elected and becomes the only ISR member.
 //! - If the ISR is empty and no ELR member can lead, the replica chosen by [unclean recovery](super::recovery) is
 //!   elected. If the partition has only one replica and that replica is in the last known ELR, it is elected without a
@@ -23,6 +24,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::PartitionChangeRecord;
 
@@ -53,6 +55,8 @@ pub(super) struct Rules<'a> {
     pub(super) preference: Preference,
     /// Returns whether a broker is active and its replica is online.
     pub(super) can_lead: &'a dyn Fn(NodeId) -> bool,
+    /// The brokers in maintenance.
+    pub(super) maintenance: &'a OrdSet<NodeId>,
     /// A replica whose broker is leaving the ISR.
     pub(super) leaving: Option<NodeId>,
     /// A replica that may have lost records that it had acknowledged.
@@ -118,7 +122,7 @@ fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) 
 
 /// Completes a reassignment once every target replica is in the ISR (KIP-455).
 fn complete_reassignment(next: &mut Partition) {
-    if next.removing.is_empty() && next.adding.is_empty() {
+    if !next.is_reassigning() {
         return;
     }
     let stays = |node: &NodeId| !next.removing.contains(node);
@@ -159,7 +163,9 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
 /// Elects a leader, if any replica qualifies.
 fn elect(next: &mut Partition, rules: &Rules<'_>) {
     let can_lead = rules.can_lead;
-    let is_in_sync = |node: &NodeId| next.isr.contains(node) && can_lead(*node);
+    let has_choice = next.isr.iter().any(|node| !rules.maintenance.contains(node) && can_lead(*node));
+    let is_in_sync =
+        |node: &NodeId| next.isr.contains(node) && can_lead(*node) && !(has_choice && rules.maintenance.contains(node));
     let first = |predicate: &dyn Fn(&NodeId) -> bool| next.replicas.iter().copied().find(predicate);
     let preferred = match rules.preference {
         Preference::FirstReplica => next.replicas.first().copied().filter(is_in_sync),

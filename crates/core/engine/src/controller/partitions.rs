@@ -100,7 +100,8 @@ impl Controller {
                 "This server does not host this topic-partition.".to_string(),
             )
         })?;
-        let factor = topic.partitions.first().map_or(1, |partition| partition.replicas.len());
+        // During a move, the replicas include both the old and the new ones.
+        let factor = topic.partitions.first().map_or(1, |partition| partition.target_replicas().len());
         Ok((topic.id, topic.partitions.len(), factor))
     }
 

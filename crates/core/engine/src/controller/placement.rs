@@ -21,7 +21,8 @@ impl Controller {
             let has_usable_dir = broker.log_dirs.iter().any(|log_dir| !cordoned.contains(log_dir));
             !broker.is_in_controlled_shutdown && (has_usable_dir || broker.log_dirs.is_empty())
         };
-        let usable = self.image.brokers.iter().filter(|(_, broker)| is_usable(broker));
+        let usable =
+            self.image.brokers.iter().filter(|(id, it)| is_usable(it) && !self.settings.decommissioning.contains(id));
         let candidate = |(id, broker): (&NodeId, &Broker)| Candidate {
             node: *id,
             rack: broker.rack.clone(),
@@ -50,12 +51,13 @@ impl Controller {
         Ok((0..partitions).map(|_| racks.place(count)).collect())
     }
 
-    /// Returns a new partition's initial state: the active replicas form the ISR, and the first of them is the leader.
+    /// Returns a new partition's initial state: the active replicas form the ISR, and the first of them that is not in
+    /// maintenance is the leader.
     ///
     /// Returns `None` if no replica is active.
     pub(super) fn new_partition(&mut self, replicas: Vec<NodeId>, load: &mut LogDirLoad) -> Option<Partition> {
         let isr: Vec<NodeId> = replicas.iter().copied().filter(|node| self.image.is_active(*node)).collect();
-        let leader = *isr.first()?;
+        let leader = *isr.iter().min_by_key(|node| self.settings.maintenance.contains(node))?;
         let directories = replicas.iter().map(|node| load.pick(*node)).collect();
         Some(Partition {
             replicas,

@@ -11,6 +11,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::balancer::STATUS_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::messages::alter_partition_reassignments_request::{
@@ -30,6 +31,8 @@ use super::partition_change::Preference;
 use super::placement::LogDirLoad;
 use crate::api::ApiError;
 use crate::metadata::{Partition, Topic, node_ids_to_wire};
+use crate::primitives::time::Mono;
+use crate::quorum::raft::Raft;
 
 impl Controller {
     pub(super) fn alter_reassignments(
@@ -93,10 +96,11 @@ impl Controller {
             self.emit(change);
         }
         self.on_explicit_assignment(name);
+        self.disown_move(name, id);
         Ok(())
     }
 
-    fn plan_reassignment(
+    pub(super) fn plan_reassignment(
         &self,
         topic: &Topic,
         id: PartitionId,
@@ -118,6 +122,8 @@ impl Controller {
     pub(super) fn list_reassignments(
         &self,
         request: &ListPartitionReassignmentsRequest,
+        raft: &Raft,
+        now: Mono,
     ) -> ListPartitionReassignmentsResponse {
         let topics = match &request.topics {
             None => self.image.topics.iter().filter_map(|topic| ongoing(topic, None)).collect(),
@@ -128,14 +134,18 @@ impl Controller {
                 named.collect()
             }
         };
-        ListPartitionReassignmentsResponse { error_message: None, topics, ..Default::default() }
+        let mut response = ListPartitionReassignmentsResponse { error_message: None, topics, ..Default::default() };
+        if request.unknown_tagged_fields.iter().any(|(tag, _)| tag == STATUS_TAG) {
+            response.unknown_tagged_fields.push(STATUS_TAG, self.balancer_status(raft, now));
+        }
+        response
     }
 }
 
 /// Returns whether `next` keeps a replica that has all committed records, which means a member of the ISR or ELR. If
 /// the ISR and ELR are both empty, a member of the last known ELR is enough. Also returns `true` if all three lists are
 /// empty.
-fn keeps_complete_replica(before: &Partition, next: &Partition) -> bool {
+pub(super) fn keeps_complete_replica(before: &Partition, next: &Partition) -> bool {
     let mut complete: Vec<NodeId> = before.isr.iter().chain(&before.eligible_leader_replicas).copied().collect();
     if complete.is_empty() {
         complete.clone_from(&before.last_known_elr);
@@ -164,8 +174,8 @@ pub(super) fn reassigned(partition: &Partition, target: Vec<NodeId>, load: &mut 
 }
 
 /// Returns the partition with its ongoing reassignment reverted.
-fn cancelled(partition: &Partition) -> Result<Partition, ApiError> {
-    if partition.adding.is_empty() && partition.removing.is_empty() {
+pub(super) fn cancelled(partition: &Partition) -> Result<Partition, ApiError> {
+    if !partition.is_reassigning() {
         let message = "No partition reassignment is in progress.";
         return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, message.to_string()));
     }
@@ -188,8 +198,7 @@ fn sorted(nodes: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
 /// none.
 fn ongoing(topic: &Topic, requested: Option<&[i32]>) -> Option<OngoingTopicReassignment> {
     let is_requested = |id: PartitionId| requested.is_none_or(|requested| requested.contains(&id.get()));
-    let is_ongoing = |partition: &Partition| !partition.adding.is_empty() || !partition.removing.is_empty();
-    let found = topic.iter().filter(|(id, partition)| is_ongoing(partition) && is_requested(*id));
+    let found = topic.iter().filter(|(id, partition)| partition.is_reassigning() && is_requested(*id));
     let partitions: Vec<_> = found
         .map(|(id, partition)| OngoingPartitionReassignment {
             partition_index: id.get(),

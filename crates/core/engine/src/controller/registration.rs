@@ -49,6 +49,7 @@ impl Controller {
         let epoch = same.map(|same| same.epoch.get());
         if epoch.is_none() {
             let has_stopped_cleanly = previous.is_some_and(|it| it.epoch.get() == request.previous_broker_epoch);
+            self.returning.extend(previous.map(|_| node));
             self.sessions.end(node);
             self.remove_from_isrs_with_unconfirmed(node, !has_stopped_cleanly);
             self.remove_from_isrs(node, !has_stopped_cleanly);
@@ -96,6 +97,7 @@ impl Controller {
         if request.log_dirs.is_empty()
             || !request.log_dirs.iter().all(is_valid)
             || request.log_dirs.iter().any(is_used_by_other_broker)
+            || self.settings.has_removed(request.log_dirs.iter())
         {
             return Err(ErrorCode::InvalidRegistration);
         }
@@ -245,8 +247,19 @@ impl Controller {
             );
         }
         let broker_epoch = broker.epoch.get();
+        if self.settings.decommissioning.contains(&node) {
+            // A topic can be assigned to the broker by hand after the command's last check.
+            if self.image.topics.replica_count_on(node) > 0 {
+                return reject(
+                    ErrorCode::InvalidRequest,
+                    format!("Broker {node} is being removed, but still has replicas."),
+                );
+            }
+            self.bar_log_dirs(node);
+        }
         self.remove_from_isrs(node, true);
         self.emit(UnregisterBrokerRecord { broker_id: request.broker_id, broker_epoch, ..Default::default() });
+        self.forget_broker(node);
         self.sessions.end(node);
         UnregisterBrokerResponse { error_message: None, ..Default::default() }
     }

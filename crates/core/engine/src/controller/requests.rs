@@ -175,6 +175,7 @@ impl Controller {
         effects: &mut Effects,
     ) -> Result<bool, AppendError> {
         self.maybe_schedule_rebalance(now.mono);
+        self.schedule_balancer(now.mono);
         let base_offset = raft.log_end_offset();
         let mut records = self.take_records().into_iter();
         let has_records = records.len() > 0;
@@ -182,6 +183,7 @@ impl Controller {
         while records.len() > 0 {
             if let Err(error) = raft.append(records.by_ref().take(batch_size).collect(), now.wall, effects) {
                 self.reset(committed, raft);
+                self.schedule_balancer(now.mono);
                 if raft.log_end_offset() > base_offset {
                     // Track the batches that were appended before the failure, because they may still commit.
                     self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
@@ -204,10 +206,16 @@ impl Controller {
 
     /// Returns when [`Self::tick`] is next due, or `None` if no timer is set.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        [self.sessions.next_deadline(), self.rebalance_at, self.recoveries.next_deadline()].into_iter().flatten().min()
+        let deadlines = [
+            self.sessions.next_deadline(),
+            self.rebalance_at,
+            self.recoveries.next_deadline(),
+            self.balancer.next_deadline(),
+        ];
+        deadlines.into_iter().flatten().min()
     }
 
-    /// Runs the timers that are due: session expiration, leader rebalancing and unclean recovery.
+    /// Runs the timers that are due: session expiration, leader rebalancing, unclean recovery and self-healing.
     pub(crate) fn tick(&mut self, committed: &Image, now: Now, raft: &mut Raft, effects: &mut Effects) {
         let expired = self.sessions.next_expired(now.mono, |node| self.image.is_unfenced(node));
         let is_rebalance_due = self.rebalance_at.is_some_and(|at| at <= now.mono);
@@ -219,8 +227,11 @@ impl Controller {
                 self.has_imbalance = true;
             }
             self.recoveries.postpone(now.mono);
+            self.postpone_balancer(now.mono);
             return;
         }
+        // This comes first, because a voter change appends its own record.
+        self.tick_balancer(committed, now, raft, effects);
         let base_offset = raft.log_end_offset();
         let mut cause = MetadataCause::Node;
         if let Some(expired) = expired {
@@ -268,7 +279,7 @@ impl Controller {
             ControllerBody::AllocateProducerIds(r) => self.allocate_producer_ids(r).into(),
             ControllerBody::ElectLeaders(r) => self.elect_leaders(r, version).into(),
             ControllerBody::AlterPartitionReassignments(r) => self.alter_reassignments(r).into(),
-            ControllerBody::ListPartitionReassignments(r) => self.list_reassignments(r).into(),
+            ControllerBody::ListPartitionReassignments(r) => self.list_reassignments(r, raft, operation.now).into(),
             ControllerBody::UnregisterBroker(r) => self.unregister_broker(r, raft, operation).into(),
             ControllerBody::UpdateFeatures(r) => {
                 self.update_features(r, version, operation, raft.voters_for_upgrade()).into()

@@ -1,8 +1,12 @@
 //! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853). The Raft leader performs the change; this module holds
 //! the requests until the change finishes.
 
+use alloc::vec::Vec;
+
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::voters_record::Endpoint;
 use ottla_protocol::messages::{
     AddRaftVoterResponse, RemoveRaftVoterResponse, RequestBody, ResponseBody, UpdateRaftVoterResponse,
     update_raft_voter_response,
@@ -29,7 +33,7 @@ impl Controller {
     pub(super) fn change_voters(
         &mut self,
         request: ControllerRequest,
-        change: VoterChange,
+        mut change: VoterChange,
         now: Now,
         raft: &mut Raft,
         effects: &mut Effects,
@@ -41,11 +45,51 @@ impl Controller {
             );
             return request.error_response(&ApiError::new(ErrorCode::InconsistentClusterId, message));
         }
-        self.voter_changes.last += 1;
-        let number = self.voter_changes.last;
+        if let VoterChange::Add { voter, .. } = &mut change {
+            let node = NodeId::new(voter.voter_id);
+            if self.settings.decommissioning.contains(&node)
+                || self.settings.has_removed([&voter.voter_directory_id].into_iter())
+            {
+                let message = alloc::format!("Node {node} has been removed from the cluster, or is being removed.");
+                return request.error_response(&ApiError::new(ErrorCode::InvalidRequest, message));
+            }
+            // Unlike in Apache Kafka, the listeners are optional, because a client of the brokers cannot look them up.
+            if voter.endpoints.is_empty() {
+                voter.endpoints = self.registered_endpoints(node).unwrap_or_default();
+            }
+        }
+        let number = self.submit_voter_change(change, now, raft, effects);
         self.voter_changes.waiting.insert(number, request);
-        raft.change_voters(now, number, change, effects);
         None
+    }
+
+    /// Returns the number under which the outcome is reported.
+    pub(super) fn submit_voter_change(
+        &mut self,
+        change: VoterChange,
+        now: Now,
+        raft: &mut Raft,
+        effects: &mut Effects,
+    ) -> u64 {
+        self.voter_changes.last += 1;
+        raft.change_voters(now, self.voter_changes.last, change, effects);
+        self.voter_changes.last
+    }
+
+    /// Returns the listeners of a node that has registered as a controller, and has not come back as only a broker.
+    pub(super) fn registered_endpoints(&self, node: NodeId) -> Option<Vec<Endpoint>> {
+        let controller = self.image.controllers.get(&node)?;
+        if self.image.brokers.get(&node).is_some_and(|broker| broker.incarnation_id != controller.incarnation_id) {
+            return None;
+        }
+        let listeners = controller.end_points.iter();
+        let endpoints = listeners.map(|it| Endpoint {
+            name: it.name.clone(),
+            host: it.host.clone(),
+            port: it.port,
+            ..Default::default()
+        });
+        Some(endpoints.collect())
     }
 
     /// Builds the response for a finished voter change.

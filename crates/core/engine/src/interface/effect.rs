@@ -89,8 +89,8 @@ pub enum Effect {
     /// Validate record batches. CRC checks and decompression are too slow to run inside a step. The result arrives as
     /// `Input::RecordsChecked`.
     CheckRecords(Ticket, Vec<CheckJob>),
-    /// Encode a metadata snapshot. The driver passes the resulting input to the node.
-    EncodeSnapshot(Deferred<Input>),
+    /// Encode a metadata snapshot, or plan the moves of replicas. The driver passes the resulting input to the node.
+    Compute(Deferred<Input>),
     /// Run a disk job. The result arrives as [`Input::Disk`].
     Disk(DiskJob),
     /// Run a job on remote storage. The result arrives as [`Input::Remote`].

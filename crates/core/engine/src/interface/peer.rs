@@ -58,6 +58,8 @@ pub enum Link {
     Liveness,
     /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.
     Recovery,
+    /// From the controller to every broker: DescribeLogDirs, for self-healing.
+    Balancer,
     /// From the leader of a share-partition to that of its dead-letter topic: Produce.
     DeadLetters,
     /// From a transaction coordinator to the leaders of a transaction's partitions: WriteTxnMarkers.

@@ -20,8 +20,8 @@ pub(crate) use coordinator_topics::{CoordinatorTopic, has_backup};
 pub use effective::topic_config;
 pub(crate) use effective::{TopicConfigs, layers};
 pub(crate) use features::{
-    ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, STREAMS_VERSION,
-    TRANSACTION_VERSION,
+    ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, OTTLA_BROKER,
+    STREAMS_VERSION, TRANSACTION_VERSION,
 };
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
 pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};

@@ -17,13 +17,13 @@
 
 mod authorize;
 mod broker_connections;
+mod broker_requests;
 mod catch_up;
 mod cluster_listeners;
 mod connection_configs;
 mod envelope;
 mod health;
 mod leaderless;
-mod log_requests;
 mod loggers;
 mod membership;
 mod remote_controller;
@@ -278,6 +278,12 @@ impl Node {
             Input::BackupEncoded(backup) => {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_backup_encoded(backup, &mut cx);
+            }
+            Input::MovesPlanned(planned) => {
+                if let Some(controller) = &mut self.controller {
+                    controller.on_moves_planned(*planned, self.metadata.image(), io.now, &mut self.raft, io.effects);
+                    self.take_controller_output(io);
+                }
             }
             Input::Tick => {
                 self.raft.tick(io.now, io.effects);

@@ -38,6 +38,7 @@ impl Node {
             Input::Start(_)
             | Input::ConnectionClosed(_)
             | Input::SnapshotEncoded(..)
+            | Input::MovesPlanned(_)
             | Input::ConfigsChecked(..)
             | Input::ConnectionRefused(_)
             | Input::Tick
@@ -163,6 +164,7 @@ impl Node {
                 broker.on_remote_log_response(id, body.as_ref(), &mut cx);
             }
             Link::Recovery => self.on_log_response(id, body.as_ref(), io),
+            Link::Balancer => self.on_survey_response(id, body, io),
             Link::Liveness => self.broker_connections.on_response(id, body.is_some(), io.now.mono),
         }
         Ok(())
@@ -178,6 +180,7 @@ impl Node {
             | Link::Replicas(_)
             | Link::Repair
             | Link::Recovery
+            | Link::Balancer
             | Link::DeadLetters
             | Link::Markers
             | Link::ShareState
@@ -200,11 +203,18 @@ impl Node {
     pub(super) fn tick_controller(&mut self, io: &mut Io<'_>) {
         if let Some(controller) = &mut self.controller {
             controller.tick(self.metadata.image(), io.now, &mut self.raft, io.effects);
-            for event in controller.take_recovery_events() {
-                self.report(event, io);
-            }
-            self.send_log_requests(io);
+            self.take_controller_output(io);
         }
+    }
+
+    /// Reports the controller's events, and sends its requests to brokers.
+    pub(super) fn take_controller_output(&mut self, io: &mut Io<'_>) {
+        let Some(controller) = &mut self.controller else { return };
+        for event in controller.take_recovery_events().into_iter().chain(controller.take_balancer_events()) {
+            self.report(event, io);
+        }
+        self.send_log_requests(io);
+        self.send_survey_requests(io);
     }
 
     fn on_raft_event(&mut self, event: RaftEvent, io: &mut Io<'_>) -> Result<(), Fatal> {
@@ -257,7 +267,7 @@ impl Node {
                 let id = SnapshotId { end_offset: image.end_offset, epoch: image.epoch };
                 let quorum = self.raft.begin_snapshot(id);
                 let now = io.now.wall;
-                io.effects.push(Effect::EncodeSnapshot(Deferred::new(move || {
+                io.effects.push(Effect::Compute(Deferred::new(move || {
                     let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
                     // While the image is shared, the node has to copy it in order to apply a record.
                     drop(image);

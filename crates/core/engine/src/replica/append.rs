@@ -151,6 +151,9 @@ impl Replica {
             return Advance::default();
         }
         self.tail.on_written(now.mono);
+        if !append.is_fetched {
+            self.write_rate.record(report.size_bytes, now.mono);
+        }
         self.report_append(&append, report, events);
         let needs_flush = self.flusher.is_required(append.end, &self.config.log);
         self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes: report.size_bytes, needs_flush });

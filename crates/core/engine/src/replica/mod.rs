@@ -50,6 +50,7 @@ mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 mod throttle;
+mod write_rate;
 
 use alloc::sync::Arc;
 
@@ -90,6 +91,7 @@ use state::tail::LogTail;
 use state::tier::Tier;
 use state::verifications::Verifications;
 use state::watermarks::Watermarks;
+use write_rate::WriteRate;
 
 /// One replica of one partition.
 ///
@@ -117,6 +119,7 @@ pub(crate) struct Replica {
     waiters: Waiters,
     verifications: Verifications,
     tier: Tier,
+    write_rate: WriteRate,
     /// The sequence number of the latest append event, used as the cause of later events.
     last_append_event: u64,
 }
@@ -147,6 +150,7 @@ impl Replica {
             waiters: Waiters::default(),
             verifications: Verifications::default(),
             tier: Tier::default(),
+            write_rate: WriteRate::default(),
             last_append_event: 0,
         }
     }
@@ -291,6 +295,11 @@ impl Replica {
     /// Returns the sequence number of the latest append event.
     pub(crate) const fn last_append_event(&self) -> u64 {
         self.last_append_event
+    }
+
+    /// Returns the rate at which producers have written to this replica in the last minute or two.
+    pub(crate) const fn written_bytes_per_second(&self, now: Mono) -> u64 {
+        self.write_rate.bytes_per_second(now)
     }
 
     /// Returns whether `leader.replication.throttled.replicas` lists this replica.

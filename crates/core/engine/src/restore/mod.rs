@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
+use ottla_protocol::balancer::is_operation_state;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{
@@ -182,6 +183,7 @@ impl Source {
             MetadataRecord::RegisterBrokerRecord(_)
             | MetadataRecord::RegisterControllerRecord(_)
             | MetadataRecord::ProducerIdsRecord(_) => false,
+            MetadataRecord::ConfigRecord(it) if is_operation_state(&it.name) => false,
             MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
                 it.resource_name.is_empty() && ![BACKUP_REQUEST, PURGE_REQUEST].contains(&&*it.name)
             }

@@ -27,7 +27,8 @@ pub enum DiskJob {
     /// flushed. The flush starts after the log's earlier jobs, but neither it nor its report delays the later ones.
     Flush(LogId, Offset),
     /// Read from logs in order, and skip the remaining reads once the results exceed the given number of bytes. Each
-    /// result counts only up to its read's `max_bytes`. Reported by [`DiskReport::Read`].
+    /// result counts only up to its read's `max_bytes`. The storage may skip more, to limit its memory. Reported by
+    /// [`DiskReport::Read`].
     Read(Ticket, Vec<LogRead>, u64),
     /// Like [`Self::Read`], but the results are in memory, so that the core can inspect the batches.
     Load(Ticket, Vec<LogRead>, u64),

@@ -2,11 +2,13 @@
 
 use std::borrow::Cow;
 
-use super::compression::{DecompressError, decompress};
+use super::compression::{DecompressError, Decompressor, decompress};
 use super::crc32c;
 use super::header::{BatchError, BatchHeader, CHECKSUMMED_FROM, HEADER_BYTES, parse_header};
 use super::record::RecordIter;
-use super::{BatchSummary, Compression};
+use super::scan::{ScanError, Stream, scan};
+use super::{BatchSummary, Compression, TimestampType};
+use crate::ids::{Offset, Timestamp};
 
 /// A record batch borrowed from a buffer. Parsing neither copies the batch nor verifies its checksum.
 #[derive(Debug, Clone, Copy)]
@@ -73,6 +75,30 @@ impl<'a> BatchView<'a> {
             Ok(codec) => decompress(codec, self.body(), max_bytes).map(Cow::Owned),
             Err(error) => Err(DecompressError::Malformed { codec: Compression::None, detail: error.to_string() }),
         }
+    }
+
+    /// Calls `visit` with the offset and the timestamp of each record, without holding the decompressed body in memory.
+    ///
+    /// # Errors
+    /// Returns the reason if the batch is malformed, or expands beyond `max_bytes`.
+    pub fn for_each_timestamp(&self, max_bytes: u64, mut visit: impl FnMut(Offset, Timestamp)) -> Result<(), String> {
+        let header = &self.header;
+        let codec = header.attributes.compression().map_err(|error| error.to_string())?;
+        let decompressor = Decompressor::new(codec, self.body(), max_bytes).map_err(|error| error.to_string())?;
+        let count = u32::try_from(header.record_count).unwrap_or(0);
+        let scanned = scan(&mut Stream::new(decompressor), count, |_, record| {
+            let timestamp = match header.attributes.timestamp_type() {
+                TimestampType::CreateTime => {
+                    Timestamp::new(header.base_timestamp.get().wrapping_add(record.timestamp_delta))
+                }
+                TimestampType::LogAppendTime => header.max_timestamp,
+            };
+            visit(Offset::new(header.base_offset.get().wrapping_add(record.offset_delta.into())), timestamp);
+        });
+        scanned.map_err(|error| match error {
+            ScanError::Decompress(error) => error.to_string(),
+            ScanError::Record(error) => error.to_string(),
+        })
     }
 
     /// Iterates over the records. Returns `None` if the batch is compressed.

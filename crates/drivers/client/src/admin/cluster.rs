@@ -1,18 +1,23 @@
 //! The state of the nodes: the metadata quorum, the feature levels and the log directories.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
+use bytes::Bytes;
 use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::balancer::{WRITE_RATE_TAG, write_rate};
 use ottla_protocol::health::HUNG_DISK_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
+use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use ottla_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
 use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use ottla_protocol::messages::describe_quorum_response::ReplicaState;
 use ottla_protocol::messages::{
-    ApiVersionsRequest, DescribeClusterRequest, DescribeLogDirsRequest, DescribeQuorumRequest,
+    AlterReplicaLogDirsRequest, ApiVersionsRequest, DescribeClusterRequest, DescribeLogDirsRequest,
+    DescribeQuorumRequest,
 };
 
 use super::Admin;
@@ -21,6 +26,7 @@ use super::operation::{Results, omitted};
 use crate::{Error, Result};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
+const FIRST_LOG_DIRS_VERSION_WITH_TAGS: i16 = 2;
 
 /// The KRaft quorum that replicates the metadata log, as its leader sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,6 +76,17 @@ pub struct LogDir {
     pub usable_bytes: Option<u64>,
     /// The size of each replica in bytes.
     pub replica_bytes: BTreeMap<TopicPartition, u64>,
+    /// The rate at which producers write to the partitions that the broker leads. Only Ottla's brokers report it.
+    pub written_bytes_per_second: BTreeMap<TopicPartition, u64>,
+}
+
+/// The levels of a feature (KIP-584).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Feature {
+    /// The level that the cluster uses, or 0.
+    pub level: i16,
+    /// The levels that the responding broker supports.
+    pub supported: RangeInclusive<i16>,
 }
 
 impl Admin {
@@ -125,6 +142,15 @@ impl Admin {
     /// # Errors
     /// Fails if no broker responds in time.
     pub async fn describe_features(&self) -> Result<BTreeMap<String, i16>> {
+        let features = self.describe_supported_features().await?.into_iter();
+        Ok(features.filter(|(_, it)| it.level > 0).map(|(name, it)| (name, it.level)).collect())
+    }
+
+    /// Like [`Self::describe_features`], but includes the levels that one broker supports.
+    ///
+    /// # Errors
+    /// Fails if no broker responds in time.
+    pub async fn describe_supported_features(&self) -> Result<BTreeMap<String, Feature>> {
         let operation = self.operation("describing features");
         let attempt = |_| async move {
             let request = ApiVersionsRequest {
@@ -134,7 +160,15 @@ impl Admin {
             };
             let response = operation.call(Target::Any, request).await?;
             Error::check(response.error_code, None)?;
-            Ok(response.finalized_features.into_iter().map(|it| (it.name, it.max_version_level)).collect())
+            let supported = response.supported_features.into_iter();
+            let mut features = BTreeMap::from_iter(
+                supported.map(|it| (it.name, Feature { level: 0, supported: it.min_version..=it.max_version })),
+            );
+            for it in response.finalized_features {
+                let level = it.max_version_level;
+                features.entry(it.name).or_insert(Feature { level, supported: level..=level }).level = level;
+            }
+            Ok(features)
         };
         operation.retry(attempt).await
     }
@@ -154,9 +188,17 @@ impl Admin {
             let topic = |topic, partitions| DescribableLogDirTopic { topic, partitions, ..Default::default() };
             nest(&partitions, |it| it.partition.get(), topic)
         });
-        let request = &DescribeLogDirsRequest { topics, ..Default::default() };
+        let topics = &topics;
         let send = |target| async move {
-            let response = operation.call(target, request.clone()).await?;
+            let topics = topics.clone();
+            let build = move |version| {
+                let mut request = DescribeLogDirsRequest { topics: topics.clone(), ..Default::default() };
+                if version >= FIRST_LOG_DIRS_VERSION_WITH_TAGS {
+                    request.unknown_tagged_fields.push(WRITE_RATE_TAG, Bytes::new());
+                }
+                request
+            };
+            let response = operation.call_with(target, i16::MAX, build).await?;
             Error::check(response.error_code, None)?;
             // Before version 3, a broker rejects an unauthorized client with an empty list.
             if response.results.is_empty() {
@@ -165,6 +207,31 @@ impl Admin {
             Ok(response.results.into_iter().map(log_dir).collect())
         };
         operation.on_all_brokers(send).await
+    }
+
+    /// Starts moving a broker's replicas to its log directory `path` (KIP-113). The moves continue after the call
+    /// returns.
+    ///
+    /// # Errors
+    /// Returns the error of the first partition that failed. The other moves may still have started.
+    pub async fn alter_replica_log_dirs(
+        &self,
+        broker: NodeId,
+        path: &str,
+        partitions: &[TopicPartition],
+    ) -> Result<()> {
+        let operation = self.operation("moving replicas between log directories");
+        let mut partitions = partitions.to_vec();
+        partitions.sort_unstable();
+        let topic = |name, partitions| AlterReplicaLogDirTopic { name, partitions, ..Default::default() };
+        let topics = nest(&partitions, |it| it.partition.get(), topic);
+        let dirs = vec![AlterReplicaLogDir { path: path.into(), topics, ..Default::default() }];
+        let request = &AlterReplicaLogDirsRequest { dirs, ..Default::default() };
+        let attempt = |_| async move {
+            let response = operation.call(Target::Broker(broker), request.clone()).await?;
+            response.results.iter().flat_map(|it| &it.partitions).try_for_each(|it| Error::check(it.error_code, None))
+        };
+        operation.retry(attempt).await
     }
 }
 
@@ -183,8 +250,15 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
 }
 
 fn log_dir(dir: DescribeLogDirsResult) -> LogDir {
+    let mut written_bytes_per_second = BTreeMap::new();
+    for topic in &dir.topics {
+        let rates =
+            topic.partitions.iter().map(|it| (it.partition_index, write_rate(it))).filter(|(_, rate)| *rate > 0);
+        written_bytes_per_second.extend(rates.map(|(index, rate)| (TopicPartition::new(&*topic.name, index), rate)));
+    }
     let topics = dir.topics.into_iter().map(|it| (it.name, it.partitions));
     LogDir {
+        written_bytes_per_second,
         path: dir.log_dir,
         is_online: dir.error_code == 0,
         is_cordoned: dir.is_cordoned,

@@ -139,7 +139,26 @@ impl Admin {
     /// # Errors
     /// INVALID_CONFIG or INVALID_REQUEST for an unknown name, an invalid value, or a config that needs a restart.
     pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[(String, Option<String>)]) -> Result<()> {
-        self.send_config_changes(resource, changes, false).await
+        self.send_config_changes(resource, set_or_delete(changes), false).await
+    }
+
+    /// Adds `item` to a config of the type list, or removes it, without overwriting a concurrent change.
+    ///
+    /// # Errors
+    /// As for [`Self::alter_configs`].
+    pub async fn edit_config_list(
+        &self,
+        resource: &ConfigResource,
+        name: &str,
+        item: &str,
+        is_listed: bool,
+    ) -> Result<()> {
+        const APPEND: i8 = 2;
+        const SUBTRACT: i8 = 3;
+        let config_operation = if is_listed { APPEND } else { SUBTRACT };
+        let config =
+            AlterableConfig { name: name.into(), config_operation, value: Some(item.into()), ..Default::default() };
+        self.send_config_changes(resource, vec![config], false).await
     }
 
     /// Checks whether [`Self::alter_configs`] would succeed, without changing anything.
@@ -151,23 +170,16 @@ impl Admin {
         resource: &ConfigResource,
         changes: &[(String, Option<String>)],
     ) -> Result<()> {
-        self.send_config_changes(resource, changes, true).await
+        self.send_config_changes(resource, set_or_delete(changes), true).await
     }
 
     async fn send_config_changes(
         &self,
         resource: &ConfigResource,
-        changes: &[(String, Option<String>)],
+        configs: Vec<AlterableConfig>,
         validate_only: bool,
     ) -> Result<()> {
-        const SET: i8 = 0;
-        const DELETE: i8 = 1;
-        let configs = changes.iter().cloned().map(|(name, value)| {
-            let config_operation = if value.is_some() { SET } else { DELETE };
-            AlterableConfig { name, config_operation, value, ..Default::default() }
-        });
         let (resource_type, resource_name) = resource.to_wire();
-        let configs = configs.collect();
         let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
         let request = &IncrementalAlterConfigsRequest { resources, validate_only, ..Default::default() };
         let operation = self.operation("changing configs");
@@ -178,6 +190,16 @@ impl Admin {
         };
         operation.retry(attempt).await
     }
+}
+
+fn set_or_delete(changes: &[(String, Option<String>)]) -> Vec<AlterableConfig> {
+    const SET: i8 = 0;
+    const DELETE: i8 = 1;
+    let configs = changes.iter().cloned().map(|(name, value)| {
+        let config_operation = if value.is_some() { SET } else { DELETE };
+        AlterableConfig { name, config_operation, value, ..Default::default() }
+    });
+    configs.collect()
 }
 
 impl ConfigResource {

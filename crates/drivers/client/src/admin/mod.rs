@@ -28,6 +28,7 @@ mod diagnostics;
 mod group_offsets;
 mod groups;
 mod logs;
+mod membership;
 mod metadata;
 mod operation;
 mod partitions;
@@ -53,8 +54,9 @@ pub use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 
 use self::calls::Calls;
-pub use self::cluster::{LogDir, Quorum, QuorumReplica};
+pub use self::cluster::{Feature, LogDir, Quorum, QuorumReplica};
 pub use self::configs::{ConfigEntry, ConfigResource, ConfigSource, ConfigSynonym};
+pub use self::membership::{ControllerListener, FeatureUpdate};
 pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};

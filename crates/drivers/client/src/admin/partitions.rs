@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{flatten, nest};
+use ottla_protocol::balancer::STATUS_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
@@ -43,8 +45,24 @@ impl Admin {
         &self,
         targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
     ) -> Results<TopicPartition, ()> {
+        self.reassign(&BTreeMap::from_iter(targets), true).await
+    }
+
+    /// Like [`Self::alter_partition_reassignments`], but a partition fails with INVALID_REPLICATION_FACTOR if its number
+    /// of replicas would change (KIP-860). Brokers before Kafka 4.1 do not check that.
+    pub async fn alter_partition_reassignments_keeping_replication_factor(
+        &self,
+        targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
+    ) -> Results<TopicPartition, ()> {
+        self.reassign(&BTreeMap::from_iter(targets), false).await
+    }
+
+    async fn reassign(
+        &self,
+        targets: &BTreeMap<TopicPartition, Option<Vec<NodeId>>>,
+        may_change_factor: bool,
+    ) -> Results<TopicPartition, ()> {
         let operation = self.operation("reassigning partitions");
-        let targets = &BTreeMap::from_iter(targets);
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let partition = |it: &TopicPartition| ReassignablePartition {
                 partition_index: it.partition.get(),
@@ -54,8 +72,13 @@ impl Admin {
             let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
             let topics = nest(&partitions, partition, topic);
             let timeout_ms = operation.timeout_ms();
-            let request = AlterPartitionReassignmentsRequest { topics, timeout_ms, ..Default::default() };
-            let response = operation.call(target, request).await?;
+            let build = move |version| AlterPartitionReassignmentsRequest {
+                topics: topics.clone(),
+                timeout_ms,
+                allow_replication_factor_change: may_change_factor || version == 0,
+                ..Default::default()
+            };
+            let response = operation.call_with(target, i16::MAX, build).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
             let topics = response.responses.into_iter().map(|it| (it.name, it.partitions));
             Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
@@ -68,17 +91,29 @@ impl Admin {
     /// # Errors
     /// Fails if the controller does not respond in time.
     pub async fn list_partition_reassignments(&self) -> Result<BTreeMap<TopicPartition, Reassignment>> {
+        Ok(self.list_reassignments_and_balancer().await?.0)
+    }
+
+    /// Also returns the state of the balancer as JSON, if the active controller runs Ottla. Its fields are not stable.
+    #[doc(hidden)]
+    pub async fn list_reassignments_and_balancer(
+        &self,
+    ) -> Result<(BTreeMap<TopicPartition, Reassignment>, Option<Bytes>)> {
         let operation = self.operation("listing reassignments");
         let send = |target| async move {
             let timeout_ms = operation.timeout_ms();
-            let request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
+            let mut request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
+            request.unknown_tagged_fields.push(STATUS_TAG, Bytes::new());
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
-            Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
+            let status = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == STATUS_TAG);
+            let status = status.map(|(_, json)| json.clone());
+            let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
                 let [replicas, adding, removing] =
                     [it.replicas, it.adding_replicas, it.removing_replicas].map(node_ids);
                 (it.partition_index, Reassignment { replicas, adding, removing })
-            }))
+            });
+            Ok((running, status))
         };
         operation.on_controller(send).await
     }

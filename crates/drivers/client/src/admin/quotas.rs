@@ -36,8 +36,20 @@ impl Admin {
     /// # Errors
     /// INVALID_REQUEST if a key does not apply to the entity, or a value is out of range.
     pub async fn alter_quotas(&self, entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)]) -> Result<()> {
+        self.send_quota_changes(entry(entity, changes), false).await
+    }
+
+    /// Checks whether [`Self::alter_quotas`] would succeed, without changing anything.
+    ///
+    /// # Errors
+    /// As for [`Self::alter_quotas`].
+    pub async fn validate_quotas(&self, entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)]) -> Result<()> {
+        self.send_quota_changes(entry(entity, changes), true).await
+    }
+
+    async fn send_quota_changes(&self, entry: EntryData, validate_only: bool) -> Result<()> {
         let operation = self.operation("changing quotas");
-        let request = &AlterClientQuotasRequest { entries: vec![entry(entity, changes)], ..Default::default() };
+        let request = &AlterClientQuotasRequest { entries: vec![entry], validate_only, ..Default::default() };
         let attempt = |_| async move {
             let result = operation.call(Target::Any, request.clone()).await?.entries.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())

@@ -10,6 +10,7 @@ use ottla_engine::metadata::{
     ConfigResource, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic, topic_config,
 };
 use ottla_engine::restore::Source;
+use ottla_protocol::balancer::is_operation_state;
 use ottla_protocol::ids::{PartitionId, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::{crc32c, parse_header};
@@ -121,7 +122,7 @@ impl TopicRestore {
     #[must_use]
     pub fn overrides(&self) -> ConfigMap {
         let mut configs = self.restore.source.image().configs.get(&ConfigResource::topic(&self.topic.name)).clone();
-        configs.retain(|name, _| !name.ends_with(".replication.throttled.replicas"));
+        configs.retain(|name, _| !is_operation_state(name));
         configs
     }
 

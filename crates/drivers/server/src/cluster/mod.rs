@@ -199,11 +199,11 @@ impl Cluster {
         self.ready().await
     }
 
-    /// Waits until a running node hits a fatal error, and returns its id and the error.
-    pub async fn failed(&self) -> (i32, NodeError) {
-        let failures = self.running.iter().map(|(id, node)| async move { (*id, node.failed().await) });
-        match failures.collect::<FuturesUnordered<_>>().next().await {
-            Some(failure) => failure,
+    /// Waits until a running node [ends by itself](RunningNode::ended), and returns its id and the outcome.
+    pub async fn next_end(&self) -> (i32, Result<(), NodeError>) {
+        let ends = self.running.iter().map(|(id, node)| async move { (*id, node.ended().await) });
+        match ends.collect::<FuturesUnordered<_>>().next().await {
+            Some(end) => end,
             None => std::future::pending().await,
         }
     }

@@ -20,7 +20,7 @@ impl Driver {
         work.calls.drain(..).for_each(|queue| queue.wake());
         work.denials.drain(..).for_each(|denial| _ = self.with_security_sink(|sink| sink.on_denied(&denial)));
         self.respond(work);
-        for job in work.snapshots.drain(..) {
+        for job in work.computations.drain(..) {
             let driver = Arc::clone(self);
             self.pools.metadata.run(move || driver.step([job.run()]));
         }

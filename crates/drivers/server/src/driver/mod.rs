@@ -12,7 +12,7 @@
 //! - The flushes of a log directory share a small pool, with group commit ([`flush`]).
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
-//! - Large Metadata responses and metadata snapshots are built on a pool ([`pools`]).
+//! - Large Metadata responses, metadata snapshots and the balancer's plans are built on a pool ([`pools`]).
 //! - Jobs on remote storage run on threads of their own ([`remote`](crate::remote)).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
 
@@ -521,7 +521,7 @@ fn route_effect(
             work.deferred_responses.extend(responders.remove(&request).map(|responder| (responder, response)));
             return;
         }
-        Effect::EncodeSnapshot(job) => return work.snapshots.push(job),
+        Effect::Compute(job) => return work.computations.push(job),
         Effect::CheckRecords(ticket, jobs) => return work.checks.push((ticket, jobs)),
         Effect::Remote(ticket, job) => return work.remote_jobs.push((ticket, *job)),
         Effect::Call(call) => {

@@ -38,7 +38,7 @@ pub(super) struct Pools {
     /// Runs compaction, the scrubber, repairs and moves, which take much longer than other disk jobs. This pool has
     /// no limit of its own, because the core limits the number of these jobs.
     cleaning: Pool,
-    /// Builds large Metadata responses and encodes snapshots.
+    /// Builds large Metadata responses, encodes snapshots and plans the balancer's moves.
     pub(super) metadata: Pool,
     /// Validates batches that are too expensive for a network thread.
     pub(super) light_checks: Pool,

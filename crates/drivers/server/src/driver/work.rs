@@ -18,8 +18,8 @@ pub(super) struct Work {
     pub(super) responses: Vec<(Box<dyn Responder>, Response)>,
     /// Responses to build and then deliver.
     pub(super) deferred_responses: Vec<(Box<dyn Responder>, Deferred<Response>)>,
-    /// Snapshots to encode.
-    pub(super) snapshots: Vec<Deferred<Input>>,
+    /// Snapshots to encode, and plans to compute.
+    pub(super) computations: Vec<Deferred<Input>>,
     /// Denials to write to the audit log.
     pub(super) denials: Vec<Denial>,
     /// Records to validate.

@@ -90,10 +90,7 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
         Diagnostic::Problems => {
             let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
             let mut problems = net.driver.problems(usize::MAX);
-            let connections = net.connection_budget();
-            if connections.usage.is_high() {
-                problems.push(Problem::MemoryBudget(connections));
-            }
+            problems.extend(net.budgets().into_iter().filter(|it| it.usage.is_high()).map(Problem::MemoryBudget));
             let visible = problems.iter().map(|problem| problem_to_json(problem, net)).filter_map(|mut problem| {
                 if sees_cluster {
                     return Some(problem);

@@ -209,9 +209,9 @@ impl Net {
         self.connections.max(&self.security.settings().config.connection_limits)
     }
 
-    /// Returns the status of the memory budget for connections.
-    pub(crate) fn connection_budget(&self) -> BudgetReport {
-        self.connections.budget()
+    /// Returns the status of the memory budgets that the engine does not know: those for connections and segments.
+    pub(crate) fn budgets(&self) -> [BudgetReport; 2] {
+        [self.connections.budget(), crate::descriptors::segment_budget(self.driver.storage().file_stats())]
     }
 
     /// Returns the statistics of requests by API.

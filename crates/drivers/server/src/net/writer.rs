@@ -20,6 +20,8 @@ const SENDFILE_BYTES: u64 = 1024 * 1024;
 /// A file range up to this size is copied into memory and sent with the adjacent bytes in one system call, which is
 /// cheaper than a separate `sendfile`.
 const SMALL_FILE_BYTES: u32 = 8 * 1024;
+/// Small ranges are copied only while a connection holds less than this, because its client may never read them.
+const MAX_SMALL_COPIES_BYTES: u64 = 128 * 1024;
 /// The number of bytes read into memory at a time when `sendfile` is unavailable.
 const COPY_BYTES: u64 = 256 * 1024;
 /// A call to `Writer::write` returns once it has written this many bytes, so that the connection's task can do other
@@ -80,7 +82,7 @@ impl Writer {
                 Chunk::Memory(bytes) => self.push_memory(bytes),
                 Chunk::External(payload) => {
                     let slice = file_slice(&*payload)?;
-                    if slice.len_bytes <= SMALL_FILE_BYTES {
+                    if slice.len_bytes <= SMALL_FILE_BYTES && self.held_bytes() < MAX_SMALL_COPIES_BYTES {
                         self.push_memory(slice.read_into_memory()?);
                     } else {
                         let position = slice.position;

@@ -58,6 +58,7 @@ impl Connectors {
             | Link::RemoteLogWrites
             | Link::Liveness
             | Link::Recovery
+            | Link::Balancer
             | Link::DeadLetters
             | Link::Markers
             | Link::Verification

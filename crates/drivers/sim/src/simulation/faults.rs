@@ -30,6 +30,7 @@ impl Simulation {
         let at = self.random_machine();
         if !self.maybe_swap_or_damage(at)
             && !self.maybe_target_coordinator()
+            && !self.maybe_lose_node(at)
             && !self.maybe_stall_disk(at)
             && !self.maybe_isolate(at)
             && !self.maybe_lose_power(at)

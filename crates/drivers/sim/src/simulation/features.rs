@@ -48,6 +48,8 @@ pub enum Feature {
     NoElr,
     /// Replicas move between brokers.
     Reassignments,
+    /// The controller replaces nodes that stay down, and fills them again when they return.
+    SelfHealing,
     /// The files of partition logs are damaged.
     DamagedLogs,
     /// The files of the metadata log are damaged.
@@ -132,6 +134,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::StreamsGroup, 25),
     (Feature::Tiering, 25),
     (Feature::SickNode, 25),
+    (Feature::SelfHealing, 60),
 ];
 
 /// The features that are never combined.
@@ -144,11 +147,13 @@ const CONFLICTS: &[(Feature, Feature)] = &[
     (Feature::DroppedFsyncs, Feature::DamagedLogs),
     (Feature::DroppedFsyncs, Feature::LogMoves),
     (Feature::DroppedFsyncs, Feature::Reassignments),
+    (Feature::DroppedFsyncs, Feature::SelfHealing),
     (Feature::DroppedFsyncs, Feature::SwappedDisks),
     (Feature::DroppedFsyncs, Feature::Tiering),
     (Feature::DroppedFsyncs, Feature::SickNode),
     // These faults strike only while other nodes have intact copies, which presumes that those nodes keep them.
     (Feature::Reassignments, Feature::DamagedLogs),
+    (Feature::SelfHealing, Feature::DamagedLogs),
     (Feature::VoterChanges, Feature::DamagedMetadata),
     (Feature::VoterChanges, Feature::SwappedDisks),
     // A topic's deletion would take its added partitions and committed offsets with it.
@@ -163,7 +168,7 @@ impl Feature {
             Self::PowerLosses | Self::UnflushedLosses => Some(Self::Crashes),
             Self::DroppedFsyncs => Some(Self::PowerLosses),
             Self::VoterChanges => Some(Self::SeveralControllers),
-            Self::Reassignments if matches!(replicas, Some(3..)) => Some(Self::FiveBrokers),
+            Self::Reassignments | Self::SelfHealing if matches!(replicas, Some(3..)) => Some(Self::FiveBrokers),
             Self::LogMoves => Some(Self::SeveralLogDirs),
             _ => None,
         }
@@ -182,7 +187,7 @@ impl Feature {
             | Self::Racks
             | Self::NoElr
             | Self::DamagedMetadata => Some(1),
-            Self::UnflushedLosses | Self::Reassignments => Some(2),
+            Self::UnflushedLosses | Self::Reassignments | Self::SelfHealing => Some(2),
             Self::DamagedLogs | Self::SwappedDisks | Self::SickNode => Some(3),
             _ => None,
         }

@@ -21,6 +21,7 @@ impl Simulation {
         if self.plan.replication_factor() > 1 {
             self.history.discard_leader_only_acks();
         }
+        self.history.reassigned.extend(&self.metadata.moves);
         self.history.resolve_topic_ids();
         self.resolve_losses();
         self.history.resets = self.machines.iter().flat_map(|machine| machine.resets.clone()).collect();

@@ -34,6 +34,8 @@ pub(super) struct MetadataTracker {
     unapplied_shrinks: OrdMap<LogId, Offset>,
     /// The machine that led the quorum, by epoch.
     controllers: OrdMap<i32, usize>,
+    /// A partition for each time that it got a new replica.
+    pub(super) moves: Vec<LogId>,
 }
 
 impl MetadataTracker {
@@ -111,6 +113,11 @@ impl MetadataTracker {
                     let committed = machines.iter().map(|machine| machine.node_high_watermark(log)).max();
                     self.committed_at_shrink.insert(log, committed.unwrap_or_default());
                     self.unapplied_shrinks.insert(log, image.end_offset);
+                }
+                let gains_replica =
+                    |before: &Partition| partition.replicas.iter().any(|it| !before.replicas.contains(it));
+                if before.get(&log).is_some_and(|(_, before)| gains_replica(before)) {
+                    self.moves.push(log);
                 }
                 if !is_valid_isr(partition, image) {
                     let detail = format!("{log} has {partition:?} at metadata offset {}", image.end_offset);

@@ -26,6 +26,7 @@ mod executor;
 mod faults;
 mod features;
 mod finish;
+mod healing;
 mod host;
 mod images;
 mod injected_bugs;
@@ -327,6 +328,9 @@ impl Simulation {
                     self.await_absence(Self::find_unfinished_change);
                     if self.history.is_replicated {
                         self.await_convergence();
+                    }
+                    if self.plan.heals {
+                        self.await_balance();
                     }
                     if self.plan.tiering().is_some() {
                         self.await_remote_storage();

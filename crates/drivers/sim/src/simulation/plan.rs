@@ -111,6 +111,8 @@ pub struct Plan {
     pub deletes_groups: bool,
     /// Whether replicas are moved between brokers.
     pub reassigns: bool,
+    /// Whether self-healing is on.
+    pub heals: bool,
     /// The bytes per second at which replicas are moved between log directories, if they are.
     pub log_move_rate: Option<u64>,
     /// Whether ACLs protect the topics, and an intruder tries to access them.
@@ -176,6 +178,7 @@ impl Plan {
             changes_configs: false,
             deletes_groups: false,
             reassigns: false,
+            heals: false,
             log_move_rate: None,
             has_acls: false,
             quota_bytes_per_second: None,

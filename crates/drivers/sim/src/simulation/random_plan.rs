@@ -68,6 +68,7 @@ impl Plan {
             changes_configs: has(Feature::ConfigChanges),
             deletes_groups: has(Feature::DeletedGroups),
             reassigns: has(Feature::Reassignments),
+            heals: has(Feature::SelfHealing),
             log_move_rate: has(Feature::LogMoves).then(|| *random.pick(&[200_000, 1 << 40])),
             has_acls: has(Feature::Acls),
             quota_bytes_per_second: has(Feature::Quotas).then(|| *random.pick(&[30_000, 100_000])),

@@ -33,7 +33,7 @@ impl Simulation {
     }
 
     /// Runs until `find` returns no anomaly, and reports the anomaly if it persists.
-    pub(super) fn await_absence(&mut self, find: fn(&Self) -> Option<Anomaly>) {
+    pub(super) fn await_absence(&mut self, mut find: impl FnMut(&Self) -> Option<Anomaly>) {
         let deadline = self.now + IN_SYNC_WITHIN_US + if self.plan.checks_liveness { HOLD_DOWN_US } else { 0 };
         while let Some(difference) = find(self) {
             if self.now >= deadline {

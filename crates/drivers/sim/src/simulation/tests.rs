@@ -1,6 +1,7 @@
 //! Tests of cluster formation and restarts.
 
 mod features;
+mod healing;
 mod lost_data;
 mod remote_reads;
 mod remote_replay;

@@ -115,11 +115,12 @@ impl Log {
         if size == 0 {
             return Ok(false);
         }
+        let may_roll = || self.id == LogId::METADATA || self.shared.open_files.allows_roll(size);
         if size + u64::from(batch.summary.size_bytes) > u64::from(config.segment_bytes)
             || active.offset_index.is_full(config.segment_index_bytes)
             || active.time_index.is_full(config.segment_index_bytes)
         {
-            return Ok(true);
+            return Ok(may_roll());
         }
         let age_ms = match active.first_timestamp()? {
             Some(first) if first.get() >= 0 && batch.summary.max_timestamp >= first => {
@@ -127,7 +128,7 @@ impl Log {
             }
             _ => now.get() - active.created_at_or_init(now).get(),
         };
-        Ok(age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config)))
+        Ok(age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config)) && may_roll())
     }
 
     /// Updates the leader epoch cache, the producer state and the transaction index for an appended batch.

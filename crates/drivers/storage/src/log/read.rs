@@ -103,7 +103,7 @@ impl Log {
             transactions.look_ahead(self, later, end, offsets.end)?;
         }
         let records = match to {
-            Destination::Socket => slice(&segment, &range)?.into_records(&self.shared.open_files),
+            Destination::Socket => slice(&segment, &range)?.into_records(&self.shared.open_files, &segment.read_handle),
             Destination::Memory => slice(&segment, &range)?.read_into_memory().map(Records::Memory),
         };
         let records = segment.check_read(records, segment.path())?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{OffsetQuery, StorageError, TimestampAndOffset};
-use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES, RecordIter};
+use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 
 use super::{Log, LogOffsets};
 use crate::segment::{BatchCursor, BatchInfo, Segment};
@@ -90,12 +90,10 @@ fn first_in(
         // Skip batches whose largest timestamp is too old.
         if found.header.max_timestamp >= timestamp {
             each_record(segment, cursor, found, |offset, at| {
-                let is_match = offset >= start && at >= timestamp;
-                if is_match {
+                if result.is_none() && offset >= start && at >= timestamp {
                     let leader_epoch = found.header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
                     result = Some(TimestampAndOffset { offset, timestamp: at, leader_epoch });
                 }
-                !is_match
             })?;
         }
         Ok(result.is_none())
@@ -115,7 +113,6 @@ fn newest_from(segment: &Segment, allows_gaps: bool, start: Offset) -> Result<Op
         } else {
             each_record(segment, cursor, found, |offset, at| {
                 newest = if offset >= start { newest.max(Some(at)) } else { newest };
-                true
             })?;
         }
         Ok(true)
@@ -146,22 +143,15 @@ fn visit_batches(
     Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"))
 }
 
-/// Decompresses a batch and visits its records until `visit` returns `false`.
+/// Visits the offset and the timestamp of each record of a batch.
 fn each_record(
     segment: &Segment,
     cursor: &BatchCursor<'_>,
     found: &BatchInfo,
-    mut visit: impl FnMut(Offset, Timestamp) -> bool,
+    visit: impl FnMut(Offset, Timestamp),
 ) -> Result<(), StorageError> {
     let corrupt_error = |reason: String| segment.damaged(found.position, &reason);
     let batch = cursor.load(found)?;
     let view = BatchView::parse(&batch).map_err(|e| corrupt_error(e.to_string()))?;
-    let body = view.decompressed(MAX_DECOMPRESSED_BYTES).map_err(|e| corrupt_error(e.to_string()))?;
-    for record in RecordIter::new(view.header(), &body) {
-        let record = record.map_err(|e| corrupt_error(e.to_string()))?;
-        if !visit(record.offset, record.timestamp) {
-            break;
-        }
-    }
-    Ok(())
+    view.for_each_timestamp(MAX_DECOMPRESSED_BYTES, visit).map_err(corrupt_error)
 }

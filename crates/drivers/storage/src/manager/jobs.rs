@@ -1,9 +1,14 @@
 //! Dispatches the engine's disk jobs.
 
 use ottla_protocol::log::{DiskJob, DiskReport, LogRead, ReadSlice, StorageError};
+use ottla_protocol::records::Records;
 
 use super::LogManager;
 use crate::log::Destination;
+
+/// A fetch ends once it has copied this much into memory, as it must while the node can keep no more files open.
+/// Otherwise every consumer of a backlog would take `fetch.max.bytes` of memory.
+const MAX_COPIED_BYTES: usize = 256 * 1024;
 
 impl LogManager {
     /// Executes a job on the calling thread. Returns its report, or `None` if the job has none.
@@ -69,6 +74,12 @@ impl LogManager {
         })
     }
 
+    /// Returns the numbers of open files and of segments.
+    #[must_use]
+    pub fn file_stats(&self) -> crate::FileStats {
+        self.open_files.stats()
+    }
+
     /// Returns the number of log directories, including that of the metadata log.
     #[must_use]
     pub fn log_dir_count(&self) -> usize {
@@ -99,14 +110,18 @@ impl LogManager {
 
     fn read_up_to(&self, reads: &[LogRead], max_bytes: u64, to: Destination) -> Vec<Result<ReadSlice, StorageError>> {
         let mut total_bytes = 0;
+        let mut copied_bytes = 0;
         let mut results = Vec::new();
         for read in reads {
-            if total_bytes > max_bytes {
+            if total_bytes > max_bytes || copied_bytes >= MAX_COPIED_BYTES {
                 break;
             }
             let result = self.with_log(read.log, |_, log| log.read(read, to));
             let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
             total_bytes += size_bytes.min(read.max_bytes.into());
+            if let (Destination::Socket, Ok(ReadSlice { records: Records::Memory(bytes), .. })) = (to, &result) {
+                copied_bytes += bytes.len();
+            }
             results.push(result);
         }
         results

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{LogId, OffsetQuery, TimestampAndOffset};
-use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES, RecordIter};
+use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 use ottla_protocol::remote::{Lineage, Link};
 
 use super::RemoteStorage;
@@ -85,13 +85,12 @@ impl RemoteStorage {
 
 fn first_in_batch(batch: &[u8], offsets: &Range<Offset>, at_least: Timestamp) -> Result<Found, String> {
     let batch = BatchView::parse(batch).map_err(|error| error.to_string())?;
-    let body = batch.decompressed(MAX_DECOMPRESSED_BYTES).map_err(|error| error.to_string())?;
-    for record in RecordIter::new(batch.header(), &body) {
-        let record = record.map_err(|error| error.to_string())?;
-        if offsets.contains(&record.offset) && record.timestamp >= at_least {
-            let leader_epoch = batch.header().leader_epoch.unwrap_or(LeaderEpoch::new(0));
-            return Ok(Some(TimestampAndOffset { offset: record.offset, timestamp: record.timestamp, leader_epoch }));
+    let leader_epoch = batch.header().leader_epoch.unwrap_or(LeaderEpoch::new(0));
+    let mut found = None;
+    batch.for_each_timestamp(MAX_DECOMPRESSED_BYTES, |offset, timestamp| {
+        if found.is_none() && offsets.contains(&offset) && timestamp >= at_least {
+            found = Some(TimestampAndOffset { offset, timestamp, leader_epoch });
         }
-    }
-    Ok(None)
+    })?;
+    Ok(found)
 }

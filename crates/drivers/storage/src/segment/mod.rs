@@ -29,6 +29,7 @@ use crate::files::bounds::Extent;
 use crate::files::names::{DELETED, FileKind};
 use crate::index::{OffsetIndex, TimeEntry, TimeIndex, TransactionIndex};
 pub(crate) use crate::lazy_file::{LazyFile, Shared};
+use crate::open_files::{CountedSegment, SharedHandle};
 use crate::{Disk, DiskFile};
 
 /// Size of the batch prefix that is rewritten on append: base offset, length and leader epoch.
@@ -53,6 +54,8 @@ pub(crate) struct Segment {
     truncations: AtomicU64,
     /// Boxed, because nearly all segments have no damage.
     health: Mutex<Option<Box<Health>>>,
+    pub(crate) read_handle: SharedHandle,
+    _counted: CountedSegment,
 }
 
 /// The mutable state of a segment.
@@ -131,6 +134,8 @@ impl Segment {
             state: Mutex::new(SegmentState::empty(base)),
             truncations: AtomicU64::new(0),
             health: Mutex::default(),
+            read_handle: SharedHandle::default(),
+            _counted: shared.open_files.count_segment(),
         })
     }
 
@@ -166,6 +171,8 @@ impl Segment {
             state: Mutex::new(state),
             truncations: AtomicU64::new(0),
             health: Mutex::default(),
+            read_handle: SharedHandle::default(),
+            _counted: shared.open_files.count_segment(),
         };
         Ok((segment, is_indexed))
     }

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::log::{LogId, LogRead};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket};
+use ottla_protocol::records::Records;
 use ottla_storage::{FileLimits, JournalConfig, LogManager, LogManagerConfig, OpenFiles};
 
 use crate::support::*;
 
-const LIMITS: FileLimits = FileLimits { cached: 4, retained: 6 };
+const LIMITS: FileLimits = FileLimits { cached: 4, retained: 6, segments: usize::MAX };
 /// The allowance for descriptors that `LIMITS` does not cover: the directory lock, the journal, and files that the
 /// journal's background threads are using.
 const OTHER_FILES: usize = 6;
@@ -18,6 +19,18 @@ fn descriptors(harness: &Harness) -> usize {
     let root = harness.root.canonicalize().unwrap();
     let targets = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|entry| entry.ok()?.path().read_link().ok());
     targets.filter(|target| target.starts_with(&root)).count()
+}
+
+fn first_records(log: LogId, count: i64) -> LogRead {
+    LogRead {
+        log,
+        from: at(0),
+        upper: at(count),
+        max_bytes: 1000,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    }
 }
 
 #[test]
@@ -50,18 +63,7 @@ fn many_partitions_and_unsent_reads_stay_within_the_limits() {
     }
     check("after journaled appends");
 
-    let read = |log: &LogId| {
-        let read = LogRead {
-            log: *log,
-            from: at(0),
-            upper: at(2),
-            max_bytes: 1000,
-            at_least_one: true,
-            with_aborted: false,
-            is_recent: false,
-        };
-        node.read(&read).unwrap().records
-    };
+    let read = |log: &LogId| node.read(&first_records(*log, 2)).unwrap().records;
     let unsent: Vec<_> = logs.iter().map(read).collect();
     check("with unsent reads");
     assert!(unsent.iter().all(|records| bases(&bytes(records)) == [0, 1]));
@@ -70,4 +72,50 @@ fn many_partitions_and_unsent_reads_stay_within_the_limits() {
     node.stop(1).unwrap();
     let stats = open_files.stats();
     assert!(stats.cached <= LIMITS.cached && stats.retained <= LIMITS.retained && stats.evictions > 0, "{stats:?}");
+}
+
+fn start_with(harness: &Harness, limits: FileLimits) -> LogManager {
+    let config = harness.manager_config(&["d0"]);
+    LogManager::start_with_open_files(Arc::clone(&harness.disk), OpenFiles::new(limits), config, &mut ids()).unwrap()
+}
+
+#[test]
+fn readers_share_a_file_and_copy_little_once_no_more_can_stay_open() {
+    let harness = Harness::real("shared-reads");
+    let node = start_with(&harness, FileLimits { retained: 2, ..FileLimits::default() });
+    let mut reads = Vec::new();
+    for log in (100..110).map(log_id) {
+        node.open(&open_request(log, &format!("t{}", log.topic_id.as_u128()), config())).unwrap();
+        append_to(&node, log, vec![large(0, 150_000)]).unwrap();
+        reads.push(first_records(log, 1));
+    }
+    let fetch = |_| {
+        let Some(DiskReport::Read(_, slices)) = node.execute(DiskJob::Read(Ticket(1), reads.clone(), u64::MAX)) else {
+            panic!("a read has a report")
+        };
+        Vec::from_iter(slices.into_iter().map(|slice| slice.unwrap().records))
+    };
+    for unsent in Vec::from_iter((0..20).map(fetch)) {
+        let is_copied = Vec::from_iter(unsent.iter().map(|records| matches!(records, Records::Memory(_))));
+        assert_eq!(is_copied, [false, false, true, true]);
+    }
+}
+
+#[test]
+fn small_segments_stop_rolling_at_the_limit_and_lose_nothing() {
+    let harness = Harness::memory();
+    let node = start_with(&harness, FileLimits { segments: 5, ..FileLimits::default() });
+    open(&node, small_config());
+    let end = fill(&node, 0, 200);
+    let stats = node.file_stats();
+    assert!(stats.segments == 5 && stats.postponed_rolls > 0, "{stats:?}");
+    assert_eq!(all(&node, 0), Vec::from_iter((0..end).step_by(2)));
+    node.stop(1).unwrap();
+    drop(node);
+
+    let node = start_with(&harness, FileLimits::default());
+    open(&node, small_config());
+    fill(&node, end, 1);
+    assert_eq!(node.file_stats().segments, 6);
+    assert_eq!(all(&node, 0).len(), 201);
 }

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
+use ottla_protocol::balancer::MOVING_PARTITIONS;
 
 use self::lists::{Changes, Lists, Side, rate_changes};
 use super::Move;
@@ -31,6 +32,25 @@ pub async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) -> Result
     let mut lists = read_lists(admin, copying.iter().map(|it| &*it.topic)).await?;
     apply(admin, lists.replace(&copying, Side::brokers)).await?;
     apply(admin, rate_changes(live_brokers(admin, &copying).await?, Some(bytes_per_second))).await
+}
+
+/// Hands moves that have started over to a controller that runs Ottla. It throttles them like those of self-healing,
+/// and removes the throttle when they end, even if no command is still running.
+///
+/// # Errors
+/// Fails if a config cannot be changed. Some changes may have been made.
+pub async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
+    let mut by_topic = BTreeMap::<&str, Vec<String>>::new();
+    for it in moves.iter().filter(|it| it.copies_data()) {
+        by_topic.entry(&it.topic).or_default().push(it.partition.to_string());
+    }
+    let lists =
+        Vec::from_iter(by_topic.into_iter().map(|(topic, it)| (ConfigResource::Topic(topic.into()), it.join(","))));
+    for chunk in lists.chunks(CONCURRENT_CHANGES) {
+        let edits = chunk.iter().map(|(topic, items)| admin.edit_config_list(topic, MOVING_PARTITIONS, items, true));
+        join_all(edits).await.into_iter().collect::<Result<()>>()?;
+    }
+    Ok(())
 }
 
 /// Removes the throttles of the given moves, except for moves that are running. Returns how many moves had a throttle.

@@ -11,7 +11,9 @@ fn wait_for_findings(cluster: &Cluster, expected: &[&str], code: i32) {
         let outcome = cluster.run("cluster health -o ndjson");
         let checks: Vec<Value> = outcome.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         // Ignore the quorum check: its result depends on timing, because a voter counts as behind only after a delay.
-        let findings = checks.iter().filter(|it| it["status"] != "ok" && it["check"] != "quorum");
+        // What self-healing recommends depends on where the replicas were placed.
+        let is_ignored = |check: &str| check == "quorum" || check.starts_with("healing");
+        let findings = checks.iter().filter(|it| it["status"] != "ok" && !is_ignored(it["check"].as_str().unwrap()));
         (outcome.code == code && !checks.is_empty() && findings.map(|it| &it["check"]).eq(expected)).then_some(())
     });
 }
@@ -33,7 +35,7 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     let single = cluster.topic_with("-p 3 -r 1");
     let replicated = cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3");
     cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
-    wait_for_findings(&cluster, &[], exit::SUCCESS);
+    wait_for_findings(&cluster, &["redundancy"], exit::SUCCESS);
     let leaders = cluster.partitions(&replicated, "leader");
 
     // The commands run right after the kill, so they have to retry until the controller, the partition leaders and the
@@ -42,7 +44,11 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     cluster.kill(victim);
     cluster.run("topic create after-failure -r 2").success();
     cluster.run(&format!("group seek audit --to @latest -t {replicated} --create --yes")).success();
-    wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"], exit::CHECK_FAILED);
+    wait_for_findings(
+        &cluster,
+        &["brokers", "offline_partitions", "min_isr", "replication", "redundancy"],
+        exit::CHECK_FAILED,
+    );
     cluster.await_metadata();
     let lag = &cluster.items("group lag billing")[0];
     assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));

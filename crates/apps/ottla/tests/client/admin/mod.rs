@@ -1,5 +1,6 @@
 //! The admin client, and the commands that are built on it.
 
+mod apply;
 mod cluster;
 mod configs;
 mod groups;

@@ -152,13 +152,21 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
 }
 
 #[tokio::test]
-async fn drain_fails_if_a_topic_is_created_meanwhile() {
+async fn drained_broker_gets_no_replicas_of_a_topic_that_is_created_meanwhile() {
     let cluster = Cluster::own(3);
     large_topic(&cluster).await;
     let draining = cluster.spawn(&["broker", "drain", "1", "--throttle", "100", "--yes"]);
     eventually(|| cluster.items("partition status").get(0).cloned());
-    let late = cluster.topic_with("-p 1 -r 3");
+    let late = cluster.topic_with("-p 6 -r 2");
     cluster.await_metadata();
     cluster.run("partition throttle 1GiB/s").success();
-    assert!(draining.wait().failure(exit::PARTIAL).contains(&late));
+    draining.wait().success();
+    let partitions = cluster.items(&format!("topic describe {late}"))[0]["partitions"].take();
+    assert!(
+        partitions
+            .as_array()
+            .unwrap()
+            .iter()
+            .all(|it| it["replicas"] == json!([2, 3]) || it["replicas"] == json!([3, 2]))
+    );
 }

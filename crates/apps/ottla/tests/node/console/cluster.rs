@@ -38,7 +38,7 @@ fn killed_broker_and_its_partitions_are_named() {
     let console = Console(first.http);
     create_topic(&mut Client::connect(first.kafka), "shared", &[1, 2]);
     create_topic(&mut Client::connect(first.kafka), "single", &[2]);
-    Console(second.http).until("overview", |it| it["status"] == "ok" && it["topics"] == 2);
+    Console(second.http).until("overview", |it| it["status"] == "notice" && it["topics"] == 2);
 
     second.kill();
     // These endpoints respond even before the broker is fenced.
@@ -156,7 +156,8 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
         assert_eq!([0, 1].map(|index| &brokers[index]["state"]), ["up", "unreachable"]);
     }
     second.signal(Signal::CONT);
-    console.until("overview", |it| it["status"] == "ok");
+    // Two topics have only one replica.
+    console.until("overview", |it| it["status"] == "notice");
 }
 
 #[test]

@@ -23,7 +23,8 @@ impl Api for DescribeLogDirsRequest {
         split: |request, _| {
             let topics = request.topics.into_iter().flatten();
             let requested = topics.flat_map(|it| it.partitions.into_iter().map(move |index| (it.topic.clone(), index)));
-            let all = Part { body: Self { topics: None, ..Default::default() }, continues: Continues::Nothing };
+            let body = Self { topics: None, unknown_tagged_fields: request.unknown_tagged_fields };
+            let all = Part { body, continues: Continues::Nothing };
             let budget = Requested(requested.collect());
             Plan::serve_within(budget, Vec::from([all]), |whole, part, _| whole.results.extend(part.results))
         },

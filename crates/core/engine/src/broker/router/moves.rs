@@ -22,6 +22,7 @@ impl Broker {
                 self.moves.future_replicas(replicas),
                 replicas,
                 cx.image,
+                cx.now.mono,
             )
             .into(),
             LogDirsRequest::Alter(request) => {

@@ -42,7 +42,7 @@ impl Broker {
         let purpose = self.shared.channel.take_purpose(number);
         match (purpose, response.body) {
             (Some(Purpose::Registration), ResponseBody::BrokerRegistration(response)) => {
-                self.lifecycle.on_registration_response(&response, &mut self.shared, cx);
+                self.lifecycle.on_registration_response(&response, &self.log_dirs, &mut self.shared, cx);
                 self.unfence_if_recovered(cx);
                 self.check_registration(cx);
             }

@@ -33,7 +33,7 @@ impl Broker {
 
     /// Advances the lifecycle based on this broker's registration in the committed metadata.
     pub(crate) fn check_registration(&mut self, cx: &mut Context<'_>) {
-        if let Some(state) = lifecycle::check_registration(&self.shared, &self.heartbeats, cx) {
+        if let Some(state) = lifecycle::check_registration(&self.shared, &self.log_dirs, &self.heartbeats, cx) {
             self.enter(state, cx);
         }
         self.maybe_send_heartbeat(cx);

@@ -80,6 +80,12 @@ pub(super) const KEYS: &[Row] = &[
         "Memory budget for the schema registry's schemas and subjects. If unset, 1/32 of ottla.memory.max.bytes.",
     ),
     state_budget(
+        "ottla.segment.memory.max.bytes",
+        ReadOnly,
+        "Memory budget for the segments of all logs, which count as 3 KiB each. Above it, no segment of less than 64 MiB \
+         is rolled for its size or its age. If unset, 1/16 of ottla.memory.max.bytes.",
+    ),
+    state_budget(
         "ottla.connection.memory.max.bytes",
         ReadOnly,
         "Memory budget for client connections, which count as 8 KiB each. If unset, 1/16 of ottla.memory.max.bytes.",

@@ -2,6 +2,7 @@
 //!
 //! Source: "Broker Configs" in the Kafka 4.4 documentation.
 
+mod balancer;
 mod controller;
 mod general;
 mod groups;
@@ -48,6 +49,7 @@ const TABLES: &[&[ConfigKey]] = &[
     security::KEYS,
     ottla::KEYS,
     memory::KEYS,
+    balancer::KEYS,
 ];
 
 /// Kafka properties that do not apply to Ottla: Java classes, metrics reporters, and the tuning of tiered storage,
@@ -106,6 +108,11 @@ pub fn keys() -> impl Iterator<Item = &'static ConfigKey> {
 #[must_use]
 pub fn find(name: &str) -> Option<&'static ConfigKey> {
     keys().find(|key| key.name == name)
+}
+
+/// Returns whether only the active controller applies this property, so that it has one dynamic value per cluster.
+pub(crate) fn is_balancer_property(name: &str) -> bool {
+    balancer::KEYS.iter().any(|key| key.name == name)
 }
 
 /// Returns whether `name` is a Kafka property that does not apply to Ottla.

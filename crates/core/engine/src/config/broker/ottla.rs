@@ -51,6 +51,16 @@ pub(super) const KEYS: &[Row] = &[
          topic is lost.",
     ),
     key(
+        "ottla.leader.return.delay.ms",
+        Long,
+        Some("5000"),
+        AtLeast(-1),
+        ReadOnly,
+        Supported,
+        "How soon a broker that has restarted or left maintenance gets its leaderships back once it is in sync, if \
+         auto.leader.rebalance.enable is set. With -1, it waits for the periodic check, as in Apache Kafka.",
+    ),
+    key(
         "ottla.group.lag.interval.ms",
         Long,
         Some("10000"),

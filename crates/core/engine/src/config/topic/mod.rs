@@ -18,7 +18,16 @@ pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "
 /// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
 pub const EXTENSIONS: &[ConfigKey] = &{
-    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 1];
+    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 2];
+    keys[schema_validation::KEYS.len()] = key(
+        ottla_protocol::balancer::MOVING_PARTITIONS,
+        List,
+        "",
+        Validator::Ids,
+        Supported,
+        &[],
+        "Set by self-healing: the partitions that it is moving. Their new replicas are throttled.",
+    );
     keys.split_at_mut(schema_validation::KEYS.len()).0.copy_from_slice(schema_validation::KEYS);
     keys
 };

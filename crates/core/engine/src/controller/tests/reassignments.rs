@@ -5,9 +5,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::{
-    AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, MetadataRecord, PartitionChangeRecord,
-    alter_partition_response,
+    AlterPartitionReassignmentsRequest, CreatePartitionsRequest, ListPartitionReassignmentsRequest, MetadataRecord,
+    PartitionChangeRecord, alter_partition_response,
 };
 
 use super::alter_partition::{proposal, propose};
@@ -25,6 +26,16 @@ fn change(cluster: &mut Cluster) -> PartitionChangeRecord {
 fn ongoing(cluster: &mut Cluster) -> Vec<String> {
     let request = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
     cluster.node.call(0, request).topics.into_iter().map(|topic| topic.name).collect()
+}
+
+#[test]
+fn a_partition_that_is_added_during_a_move_has_the_usual_number_of_replicas() {
+    let mut cluster = Cluster::new(&[4, 5, 6, 7]);
+    cluster.create("talk", &[&[4, 5, 6]]);
+    assert_eq!(cluster.reassign("talk", Some(vec![7, 5, 6])), 0);
+    let topic = CreatePartitionsTopic { name: "talk".into(), count: 2, assignments: None, ..Default::default() };
+    cluster.node.call(3, CreatePartitionsRequest { topics: vec![topic], ..Default::default() });
+    assert_eq!(cluster.partition("talk", 1).replicas.len(), 3);
 }
 
 #[test]

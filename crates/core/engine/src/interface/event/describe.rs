@@ -2,9 +2,11 @@
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
 use core::fmt;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
 
 use super::field::FieldValue;
 use super::group;
@@ -64,6 +66,9 @@ impl EventKind {
                 MetadataEventKind::TopicDeleted { .. } => "topic.deleted",
                 MetadataEventKind::TopicResized { .. } => "topic.resized",
                 MetadataEventKind::MinInsyncReplicasOverridden { .. } => "config.overridden",
+                MetadataEventKind::AutomaticMove { .. } => "balancer.moving",
+                MetadataEventKind::VoterReplacement { .. } => "balancer.replacing.voter",
+                MetadataEventKind::BalancerPaused { .. } => "balancer.paused",
                 MetadataEventKind::ControllerMissing { .. } => "ctrl.missing",
                 MetadataEventKind::ControllerFound { .. } => "ctrl.found",
                 MetadataEventKind::UncleanRecovery { .. } => "recovery.elected",
@@ -88,6 +93,7 @@ impl EventKind {
                 MetadataEventKind::LeaderChanged { to: None, .. } => "part.offline",
             },
             Self::BrokerStopping { .. } => "broker.stopping",
+            Self::BrokerRemoved { .. } => "broker.removed",
             Self::ControlledShutdownFailed { .. } => "handover.failed",
             Self::BrokerRegistrationPending { .. } => "broker.registration.pending",
             Self::UnderMinIsr { .. } => "isr.insufficient",
@@ -148,6 +154,7 @@ impl EventKind {
             Self::Metadata(
                 MetadataEventKind::TopicNotCreated { .. }
                 | MetadataEventKind::MinInsyncReplicasOverridden { .. }
+                | MetadataEventKind::BalancerPaused { .. }
                 | MetadataEventKind::AclsNotEnforced { .. }
                 | MetadataEventKind::ListenersMissing { .. }
                 | MetadataEventKind::ControllerMissing { .. }
@@ -188,12 +195,15 @@ impl EventKind {
                 | MetadataEventKind::CredentialDeleted { .. }
                 | MetadataEventKind::QuotaChanged { .. }
                 | MetadataEventKind::ControllerElected { .. }
+                | MetadataEventKind::AutomaticMove { .. }
+                | MetadataEventKind::VoterReplacement { .. }
                 | MetadataEventKind::ControllerFound { .. }
                 | MetadataEventKind::VoterRecovered { .. }
                 | MetadataEventKind::MetadataRepaired { .. }
                 | MetadataEventKind::BrokerFenced { .. }
                 | MetadataEventKind::BrokerUnfenced { .. },
             )
+            | Self::BrokerRemoved { .. }
             | Self::BrokerRegistrationPending { .. }
             | Self::LogTruncated { .. }
             | Self::LogDirWritable { .. }
@@ -225,6 +235,7 @@ impl EventKind {
         match self {
             Self::Metadata(kind) => metadata_subject(kind),
             Self::BrokerStopping { node }
+            | Self::BrokerRemoved { node }
             | Self::ControlledShutdownFailed { node }
             | Self::BrokerRegistrationPending { node, .. }
             | Self::LogsScrubbed { node, .. }
@@ -288,7 +299,7 @@ impl EventKind {
                 visit("client", report.top_client.as_deref().map_or(Null, Text));
             }
             Self::MemoryAvailable { kind, .. } => visit("budget", Text(kind.name())),
-            Self::LogDirWritable { node, .. } | Self::BrokerStopping { node } => {
+            Self::LogDirWritable { node, .. } | Self::BrokerStopping { node } | Self::BrokerRemoved { node } => {
                 visit("node", Integer(node.get().into()))
             }
             Self::LogAppended { base, last, leo, bytes, segment, producer_id, .. } => {
@@ -471,7 +482,10 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         | MetadataEventKind::MetadataRepaired { node }
         | MetadataEventKind::VotersDiffer { node, .. }
         | MetadataEventKind::ControllerFound { node } => format!("ctrl:{node}"),
-        MetadataEventKind::UncleanRecovery { topic, partition, .. }
+        MetadataEventKind::VoterReplacement { dead, .. } => format!("ctrl:{dead}"),
+        MetadataEventKind::BalancerPaused { .. } => "cluster".to_string(),
+        MetadataEventKind::AutomaticMove { topic, partition, .. }
+        | MetadataEventKind::UncleanRecovery { topic, partition, .. }
         | MetadataEventKind::RecoveryDisputed { topic, partition, .. }
         | MetadataEventKind::RecoveryWaiting { topic, partition, .. }
         | MetadataEventKind::LeaderChanged { topic, partition, .. } => format!("part:{topic}/{partition}"),
@@ -517,6 +531,17 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
             visit("configured", Text(given));
             visit("effective", Text(holds));
         }
+        MetadataEventKind::AutomaticMove { from, to, reason, .. } => {
+            let list = |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(",");
+            visit("from", Text(&list(from)));
+            visit("to", Text(&list(to)));
+            visit("reason", Text(reason));
+        }
+        MetadataEventKind::VoterReplacement { spare, .. } => {
+            visit("step", Text(if spare.is_some() { "add" } else { "remove" }));
+            visit("spare", spare.map_or(Null, |id| Integer(id.get().into())));
+        }
+        MetadataEventKind::BalancerPaused { reason } => visit("reason", Text(reason)),
         MetadataEventKind::ControllerMissing { voters, .. } => {
             visit("voters", Text(voters));
             visit("reason", Text(NO_ACTIVE_CONTROLLER));

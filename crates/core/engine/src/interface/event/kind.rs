@@ -94,6 +94,11 @@ pub enum EventKind {
         /// The broker.
         node: NodeId,
     },
+    /// The broker stops, because it has been removed from the cluster (`broker.removed`).
+    BrokerRemoved {
+        /// The broker.
+        node: NodeId,
+    },
     /// The node is shutting down, but the controller did not move its leaderships to other brokers (`handover.failed`).
     ControlledShutdownFailed {
         /// The broker.

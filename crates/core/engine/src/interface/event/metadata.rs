@@ -2,6 +2,7 @@
 
 use alloc::string::String;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use ottla_access::acl::Acl;
 use ottla_access::scram::ScramMechanism;
@@ -116,6 +117,31 @@ pub enum MetadataEventKind {
         configured: String,
         /// The cluster-wide value. Change it with `kafka-configs --entity-type brokers --entity-default`.
         effective: String,
+    },
+    /// The balancer has started, redirected or cancelled the move of a partition (`balancer.moving`).
+    AutomaticMove {
+        /// The topic's name.
+        topic: Arc<str>,
+        /// The partition.
+        partition: PartitionId,
+        /// The replicas before, or those of the move that is replaced.
+        from: Vec<NodeId>,
+        /// The new replicas.
+        to: Vec<NodeId>,
+        /// Why the partition moves.
+        reason: String,
+    },
+    /// The balancer has begun a step in replacing a voter (`balancer.replacing.voter`).
+    VoterReplacement {
+        /// The voter that has been down for too long.
+        dead: NodeId,
+        /// The controller that is being added, or `None` if the dead voter is being removed.
+        spare: Option<NodeId>,
+    },
+    /// The balancer makes no moves for now (`balancer.paused`).
+    BalancerPaused {
+        /// What it waits for.
+        reason: String,
     },
     /// The quorum has had no leader for some time (`ctrl.missing`).
     ControllerMissing {

@@ -1,6 +1,7 @@
 //! Inputs: the requests and I/O results that a driver feeds to a node.
 
 mod peer_response;
+mod planned_moves;
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -17,6 +18,8 @@ use ottla_protocol::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
 pub use self::peer_response::VerifiedResponse;
+pub use self::planned_moves::PlannedMoves;
+pub(crate) use self::planned_moves::{PlannedMove, Round, Verdict};
 use crate::interface::peer::CallId;
 use crate::primitives::snapshot_id::SnapshotId;
 
@@ -80,10 +83,12 @@ pub enum Input {
     RecordsChecked(Ticket, Vec<Result<CheckedBatch, ValidationError>>),
     /// The result of [`Effect::CheckConfigs`](crate::Effect::CheckConfigs). An error is a message for the client.
     ConfigsChecked(RequestId, Result<(), String>),
-    /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot): the snapshot's batches.
+    /// The result of [`Effect::Compute`](crate::Effect::Compute): the snapshot's batches.
     SnapshotEncoded(SnapshotId, Result<Bytes, EncodeError>),
-    /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot) for a backup.
+    /// The result of [`Effect::Compute`](crate::Effect::Compute) for a backup.
     BackupEncoded(Result<Box<MetadataBackup>, EncodeError>),
+    /// The result of [`Effect::Compute`](crate::Effect::Compute) for the balancer.
+    MovesPlanned(Box<PlannedMoves>),
     /// The result of [`Effect::Remote`](crate::Effect::Remote).
     Remote(Box<RemoteReport>),
     /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs,

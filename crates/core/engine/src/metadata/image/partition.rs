@@ -56,6 +56,18 @@ impl Partition {
         self.replicas.iter().zip(&self.directories).any(|(replica, id)| *replica == node && *id == LOST_DIRECTORY)
     }
 
+    /// Returns whether a reassignment is in progress.
+    #[must_use]
+    pub const fn is_reassigning(&self) -> bool {
+        !self.adding.is_empty() || !self.removing.is_empty()
+    }
+
+    /// Returns the replicas that remain after the reassignment in progress, if any.
+    #[must_use]
+    pub fn target_replicas(&self) -> Vec<NodeId> {
+        self.replicas.iter().copied().filter(|node| !self.removing.contains(node)).collect()
+    }
+
     pub(super) fn from_record(record: &PartitionRecord) -> Self {
         Self {
             replicas: nodes(&record.replicas),

@@ -202,7 +202,7 @@ impl Node {
     fn execute(&mut self, effect: Effect) -> Option<Input> {
         match effect {
             Effect::Disk(job) => return self.execute_job(job).map(Input::Disk),
-            Effect::EncodeSnapshot(job) => return Some(job.run()),
+            Effect::Compute(job) => return Some(job.run()),
             Effect::CheckRecords(ticket, jobs) => {
                 let results = jobs.iter().map(|job| check(&job.records, &job.rules));
                 return Some(Input::RecordsChecked(ticket, results.collect()));

@@ -41,11 +41,11 @@ pub(super) struct TestNode {
     responses: OrdMap<RequestId, Response>,
     versions: OrdMap<RequestId, i16>,
     pub(super) events: Vec<Event>,
-    /// Every effect emitted since the last restart, in order, except `RespondLater` and `EncodeSnapshot`.
+    /// Every effect emitted since the last restart, in order, except `RespondLater` and `Compute`.
     pub(super) seen: Vec<Effect>,
     /// The number of responses that were built outside a step.
     pub(super) deferred_responses: usize,
-    /// The number of `EncodeSnapshot` effects.
+    /// The number of `Compute` effects.
     pub(super) snapshots: usize,
     pub(super) fatal: Option<String>,
     /// The sender of the next requests.
@@ -127,7 +127,7 @@ impl TestNode {
                 self.on_response(id, response.run());
                 continue;
             }
-            if let Effect::EncodeSnapshot(_) = effect {
+            if let Effect::Compute(_) = effect {
                 self.snapshots += 1;
                 self.jobs.push(effect);
                 continue;
@@ -138,7 +138,7 @@ impl TestNode {
                 Effect::IdTaken => self.fatal = Some("the id is taken".into()),
                 Effect::Ready
                 | Effect::RespondLater(..)
-                | Effect::EncodeSnapshot(_)
+                | Effect::Compute(_)
                 | Effect::Denied(_)
                 | Effect::SecurityChanged(_)
                 | Effect::Stopped { .. }
@@ -216,7 +216,7 @@ impl TestNode {
         }
         let report = match self.jobs.remove(ready[choice % ready.len()]) {
             Effect::Disk(job) => self.disk.execute(job).map(Input::Disk),
-            Effect::EncodeSnapshot(job) => Some(job.run()),
+            Effect::Compute(job) => Some(job.run()),
             Effect::CheckRecords(ticket, jobs) => {
                 Some(Input::RecordsChecked(ticket, jobs.iter().map(|job| check(&job.records, &job.rules)).collect()))
             }

@@ -2,8 +2,10 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::balancer::WRITE_RATE_TAG;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogDirUsage, LogId};
 use ottla_protocol::messages::describe_log_dirs_response::{
@@ -12,6 +14,7 @@ use ottla_protocol::messages::describe_log_dirs_response::{
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
 use crate::metadata::Image;
+use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas};
 
 /// The copy of a replica in the log directory that it is moving to.
@@ -32,6 +35,7 @@ pub(crate) fn describe_log_dirs(
     futures: impl Iterator<Item = FutureReplica>,
     replicas: &Replicas,
     image: &Image,
+    now: Mono,
 ) -> DescribeLogDirsResponse {
     let requested = request.topics.as_ref().map(|topics| {
         let pairs = topics.iter().flat_map(|t| t.partitions.iter().map(move |p| (t.topic.as_str(), *p)));
@@ -48,12 +52,17 @@ pub(crate) fn describe_log_dirs(
             topics.entry(log_dir).or_default().entry(name).or_default().push(partition);
         }
     };
+    let wants_rates = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == WRITE_RATE_TAG);
     for dir in &dirs {
         for (log, size_bytes) in &dir.logs {
             // A move may have completed since the storage described the log. Tools would take a replica in its old
             // directory and without a future replica for a cancelled move.
-            let moved = replicas.get(*log).filter(|replica| replica.is_online()).and_then(Replica::log_dir);
-            add(moved.unwrap_or(dir.id), *log, *size_bytes, DescribeLogDirsPartition::default());
+            let replica = replicas.get(*log).filter(|replica| replica.is_online());
+            let mut partition = DescribeLogDirsPartition::default();
+            if wants_rates && let Some(rate @ 1..) = replica.map(|it| it.written_bytes_per_second(now)) {
+                partition.unknown_tagged_fields.push(WRITE_RATE_TAG, Bytes::copy_from_slice(&rate.to_be_bytes()));
+            }
+            add(replica.and_then(Replica::log_dir).unwrap_or(dir.id), *log, *size_bytes, partition);
         }
     }
     for FutureReplica { log, log_dir, size_bytes, offset_lag } in futures {

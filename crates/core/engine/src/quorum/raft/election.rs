@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::DiskJob;
 
 use super::messages::LeaderAndEpoch;
@@ -94,9 +94,7 @@ impl Raft {
     /// Switches roles and persists the election state. A former leader fails its parked fetches and reports the loss of
     /// leadership.
     pub(super) fn transition_to(&mut self, role: Role, effects: &mut Effects) {
-        // Do not set `was_voter` while the log is empty. At that point, only the configuration lists this member as a
-        // voter, and the voter set in the leader's log may not include it.
-        self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
+        self.remember_voting();
         if let Role::Leader(leader) = core::mem::replace(&mut self.role, role) {
             self.reject_fetches(leader.parked);
             if leader.is_announced {

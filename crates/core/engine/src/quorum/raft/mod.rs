@@ -49,6 +49,7 @@ mod slow_elections;
 mod snapshot_download;
 pub mod snapshot_file;
 mod snapshots;
+mod spare_voters;
 mod stalled;
 mod startup;
 mod startup_damage;
@@ -80,6 +81,7 @@ use crate::primitives::time::{Mono, Now};
 
 pub use messages::VoterChange;
 pub use setup::{RaftSetup, Timeouts};
+pub(crate) use spare_voters::VoterReplacement;
 pub use status::QuorumStatus;
 
 use crate::interface::peer::{Call, Endpoint};

@@ -8,6 +8,8 @@
 //! A member sends these requests only after it has caught up and registered. An observer sends them only in a dynamic
 //! quorum. A voter that is removed does not auto-join again until its process restarts.
 
+use ottla_protocol::ids::Offset;
+
 use super::peers::RequestState;
 use super::{Raft, Role, messages};
 use crate::interface::peer::CallId;
@@ -25,6 +27,8 @@ impl Raft {
     /// Sends AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter if this member needs to. Waits until the request is due
     /// and the member has caught up and registered.
     pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
+        // The member may be removed again before its next request is due.
+        self.remember_voting();
         let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
         if !it.voter_request.is_due(now.mono) {
             return;
@@ -37,6 +41,12 @@ impl Raft {
         if let Role::Follower(it) = &mut self.role {
             it.voter_request = next;
         }
+    }
+
+    pub(super) fn remember_voting(&mut self) {
+        // Do not set `was_voter` while the log is empty. At that point, only the configuration lists this member as a
+        // voter, and the voter set in the leader's log may not include it.
+        self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
     }
 
     fn send_voter_request(&mut self) -> RequestState {

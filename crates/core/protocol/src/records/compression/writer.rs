@@ -1,7 +1,9 @@
 //! Compression.
 
 use std::fmt;
-use std::io::Write;
+use std::io::{self, Write};
+
+use zstd::stream::raw::CParameter;
 
 use super::{lz4, snappy};
 use crate::records::Compression;
@@ -28,10 +30,7 @@ impl Compressor {
             Compression::Gzip => Inner::Gzip(flate2::write::GzEncoder::new(out, gzip_level(level))),
             Compression::Snappy => Inner::Snappy(Box::new(snappy::Writer::new(out))),
             Compression::Lz4 => Inner::Lz4(lz4::Writer::new(level, out).expect(IN_MEMORY)),
-            Compression::Zstd => {
-                let level = level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
-                Inner::Zstd(zstd::stream::write::Encoder::new(out, level).expect(IN_MEMORY))
-            }
+            Compression::Zstd => Inner::Zstd(zstd_encoder(level, out).expect("the parameters are in range")),
         })
     }
 
@@ -74,6 +73,19 @@ impl Compressor {
         };
         result.expect(IN_MEMORY)
     }
+}
+
+/// The higher levels size their tables for an input of unknown length, which takes 700 MiB at level 22. The limits
+/// here take about 10 MiB, and suit a batch of up to 2 MiB.
+fn zstd_encoder(level: Option<i32>, out: Vec<u8>) -> io::Result<zstd::stream::write::Encoder<'static, Vec<u8>>> {
+    let level = level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
+    let mut encoder = zstd::stream::write::Encoder::new(out, level)?;
+    if level > 8 {
+        for limit in [CParameter::WindowLog(21), CParameter::ChainLog(20), CParameter::HashLog(20)] {
+            encoder.set_parameter(limit)?;
+        }
+    }
+    Ok(encoder)
 }
 
 impl fmt::Debug for Compressor {

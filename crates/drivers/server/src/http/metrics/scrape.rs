@@ -90,7 +90,7 @@ impl Scrape {
         Self {
             net: node.net.stats(),
             memory: platform::memory(),
-            budgets: node.driver.budgets().into_iter().chain([node.net.connection_budget()]).collect(),
+            budgets: node.driver.budgets().into_iter().chain(node.net.budgets()).collect(),
             cluster: node.driver.cluster_health(),
             metadata: node.driver.metadata_status(),
             problems: node.driver.problems(usize::MAX),

@@ -52,7 +52,8 @@ impl Simulation {
         let lost = self.administration.voters.0.iter().find(|(node, change)| {
             change.acknowledged_in.is_some_and(|since| since <= epoch) && voters.contains(node) != change.is_voter
         });
-        if let Some((node, change)) = lost {
+        // Self-healing changes the voters too.
+        if let Some((node, change)) = lost.filter(|_| !self.plan.heals) {
             let problem = format!("the voters in epoch {epoch} are {voters:?}, despite {change:?} of node {node}");
             self.report_once("wrong-voters", &problem);
         }

@@ -14,7 +14,7 @@ use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{Flushes, LogQueues};
 use ottla_storage::{LogManager, LogManagerConfig, StartError};
 
-use super::super::InjectedBug;
+use super::super::{InjectedBug, healing};
 use super::listeners::{ADMIN, CLIENTS, CONTROLLER, Listener, host};
 use super::{HOUSEKEEPING_US, Machine, NodeProcess, Registry, Task, VERIFY_METADATA_MS};
 use crate::checkers::Anomaly;
@@ -119,6 +119,8 @@ impl Machine {
         }
         if self.plan.is_manual {
             properties.entry("ottla.log.scrub.bytes.per.second".to_owned()).or_insert_with(|| "0".to_owned());
+            // The explorer teaches that leadership stays where it is until the periodic check.
+            properties.entry("ottla.leader.return.delay.ms".to_owned()).or_insert_with(|| "-1".to_owned());
         }
         properties
     }
@@ -175,6 +177,14 @@ impl Machine {
         if self.plan.damages_logs || self.seed.is_multiple_of(3) {
             set("ottla.log.scrub.interval.ms", &Random::stream(self.seed, "scrubber").between(1000, 3000).to_string());
             set("ottla.log.scrub.bytes.per.second", "67108864");
+        }
+        if self.plan.heals {
+            set("ottla.balancer.mode", "on");
+            set("ottla.balancer.interval.ms", &healing::INTERVAL_MS.to_string());
+            set("ottla.balancer.node.timeout.ms", &healing::NODE_TIMEOUT_MS.to_string());
+            if self.seed.is_multiple_of(2) {
+                set("ottla.balancer.throttle.bytes.per.second", "1000000");
+            }
         }
         if let Some(rate) = self.plan.log_move_rate {
             set("replica.alter.log.dirs.io.max.bytes.per.second", &rate.to_string());

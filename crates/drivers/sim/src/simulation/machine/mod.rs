@@ -495,7 +495,7 @@ impl Machine {
         match effect {
             Effect::Respond(id, response) => self.on_response(now, id, response),
             Effect::RespondLater(id, response) => self.on_response(now, id, response.run()),
-            Effect::EncodeSnapshot(job) => self.schedule_report(now, job.run()),
+            Effect::Compute(job) => self.schedule_report(now, job.run()),
             Effect::Ready => {
                 process.is_serving = true;
                 self.became_ready = true;

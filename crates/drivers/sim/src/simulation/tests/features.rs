@@ -16,7 +16,7 @@ fn cluster_with(features: &[Feature]) -> Simulation {
 
 impl Simulation {
     /// Like `run_until`, with enough time for a random choice to be made.
-    fn eventually(&mut self, description: &str, condition: impl Fn(&Self) -> bool) {
+    pub(super) fn eventually(&mut self, description: &str, condition: impl Fn(&Self) -> bool) {
         while !condition(self) {
             self.run_for(100_000);
             assert!(self.now < 60_000_000, "timed out waiting until {description}");
@@ -27,7 +27,7 @@ impl Simulation {
         self.eventually(&format!("{api:?} returns {code:?}"), |sim| sim.administration.results.contains(&(api, code)));
     }
 
-    fn assert_clean(mut self) {
+    pub(super) fn assert_clean(mut self) {
         self.drain();
         assert_eq!(self.run().anomalies, []);
     }

@@ -60,7 +60,7 @@ impl Simulation {
         response.responses[0].partition_responses[0].error_code
     }
 
-    fn set_config(&mut self, at: usize, resource: ConfigResource, name: &str, value: &str) {
+    pub(super) fn set_config(&mut self, at: usize, resource: ConfigResource, name: &str, value: &str) {
         let config = AlterableConfig { name: name.to_owned(), value: Some(value.to_owned()), ..Default::default() };
         let resource = AlterConfigsResource {
             resource_type: resource.kind.code(),

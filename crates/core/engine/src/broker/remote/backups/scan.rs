@@ -55,7 +55,7 @@ fn state_of(replica: &Replica) -> Option<LogBackup> {
 pub(super) fn encode_metadata(cx: &mut Context<'_>) {
     let image = Arc::clone(cx.image);
     let defaults = cluster_defaults::for_backup(layers(cx.image, cx.config));
-    cx.effects.push(Effect::EncodeSnapshot(Deferred::new(move || Input::BackupEncoded(encode(image, defaults)))));
+    cx.effects.push(Effect::Compute(Deferred::new(move || Input::BackupEncoded(encode(image, defaults)))));
 }
 
 fn encode(image: Arc<Image>, defaults: Properties) -> Result<Box<MetadataBackup>, EncodeError> {

@@ -1,5 +1,9 @@
 //! `ottla cluster`.
 
+mod features;
+mod heal;
+mod voters;
+
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
@@ -37,6 +41,17 @@ enum Command {
     /// Show the active controller, and how far each node has replicated the metadata log.
     #[command(after_help = examples(&["ottla cluster quorum"]))]
     Quorum(Watch),
+    /// Apply what self-healing recommends.
+    ///
+    /// The plan replaces dead brokers and voters, fills new brokers, relieves full disks and repairs rack placement.
+    /// With ottla.balancer.mode=on, the controller applies it by itself.
+    Heal(heal::HealArgs),
+    /// Add and remove the voters of the metadata quorum.
+    #[command(alias = "voters")]
+    Voter(voters::VoterArgs),
+    /// Show and change feature levels, such as metadata.version.
+    #[command(alias = "feature")]
+    Features(features::FeatureArgs),
 }
 
 #[derive(Debug, Serialize)]
@@ -55,6 +70,9 @@ pub(crate) async fn run(args: ClusterArgs, cx: &Context) -> Result<()> {
         Command::Info(watch) => watch.run(cx, async || info(cx).await).await,
         Command::Health(watch) => health(watch, cx).await,
         Command::Quorum(watch) => watch.run(cx, async || quorum(cx).await).await,
+        Command::Heal(args) => Box::pin(heal::run(args, cx)).await,
+        Command::Voter(args) => voters::run(args, cx).await,
+        Command::Features(args) => features::run(args, cx).await,
     }
 }
 

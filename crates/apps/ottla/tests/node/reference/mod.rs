@@ -1,5 +1,7 @@
 //! Generates the pages in docs/reference from the code, and checks that the committed pages are current.
 
+mod recording_rules;
+
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -143,6 +145,7 @@ fn config_row(key: &ConfigKey) -> String {
         }
         Validator::Any
         | Validator::NonEmpty
+        | Validator::Ids
         | Validator::ThrottledReplicas
         | Validator::ClientMatch
         | Validator::OffsetReset
@@ -189,4 +192,9 @@ fn metrics_reference_is_current() {
 #[test]
 fn openapi_description_is_current() {
     assert_file_current("openapi.json", &format!("{:#}\n", ottla_console::openapi()));
+}
+
+#[test]
+fn json_schema_of_the_cluster_file_is_current() {
+    assert_file_current("cluster.schema.json", &format!("{:#}\n", ottla_cli::Contents::json_schema()));
 }

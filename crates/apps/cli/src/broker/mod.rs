@@ -1,9 +1,14 @@
 //! `ottla broker`.
 
+mod log_dirs;
+mod maintenance;
+mod remove;
+
 use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
-use ottla_operations::brokers::{self, BrokerState, BrokerSummary};
+use ottla_operations::brokers::{self, BrokerState, BrokerSummary, Restriction};
+use ottla_operations::log_dirs::{ALL_LOG_DIRS, cordon};
 use ottla_operations::reassign::Plan;
 
 use crate::context::Context;
@@ -12,6 +17,7 @@ use crate::help::examples;
 use crate::outcome::abbreviate;
 use crate::output::{Cell, Report, Table};
 use crate::partition::{Execution, read_layout};
+use crate::units::plural;
 use crate::watch::Watch;
 
 #[derive(Debug, Args)]
@@ -25,11 +31,24 @@ enum Command {
     /// List the brokers and their load.
     #[command(alias = "ls", after_help = examples(&["ottla broker list", "ottla broker list --watch"]))]
     List(Watch),
-    /// Move every replica off brokers, so that they can be removed.
+    /// Take a broker out of leadership and wait until it is safe to stop, or end that state.
     ///
-    /// The replicas go to the least loaded brokers, in different racks if possible. The drained brokers may be down. If
-    /// they keep running, new topics can place replicas on them again.
+    /// No data moves. The state survives restarts, and self-healing does not replace a broker in maintenance.
+    Maintenance(maintenance::MaintenanceArgs),
+    /// Remove a running or a dead broker from the cluster.
+    ///
+    /// The command keeps new replicas off the broker, moves its replicas away, removes its voter and unregisters it. It
+    /// can be interrupted and repeated. The moves are throttled by ottla.balancer.throttle.bytes.per.second.
+    Remove(remove::RemoveArgs),
+    /// Move every replica off brokers that stay in the cluster.
+    ///
+    /// The replicas go to the least loaded brokers, in different racks if possible. The drained brokers may be down.
+    /// Those that are running are cordoned, until `ottla broker remove ID --cancel`.
     Drain(DrainArgs),
+    /// Cordon a log directory, and move its replicas to the broker's other directories.
+    EmptyDir(log_dirs::EmptyArgs),
+    /// Move a broker's replicas of a topic to another of its log directories.
+    MoveDir(log_dirs::MoveArgs),
 }
 
 #[derive(Debug, Args)]
@@ -45,12 +64,34 @@ struct DrainArgs {
 pub(crate) async fn run(args: BrokerArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::List(watch) => watch.run(cx, async || list(cx).await).await,
-        Command::Drain(args) => {
-            let plan = read_layout(cx, None).await?.plan_drain(&args.brokers)?;
-            args.execution.run(cx, &plan, "There are no replicas to move.").await?;
-            if args.execution.is_dry_run() { Ok(()) } else { check_no_new_replicas(cx, &args.brokers, &plan).await }
+        Command::Maintenance(args) => maintenance::run(args, cx).await,
+        Command::Remove(args) => Box::pin(remove::run(args, cx)).await,
+        Command::Drain(args) => drain(args, cx).await,
+        Command::EmptyDir(args) => log_dirs::empty(args, cx).await,
+        Command::MoveDir(args) => log_dirs::move_replicas(args, cx).await,
+    }
+}
+
+async fn drain(DrainArgs { brokers, execution }: DrainArgs, cx: &Context) -> Result<()> {
+    let plan = read_layout(cx, None).await?.plan_drain(&brokers)?;
+    let report = execution.report(cx, &plan).await?;
+    cx.print(&if plan.moves.is_empty() { report.text("There are no replicas to move.") } else { report })?;
+    let question = format!("Cordon the brokers, and reassign {}?", plural(plan.moves.len(), "partition"));
+    let is_confirmed =
+        if plan.moves.is_empty() { !execution.is_dry_run() } else { execution.confirm.ask(cx, question)? };
+    if !is_confirmed {
+        return Ok(());
+    }
+    let admin = cx.admin().await?;
+    for broker in admin.brokers().await?.iter().map(|it| it.id.get()).filter(|id| brokers.contains(id)) {
+        if let Err(error) = cordon(&admin, broker, ALL_LOG_DIRS, true).await {
+            cx.warn(format!("cannot cordon broker {broker}, so it can get new replicas: {error}"));
         }
     }
+    if !plan.moves.is_empty() {
+        execution.execute(cx, &plan).await?;
+    }
+    check_no_new_replicas(cx, &brokers, &plan).await
 }
 
 /// Fails if the brokers have replicas that `plan` does not cover. Otherwise, a script that trusts the exit code could
@@ -72,8 +113,9 @@ async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Re
 }
 
 async fn list(cx: &Context) -> Result<Report> {
-    let admin = cx.responsive_admin().await?;
-    let brokers = brokers::list(&admin, &admin.metadata().await?).await;
+    let (admin, forwarder) = cx.responsive_admins().await?;
+    let mut brokers = brokers::list(&admin, &admin.metadata().await?).await;
+    brokers::add_restrictions(&mut brokers.items, &forwarder).await;
     let header = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE", "FREE"];
     let table = Table::new(header, brokers.items.iter().map(row));
     Ok(Report::new("Broker", &brokers.items).table(table).with_warnings(&brokers.warnings))
@@ -85,6 +127,12 @@ fn row(broker: &BrokerSummary) -> [Cell; 8] {
         BrokerState::Up => Cell::from("log_dir_failed").warn(),
         BrokerState::Unreachable => Cell::from("unreachable").bad(),
         BrokerState::Down => Cell::from("down").bad(),
+    };
+    let state = match broker.restriction {
+        None => state,
+        Some(Restriction::Cordoned) => state.annotated("cordoned"),
+        Some(Restriction::Maintenance) => state.annotated("maintenance"),
+        Some(Restriction::Removing) => state.annotated("removing"),
     };
     let [leaders, replicas] = [broker.leaders, broker.replicas].map(Cell::count);
     let [size, free] = [broker.size_bytes, broker.free_bytes].map(|bytes| bytes.map(Cell::bytes).into());

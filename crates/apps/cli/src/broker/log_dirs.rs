@@ -1,0 +1,181 @@
+//! `ottla broker empty-dir` and `move-dir`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use clap::Args;
+use ottla_client::admin::{ConfigResource, LogDir};
+use ottla_client::{Admin, NodeId, TopicPartition};
+use ottla_operations::log_dirs::{self, DirMove};
+
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::abbreviate;
+use crate::output::{Cell, Report, Table};
+use crate::partition::parse_rate;
+use crate::units::{format_bytes, plural};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla broker empty-dir 1 /disk1/ottla --dry-run  # exits with 3 if there is none"]))]
+pub(super) struct EmptyArgs {
+    /// The id of the broker.
+    broker: i32,
+    /// The directory, as in the broker's log.dirs.
+    path: String,
+    #[command(flatten)]
+    options: Options,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla broker move-dir 1 orders --partition 0 --to /disk2/ottla --dry-run  # exits with 3 if there is none",
+]))]
+pub(super) struct MoveArgs {
+    /// The id of the broker.
+    broker: i32,
+    /// The topic.
+    topic: String,
+    /// The partitions to move [default: all that the broker has].
+    #[arg(short, long = "partition", value_name = "N,...", value_delimiter = ',')]
+    partitions: Vec<i32>,
+    /// The target directory, as in the broker's log.dirs.
+    #[arg(long, value_name = "PATH")]
+    to: String,
+    #[command(flatten)]
+    options: Options,
+}
+
+#[derive(Debug, Clone, Copy, Args)]
+struct Options {
+    /// Limit the copying to this many bytes per second, such as 50MiB, until the moves are complete.
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    throttle: Option<u64>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(super) async fn empty(EmptyArgs { broker, path, options }: EmptyArgs, cx: &Context) -> Result<()> {
+    let admin = cx.admin().await?;
+    let dirs = log_dirs::read(&admin, broker).await?;
+    let source = log_dirs::find(&dirs, &path)?;
+    let mut moves = log_dirs::plan(&dirs, source, None, |_| true)?;
+    if !options.confirm(cx, &moves, format!("Cordon {path}, and move {}?", plural(moves.len(), "replica")))? {
+        return Ok(());
+    }
+    let cordoned = log_dirs::cordon(&admin, broker, &source.path, true).await;
+    cordoned.map_err(|error| Error::from(error).context(format!("cannot cordon {path}")))?;
+    // A replica can be created in the directory until the broker has applied the cordon.
+    loop {
+        options.execute(cx, &admin, broker, &moves).await?;
+        let dirs = log_dirs::read(&admin, broker).await?;
+        let source = log_dirs::find(&dirs, &path)?;
+        moves = log_dirs::plan(&dirs, source, None, |_| true)?;
+        if moves.is_empty() && source.is_cordoned {
+            break;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    cx.note(format!("{path} has no partitions, and stays cordoned. It may still hold the metadata log."));
+    cx.note_undo(&format!("ottla config unset --broker {broker} cordoned.log.dirs"));
+    Ok(())
+}
+
+pub(super) async fn move_replicas(args: MoveArgs, cx: &Context) -> Result<()> {
+    let MoveArgs { broker, topic, partitions, to, options } = args;
+    let admin = cx.admin().await?;
+    let dirs = log_dirs::read(&admin, broker).await?;
+    let target = log_dirs::find(&dirs, &to)?;
+    let is_selected = |it: &TopicPartition| {
+        *it.topic == *topic && (partitions.is_empty() || partitions.contains(&it.partition.get()))
+    };
+    if !dirs.iter().flat_map(|it| it.replica_bytes.keys()).any(is_selected) {
+        return Err(Error::new(Exit::NotFound, format!("broker {broker} has no such replica of topic \"{topic}\"")));
+    }
+    let mut moves = Vec::new();
+    for source in dirs.iter().filter(|it| it.path != target.path) {
+        moves.extend(log_dirs::plan(&dirs, source, Some(target), is_selected)?);
+    }
+    if options.confirm(cx, &moves, format!("Move {} to {to}?", plural(moves.len(), "replica")))? {
+        options.execute(cx, &admin, broker, &moves).await?;
+    }
+    Ok(())
+}
+
+impl Options {
+    fn confirm(self, cx: &Context, moves: &[DirMove], question: String) -> Result<bool> {
+        let rows = moves
+            .iter()
+            .map(|it| [(&it.topic).into(), it.partition.into(), (&it.to).into(), Cell::bytes(it.size_bytes)]);
+        let table = Table::new(["TOPIC", "PARTITION", "TO", "SIZE"], rows);
+        cx.print(&Report::new("LogDirMove", moves).table(table).if_empty("There are no replicas to move."))?;
+        self.confirm.ask(cx, question)
+    }
+
+    async fn execute(self, cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> Result<()> {
+        if moves.is_empty() {
+            return Ok(());
+        }
+        let resource = ConfigResource::Broker(NodeId::new(broker));
+        let set_throttle = async |rate: Option<u64>| {
+            admin.alter_configs(&resource, &[(THROTTLE.to_owned(), rate.map(|it| it.to_string()))]).await
+        };
+        if self.throttle.is_some() {
+            set_throttle(self.throttle).await?;
+        }
+        let mut by_target = BTreeMap::<&str, Vec<TopicPartition>>::new();
+        for it in moves {
+            by_target.entry(&it.to).or_default().push(it.topic_partition());
+        }
+        for (path, partitions) in by_target {
+            admin.alter_replica_log_dirs(NodeId::new(broker), path, &partitions).await?;
+        }
+        let interrupt = cx.catch_interrupt("the moves continue");
+        let result = tokio::select! {
+            result = follow(cx, admin, broker, moves) => result,
+            signal = interrupt.wait() => {
+                cx.note("The moves continue. Run the command again to wait for them.");
+                return Err(signal.into());
+            }
+        };
+        if self.throttle.is_some() {
+            set_throttle(None).await?;
+        }
+        result
+    }
+}
+
+async fn follow(cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> Result<()> {
+    let total_bytes = moves.iter().map(|it| it.size_bytes).fold(0, u64::saturating_add);
+    let bar = cx.progress("Moving", Some(total_bytes));
+    loop {
+        let dirs = log_dirs::read(admin, broker).await?;
+        let mut copied_bytes = 0;
+        let mut running = 0;
+        let mut failed = Vec::new();
+        for it in moves {
+            // While it is copied, a replica is listed in both directories.
+            let name = it.topic_partition();
+            let size_in = |dir: &LogDir| dir.replica_bytes.get(&name).copied();
+            let copy_bytes = dirs.iter().filter(|dir| dir.path == it.to).find_map(size_in);
+            let is_elsewhere = dirs.iter().any(|dir| dir.path != it.to && size_in(dir).is_some());
+            copied_bytes += copy_bytes.unwrap_or(0).min(it.size_bytes);
+            running += usize::from(is_elsewhere && copy_bytes.is_some());
+            failed.extend((is_elsewhere && copy_bytes.is_none()).then_some(name));
+        }
+        if running == 0 && failed.is_empty() {
+            cx.note(format!("Moved {}.", plural(moves.len(), "replica")));
+            return Ok(());
+        } else if running == 0 {
+            let error = Error::new(Exit::Partial, format!("broker {broker} has not moved {}", abbreviate(&failed)));
+            return Err(error.hint("look for `replica.move.failed` in its log, and run the command again"));
+        }
+        bar.set_position(copied_bytes);
+        bar.set_message(format!("{} of {}", format_bytes(copied_bytes), format_bytes(total_bytes)));
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

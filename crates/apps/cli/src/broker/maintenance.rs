@@ -1,0 +1,131 @@
+//! `ottla broker maintenance`.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use ottla_client::admin::Election;
+use ottla_client::{Admin, NodeId};
+use ottla_operations::elections::{self, LeaderChange};
+use ottla_operations::maintenance::Maintenance;
+
+use crate::confirm::DryRun;
+use crate::context::Context;
+use crate::error::{Error, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report};
+use crate::units::plural;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long the command waits before it says for what.
+const EXPLAIN_AFTER: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla broker maintenance 2 --force --dry-run",
+    "ottla broker maintenance 2 --end --no-wait",
+]))]
+pub(super) struct MaintenanceArgs {
+    /// The id of the broker.
+    broker: i32,
+    /// End the maintenance, once the broker is running and in sync, and give it its leaderships back.
+    #[arg(long)]
+    end: bool,
+    /// Begin even if another broker is in maintenance, or if stopping the broker would cause an outage.
+    #[arg(long, conflicts_with = "end")]
+    force: bool,
+    /// Only change the state. By default, the command waits for as long as it takes.
+    #[arg(long)]
+    no_wait: bool,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+pub(super) async fn run(args: MaintenanceArgs, cx: &Context) -> Result<()> {
+    let admin = cx.admin().await?;
+    let state = Maintenance::read(&admin, args.broker).await?;
+    if !args.end && !args.force {
+        state.check_start()?;
+    }
+    if args.dry_run.is_set() {
+        cx.print(&report(&state).with_warnings(state.risks.iter().chain(&state.waiting_for)))?;
+        args.dry_run.stops(cx);
+        return Ok(());
+    }
+    if args.end { end(&args, &admin, state, cx).await } else { begin(&args, &admin, state, cx).await }
+}
+
+async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &Context) -> Result<()> {
+    let id = args.broker;
+    state.set(admin, true).await?;
+    if args.no_wait {
+        return cx.print(&report(&Maintenance { is_active: true, ..state }));
+    }
+    let state = wait(cx, admin, id, |it| {
+        let leaders = (it.leaders > 0).then(|| format!("it still leads {}", plural(it.leaders, "partition")));
+        it.waiting_for.first().cloned().or(leaders)
+    });
+    let state = state.await?;
+    // Another operator may have begun at the same time.
+    if !args.force
+        && let Err(error) = state.check_start()
+    {
+        state.set(admin, false).await?;
+        return Err(error.into());
+    }
+    let verdict = if state.risks.is_empty() { "It is safe to stop" } else { "It has handed over what it can" };
+    let text = format!("Broker {id} is in maintenance. {verdict}.");
+    cx.print(&report(&state).text(text).with_warnings(&state.risks))?;
+    cx.note(format!("Afterwards, run `ottla broker maintenance {id} --end`."));
+    Ok(())
+}
+
+async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: &Context) -> Result<()> {
+    let id = args.broker;
+    if !args.no_wait {
+        let pending = |it: &Maintenance| match it.replicas_behind {
+            _ if !it.is_up => Some("it is not running".to_owned()),
+            0 => None,
+            count => Some(format!("it is catching up on {}", plural(count, "partition"))),
+        };
+        state = wait(cx, admin, id, pending).await?;
+    }
+    state.set(admin, false).await?;
+    let metadata = admin.metadata().await?;
+    let is_own = |name: &_| metadata.partition(name).is_some_and(|it| it.replicas.first() == Some(&NodeId::new(id)));
+    let changes = elections::plan(&metadata, Election::Preferred, is_own).items;
+    let results =
+        elections::run(admin, Election::Preferred, changes.iter().map(LeaderChange::topic_partition).collect());
+    state.leaders += results.await.values().filter(|it| it.is_ok()).count();
+    cx.print(&report(&Maintenance { is_active: false, ..state }).text(format!("Broker {id} has left maintenance.")))
+}
+
+/// Polls until `pending` no longer returns what to wait for.
+async fn wait(
+    cx: &Context,
+    admin: &Admin,
+    broker: i32,
+    pending: impl Fn(&Maintenance) -> Option<String>,
+) -> Result<Maintenance> {
+    let progress = cx.progress(format!("Waiting for broker {broker}"), None);
+    let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
+    loop {
+        let state = Maintenance::read(admin, broker).await;
+        let state = state.map_err(|error| Error::from(error).hint("run the command again to continue"))?;
+        let Some(reason) = pending(&state) else { return Ok(state) };
+        if explain_at.take_if(|at| *at <= Instant::now()).is_some() {
+            cx.note(format!("Waiting for broker {broker}: {reason}."));
+        }
+        progress.set_message(reason);
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn report(state: &Maintenance) -> Report {
+    let yes_or_no = |value| Cell::from(if value { "yes" } else { "no" });
+    Report::new("Maintenance", [state]).fields([
+        ("In maintenance", yes_or_no(state.is_active)),
+        ("Running", yes_or_no(state.is_up)),
+        ("Leaderships", Cell::count(state.leaders)),
+        ("Replicas behind", Cell::count(state.replicas_behind)),
+    ])
+}

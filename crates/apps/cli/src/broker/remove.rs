@@ -1,0 +1,97 @@
+//! `ottla broker remove`.
+
+use std::time::Duration;
+
+use clap::Args;
+use ottla_operations::removal::{self, Removal};
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::partition::{Execution, follow};
+use crate::units::plural;
+
+/// Topics that are created just as the removal begins need a second round.
+const MAX_ROUNDS: usize = 10;
+/// Lets all brokers apply the end of the moves before the next round reads their metadata.
+const ROUND_PAUSE: Duration = Duration::from_millis(200);
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla broker remove 3 --dry-run  # exits with 12 if it is a voter of a static quorum"]))]
+pub(super) struct RemoveArgs {
+    /// The id of the broker.
+    broker: i32,
+    /// End a removal that was interrupted, or undo a drain, so that the broker gets new replicas again.
+    #[arg(long, conflicts_with_all = ["no_wait", "throttle"])]
+    cancel: bool,
+    #[command(flatten)]
+    execution: Execution,
+}
+
+pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx: &Context) -> Result<()> {
+    let admin = cx.admin().await?;
+    if cancel {
+        if !execution.confirm.dry_run.stops(cx) {
+            removal::cancel(&admin, broker).await?;
+            cx.note(format!("Broker {broker} accepts new replicas again. Moves that have started continue."));
+        }
+        return Ok(());
+    }
+    let Some(mut removal) = read(cx, broker).await? else {
+        cx.warn(format!("broker {broker} is not in the cluster, so there is nothing to remove"));
+        return Ok(());
+    };
+    let execution = execution.throttled_by_default(removal.balancer.as_ref().map(|it| it.throttle_bytes_per_second));
+    let report = execution.report(cx, &removal.plan).await?.text(describe_steps(&removal));
+    cx.print(&report.with_warnings(&removal.warnings))?;
+    if !execution.confirm.ask(cx, format!("Remove broker {broker} from the cluster?"))? {
+        return Ok(());
+    }
+    removal.begin(&admin).await.map_err(|error| Error::from(error).context("cannot cordon the broker"))?;
+    let resume = |error: Error| error.hint(format!("run `ottla broker remove {broker}` again to continue"));
+    for _ in 0..MAX_ROUNDS {
+        if !removal.plan.moves.is_empty() {
+            execution.execute(cx, &removal.plan).await.map_err(resume)?;
+        }
+        if !execution.waits() && !removal.is_empty() {
+            cx.note(format!("Run `ottla broker remove {broker}` again to finish the removal."));
+            return Ok(());
+        }
+        if !removal.running.is_empty() {
+            follow(cx, &removal.running).await.map_err(resume)?;
+        }
+        tokio::time::sleep(ROUND_PAUSE).await;
+        let Some(remaining) = read(cx, broker).await.map_err(resume)? else { return Ok(()) };
+        removal = remaining;
+        if removal.is_empty() {
+            let _progress = cx.progress("Removing", None);
+            removal.finish(&admin).await?;
+            cx.note(format!(
+                "Removed broker {broker}. Disable its service. To add the machine again, start it with --join and an \
+                 empty data directory."
+            ));
+            return Ok(());
+        }
+    }
+    Err(resume(Error::new(Exit::Partial, format!("broker {broker} keeps getting new replicas"))))
+}
+
+async fn read(cx: &Context, broker: i32) -> Result<Option<Removal>> {
+    let admin = cx.admin().await?;
+    let _progress = cx.progress("Planning", None);
+    Ok(Removal::read(&admin, broker).await?)
+}
+
+fn describe_steps(removal: &Removal) -> String {
+    let mut steps = Vec::new();
+    if !removal.running.is_empty() {
+        steps.push(format!("waits for {} in progress", plural(removal.running.len(), "move")));
+    }
+    if removal.is_voter {
+        steps.push(format!("removes voter {} from the quorum", removal.broker));
+    }
+    if removal.is_registered {
+        steps.push(format!("unregisters broker {}", removal.broker));
+    }
+    if steps.is_empty() { String::new() } else { format!("The command then {}.", steps.join(", and ")) }
+}

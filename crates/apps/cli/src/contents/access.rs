@@ -1,0 +1,295 @@
+//! Plans the users, quotas and ACLs.
+
+use std::collections::BTreeSet;
+
+use ottla_access::Principal;
+use ottla_access::acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey};
+use ottla_access::scram::{ITERATIONS, ScramMechanism};
+use ottla_client::admin::ScramUser;
+use ottla_client::{Admin, ConnectionFailure};
+use ottla_operations::acls::{self, parse_host, parse_principal, spelling};
+
+use super::file::{ClusterFile, DEFAULT_ENTITY, Grant, Quota, User};
+use super::located::Located;
+use super::plan::{Action, Plan};
+use super::scope::{Kind, Scopes};
+use crate::error::{Error, Result};
+use crate::outcome::abbreviate;
+use crate::properties::Properties;
+use crate::quota::parse_limit;
+use crate::user::password_from_line;
+
+/// What to do with the password of a user that exists. The cluster does not reveal even its hash.
+pub(super) enum Passwords {
+    /// Log in with it, over a connection with these properties and this mechanism, and replace it if that fails.
+    Verify(Properties, ScramMechanism),
+    Replace,
+    Keep,
+}
+
+impl Passwords {
+    /// Returns whether the user has this password, if that can be found out.
+    async fn matches(&self, user: &ScramUser, password: &str) -> Result<Option<bool>> {
+        match self {
+            Self::Replace => Ok(Some(false)),
+            Self::Verify(properties, mechanism) if user.credentials.iter().any(|(it, _)| it == mechanism) => {
+                let login = [("sasl.username", user.name.as_str()), ("sasl.password", password)];
+                match Admin::builder("").set_all(properties.clone()).set_all(login).connect().await {
+                    Ok(_) => Ok(Some(true)),
+                    Err(error)
+                        if error
+                            .connection_error()
+                            .is_some_and(|it| it.failure == ConnectionFailure::Authentication) =>
+                    {
+                        Ok(Some(false))
+                    }
+                    Err(error) => Err(error.into()),
+                }
+            }
+            Self::Verify(..) | Self::Keep => Ok(None),
+        }
+    }
+}
+
+impl Plan<'_> {
+    pub(super) async fn add_users(
+        &mut self,
+        file: &ClusterFile,
+        admin: &Admin,
+        scopes: &Scopes,
+        passwords: &Passwords,
+    ) -> Result<()> {
+        let Some(users) = &file.users else { return Ok(()) };
+        let existing = admin.describe_users(&[]).await.map_err(|error| self.failed(None, "list the users", error))?;
+        let mut unverified = Vec::new();
+        for user in users {
+            let name = &user.name;
+            self.declare(user, format!("the user \"{name}\""))?;
+            let task = format!("set the password of \"{name}\"");
+            let password = self.read_password(user).map_err(|error| self.failed(user.line, &task, error))?;
+            let (credentials, password) = match (existing.iter().find(|it| it.name == *name), password) {
+                (Some(_), None) => continue,
+                (None, None) => {
+                    let problem = format!("the new user \"{name}\" needs `password_env` or `password_file`");
+                    return Err(self.invalid(user.line, problem));
+                }
+                (None, Some(password)) => {
+                    self.show("user", name, None, [None, Some("SCRAM".to_owned())]);
+                    (ScramMechanism::ALL.iter().map(|it| (*it, *ITERATIONS.start())).collect(), password)
+                }
+                (Some(current), Some(password)) => {
+                    let matches = passwords.matches(current, &password).await?;
+                    unverified.extend(matches.is_none().then_some(name));
+                    if matches != Some(false) {
+                        continue;
+                    }
+                    self.show("user", name, Some("password"), [(); 2].map(|()| Some("(hidden)".to_owned())));
+                    (current.credentials.clone(), password)
+                }
+            };
+            let action = Action::SetPassword { user: ScramUser { name: name.clone(), credentials }, password };
+            self.push(user.line, task, action);
+        }
+        if !unverified.is_empty() {
+            let names = abbreviate(&unverified);
+            self.warnings.push(format!(
+                "the passwords of {names} can be compared only over a SCRAM login; --reset-passwords sets them anyway"
+            ));
+        }
+        for user in existing.into_iter().filter(|it| users.iter().all(|user| user.name != it.name)) {
+            if scopes.contains(Kind::Users, &user.name) && !self.is_own_user(scopes, &user.name, "credentials") {
+                self.show("user", &user.name, None, [Some("SCRAM".to_owned()), None]);
+                self.push(None, format!("delete the user \"{}\"", user.name), Action::DeleteUser(user));
+            }
+        }
+        Ok(())
+    }
+
+    fn read_password(&self, user: &Located<User>) -> Result<Option<String>> {
+        let text = match (&user.password_env, &user.password_file) {
+            _ if user.name.is_empty() => return Err(Error::usage("the name is empty")),
+            (None, None) => return Ok(None),
+            (Some(name), None) => std::env::var(name).map_err(|error| Error::usage(format!("{name}: {error}")))?,
+            (None, Some(path)) => {
+                let path = self.resolve(path);
+                std::fs::read_to_string(&path).map_err(|error| Error::file("read", &path, &error))?
+            }
+            (Some(_), Some(_)) => return Err(Error::usage("a user has either `password_env` or `password_file`")),
+        };
+        password_from_line(&text).map(Some)
+    }
+
+    /// Returns whether the command logs in as `user`. If so, warns that its `things` are kept.
+    fn is_own_user(&mut self, scopes: &Scopes, user: &str, things: &str) -> bool {
+        let is_own = scopes.own_user.as_deref() == Some(user);
+        let warning = format!("the {things} of {user} are kept, because this command logs in as that user");
+        if is_own && !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+        is_own
+    }
+
+    pub(super) async fn add_quotas(&mut self, file: &ClusterFile, admin: &Admin, scopes: &Scopes) -> Result<()> {
+        let Some(quotas) = &file.quotas else { return Ok(()) };
+        let current = admin.describe_quotas().await.map_err(|error| self.failed(None, "list the quotas", error))?;
+        let mut extra = current.clone();
+        let mut changes = Vec::new();
+        for quota in quotas {
+            let entity = current.as_stored(quota.entity());
+            if entity.parts().next().is_none() {
+                return Err(self.invalid(quota.line, "a quota needs `user`, `client_id` or `ip`"));
+            }
+            self.declare(quota, format!("the quota of {entity}"))?;
+            let mut values = Vec::new();
+            for (name, limit) in &quota.limits {
+                let (key, value) = parse_limit(name, &limit.0).map_err(|why| self.invalid(limit.line, why))?;
+                extra.set(entity.clone(), key.name(), None);
+                values.extend((current.get(&entity, key.name()) != Some(value)).then_some((key, Some(value))));
+            }
+            changes.push((quota.line, entity, values));
+        }
+        for (entity, values) in extra.iter() {
+            // An entity is named by its first part, and only `*` matches a default.
+            let name = entity.parts().next().and_then(|(_, name)| name.to_wire()).unwrap_or_default();
+            if scopes.contains(Kind::Quotas, &name) {
+                let keys = values.keys().filter_map(|name| QuotaKey::from_name(name));
+                changes.push((None, entity.clone(), keys.map(|key| (key, None)).collect()));
+            }
+        }
+        for (line, entity, values) in changes.into_iter().filter(|(.., values)| !values.is_empty()) {
+            let task = format!("change the quotas of {entity}");
+            admin.validate_quotas(&entity, &values).await.map_err(|error| self.failed(line, &task, error))?;
+            for (key, value) in &values {
+                let shown = [current.get(&entity, key.name()), *value].map(|it| it.map(|it| it.to_string()));
+                self.show("quota", &entity.to_string(), Some(key.name()), shown);
+            }
+            self.push(line, task, Action::AlterQuotas { entity, values });
+        }
+        Ok(())
+    }
+
+    pub(super) async fn add_acls(&mut self, file: &ClusterFile, admin: &Admin, scopes: &Scopes) -> Result<()> {
+        let Some(grants) = file.acls.as_ref().filter(|it| !it.is_empty() || scopes.has(Kind::Acls)) else {
+            return Ok(());
+        };
+        let line = grants.first().and_then(|it| it.line);
+        let current = acls::list(admin, None).await.map_err(|error| self.failed(line, "list the ACLs", error))?;
+        let current = BTreeSet::from_iter(current);
+        let mut declared = BTreeSet::new();
+        for grant in grants {
+            for acl in grant.acls().map_err(|why| self.invalid(grant.line, why))? {
+                if !current.contains(&acl) {
+                    check_new(&acl).map_err(|why| self.invalid(grant.line, why))?;
+                }
+                declared.insert(acl);
+            }
+        }
+        let missing = Vec::from_iter(declared.difference(&current).cloned());
+        let mut extra = Vec::from_iter(current.difference(&declared).cloned());
+        extra.retain(|acl| {
+            let name = acl.principal.strip_prefix("User:").unwrap_or(&acl.principal);
+            let is_in_scope = scopes.contains(Kind::Acls, name) || scopes.contains(Kind::Acls, &acl.principal);
+            is_in_scope && !self.is_own_user(scopes, name, "ACLs")
+        });
+        for acl in &missing {
+            self.show("acl", &acl.principal, Some(&describe_resource(acl)), [None, Some(describe_access(acl))]);
+        }
+        for acl in &extra {
+            self.show("acl", &acl.principal, Some(&describe_resource(acl)), [Some(describe_access(acl)), None]);
+        }
+        if !missing.is_empty() {
+            self.push(line, "create the ACLs".to_owned(), Action::CreateAcls(missing));
+        }
+        if !extra.is_empty() {
+            self.push(None, "delete the ACLs".to_owned(), Action::DeleteAcls(extra));
+        }
+        Ok(())
+    }
+}
+
+impl Quota {
+    fn entity(&self) -> QuotaEntity {
+        let part = |name: &Option<String>| {
+            name.clone().map(|name| if name == DEFAULT_ENTITY { EntityName::Default } else { EntityName::Named(name) })
+        };
+        QuotaEntity { user: part(&self.user), client_id: part(&self.client_id), ip: part(&self.ip) }
+    }
+}
+
+impl Grant {
+    /// Returns the entry for an ACL's principal and resource, without any operation.
+    pub(super) fn of(acl: &Acl) -> Self {
+        let name = |kind| (acl.resource_type == kind).then(|| acl.resource_name.clone());
+        Self {
+            principal: acl.principal.clone(),
+            topic: name(ResourceType::Topic),
+            group: name(ResourceType::Group),
+            transactional_id: name(ResourceType::TransactionalId),
+            cluster: acl.resource_type == ResourceType::Cluster,
+            delegation_token: name(ResourceType::DelegationToken),
+            user: name(ResourceType::User),
+            prefix: acl.pattern_type == PatternType::Prefixed,
+            host: (acl.host != WILDCARD).then(|| acl.host.clone()),
+            deny: acl.permission == Permission::Deny,
+            operations: Vec::new(),
+        }
+    }
+
+    fn acls(&self) -> Result<Vec<Acl>, String> {
+        let resources = [
+            (ResourceType::Topic, self.topic.as_deref()),
+            (ResourceType::Group, self.group.as_deref()),
+            (ResourceType::TransactionalId, self.transactional_id.as_deref()),
+            (ResourceType::Cluster, self.cluster.then_some(CLUSTER_NAME)),
+            (ResourceType::DelegationToken, self.delegation_token.as_deref()),
+            (ResourceType::User, self.user.as_deref()),
+        ];
+        let resources = Vec::from_iter(resources.into_iter().filter_map(|(kind, name)| Some((kind, name?))));
+        let [(resource_type, name)] = resources[..] else {
+            return Err("an ACL needs exactly one of `topic`, `group`, `transactional_id` and `cluster`".to_owned());
+        };
+        if self.operations.is_empty() || name.is_empty() {
+            return Err("an ACL needs the name of a resource, and at least one operation".to_owned());
+        }
+        let principal: Principal = parse_principal(&self.principal)?;
+        let acl = |text: &String| {
+            Ok(Acl {
+                resource_type,
+                resource_name: name.to_owned(),
+                pattern_type: if self.prefix { PatternType::Prefixed } else { PatternType::Literal },
+                principal: principal.to_string(),
+                host: self.host.clone().unwrap_or_else(|| WILDCARD.to_owned()),
+                operation: Operation::from_name(text).ok_or_else(|| format!("\"{text}\" is not an operation"))?,
+                permission: if self.deny { Permission::Deny } else { Permission::Allow },
+            })
+        };
+        self.operations.iter().map(acl).collect()
+    }
+}
+
+/// Rejects an ACL that would have no effect. For a denial, that would grant access.
+fn check_new(acl: &Acl) -> Result<(), String> {
+    parse_host(&acl.host)?;
+    if acl.operation != Operation::All && !acl.resource_type.operations().contains(&acl.operation) {
+        return Err(format!("{} does not apply to {}", spelling(acl.operation.name()), describe_resource(acl)));
+    }
+    let is_all = acl.resource_name == WILDCARD && acl.pattern_type == PatternType::Literal;
+    if acl.resource_name.ends_with('*') && !is_all {
+        return Err("only the whole name can be *; for a prefix, write it without * and add `prefix: true`".to_owned());
+    }
+    if acl.principal.split_once(':').is_some_and(|(kind, _)| kind != "User" && kind.eq_ignore_ascii_case("user")) {
+        return Err("the type of a principal is case-sensitive; write User:NAME".to_owned());
+    }
+    Ok(())
+}
+
+fn describe_resource(acl: &Acl) -> String {
+    let prefix = if acl.pattern_type == PatternType::Prefixed { " prefix" } else { "" };
+    format!("{}{prefix} {}", spelling(acl.resource_type.name()), acl.resource_name)
+}
+
+fn describe_access(acl: &Acl) -> String {
+    let host = if acl.host == WILDCARD { String::new() } else { format!(" from {}", acl.host) };
+    format!("{} {}{host}", spelling(acl.permission.name()), spelling(acl.operation.name()))
+}

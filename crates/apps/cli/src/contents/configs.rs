@@ -1,0 +1,144 @@
+//! Plans the configs of the cluster and of existing topics.
+
+use ottla_client::Admin;
+use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_operations::configs::{ConfigChange, can_delete_records, parse_value};
+use ottla_protocol::balancer::is_operation_state;
+
+use super::file::{ClusterFile, Configs};
+use super::plan::{Action, Plan};
+use super::scope::{Kind, Scopes};
+use crate::config::{find, read_entries};
+use crate::error::{Error, Exit, Result};
+
+const HIDDEN: &str = "(hidden)";
+
+/// Returns the configs that are set for a resource itself, except for those that operations in progress set.
+pub(super) fn overrides<'a>(
+    resource: &ConfigResource,
+    entries: &'a [ConfigEntry],
+) -> impl Iterator<Item = &'a ConfigEntry> + use<'a> {
+    let source = resource.source();
+    entries.iter().filter(move |it| it.source == source && !is_operation_state(&it.name))
+}
+
+impl Plan<'_> {
+    pub(super) async fn add_cluster_configs(
+        &mut self,
+        file: &ClusterFile,
+        admin: &Admin,
+        scopes: &Scopes,
+    ) -> Result<()> {
+        let Some(configs) = &file.cluster_configs else { return Ok(()) };
+        let resource = ConfigResource::Cluster;
+        let entries = read_entries(admin, &resource, &Vec::from_iter(configs.keys().cloned())).await;
+        let entries = entries.map_err(|error| self.failed(None, "read the configs of the cluster", error))?;
+        // Apache Kafka accepts any name, so a misspelled one would silently have no effect.
+        for (name, value) in configs.iter().filter(|(name, _)| !name.starts_with("listener.name.")) {
+            find(&entries, name, &resource).map_err(|error| self.invalid(value.line, error))?;
+        }
+        let may_unset = |name: &str| scopes.contains(Kind::ClusterConfigs, name);
+        self.add_configs(admin, resource, configs, &entries, may_unset).await
+    }
+
+    /// Plans the changes of one resource, whose current configs are `entries`.
+    pub(super) async fn add_configs(
+        &mut self,
+        admin: &Admin,
+        resource: ConfigResource,
+        declared: &Configs,
+        entries: &[ConfigEntry],
+        may_unset: impl Fn(&str) -> bool,
+    ) -> Result<()> {
+        let current = |name: &str| overrides(&resource, entries).find(|it| it.name == name);
+        let mut values = Vec::new();
+        for (name, value) in self.parse_configs(declared)? {
+            match current(&name) {
+                Some(entry) if entry.is_sensitive => {
+                    self.warnings.push(format!("{name} of {resource} is hidden, so it cannot be compared"));
+                }
+                Some(entry) if has_value(entry, &value) => {}
+                Some(_) | None => values.push((name, Some(value))),
+            }
+        }
+        for entry in overrides(&resource, entries).filter(|it| !declared.contains_key(&it.name)) {
+            if may_unset(&entry.name) {
+                values.push((entry.name.clone(), None));
+            } else if resource != ConfigResource::Cluster {
+                self.warnings.push(format!("{resource} sets {}, which is not in the file", entry.name));
+            }
+        }
+        if values.is_empty() {
+            return Ok(());
+        }
+        let task = format!("change the configs of {resource}");
+        let line = values.iter().find_map(|(name, _)| declared.get(name)?.line);
+        if let Err(error) = admin.validate_configs(&resource, &values).await {
+            return Err(self.failed(line_of(declared, &error).or(line), &task, error));
+        }
+        let mut effects = Vec::new();
+        for (name, value) in &values {
+            let entry = entries.iter().find(|it| it.name == *name);
+            effects.extend(entry.map(|entry| ConfigChange::new(&resource, entry, value.clone())));
+            let is_hidden = entry.map_or(resource == ConfigResource::Cluster, |it| it.is_sensitive);
+            let shown = [current(name).map(|it| it.value.clone().unwrap_or_default()), value.clone()];
+            let shown = shown.map(|value| value.map(|value| if is_hidden { HIDDEN.to_owned() } else { value }));
+            if let ConfigResource::Topic(topic) = &resource {
+                self.show("topic", topic, Some(name), shown);
+            } else {
+                self.show("cluster config", name, None, shown);
+            }
+        }
+        self.push(line, task, Action::AlterConfigs { resource, values, effects });
+        Ok(())
+    }
+
+    /// Rejects a plan that changes what is retained both for the cluster and for a topic. The two requests are not
+    /// atomic, and the state between them can delete records that the file keeps.
+    pub(super) fn check_retention_changes(&self) -> Result<()> {
+        let mut changes = self.steps.iter().filter_map(|step| {
+            let Action::AlterConfigs { resource, values, .. } = &step.action else { return None };
+            values.iter().find(|(name, _)| can_delete_records(name)).map(|(name, _)| (resource, name))
+        });
+        let (Some((ConfigResource::Cluster, default)), Some((topic, name))) = (changes.next(), changes.next()) else {
+            return Ok(());
+        };
+        let message = format!("cannot change {default} of the cluster and {name} of {topic} in one run");
+        Err(Error::new(Exit::Unsafe, message)
+            .why("the state between the two changes could delete records")
+            .hint("apply them one after the other, beginning with the one that keeps more"))
+    }
+
+    /// Converts the values with units.
+    pub(super) fn parse_configs(&self, configs: &Configs) -> Result<Vec<(String, String)>> {
+        let mut parsed = Vec::new();
+        for (name, value) in configs {
+            if is_operation_state(name) {
+                return Err(self.invalid(value.line, format!("{name} belongs to an operation in progress")));
+            }
+            let invalid = |why| self.invalid(value.line, format!("{name} is invalid")).why(why);
+            parsed.push((name.clone(), parse_value(name, &value.0).map_err(invalid)?));
+        }
+        Ok(parsed)
+    }
+}
+
+/// Returns the line of the config that a broker's error names.
+pub(super) fn line_of(configs: &Configs, error: &ottla_client::Error) -> Option<u64> {
+    let message = error.to_string();
+    configs.iter().filter(|(name, _)| message.contains(*name)).max_by_key(|(name, _)| name.len())?.1.line
+}
+
+/// Compares by meaning, because a broker describes a value in its own spelling.
+fn has_value(entry: &ConfigEntry, declared: &str) -> bool {
+    let current = entry.value.as_deref().unwrap_or_default().trim();
+    let declared = declared.trim();
+    current == declared
+        || match entry.type_name {
+            Some("boolean") => current.eq_ignore_ascii_case(declared),
+            Some("list") => current.split(',').map(str::trim).eq(declared.split(',').map(str::trim)),
+            Some("double") => current.parse::<f64>().is_ok_and(|it| Ok(it) == declared.parse()),
+            Some("short" | "int" | "long") => current.parse::<i64>().is_ok_and(|it| Ok(it) == declared.parse()),
+            Some(_) | None => false,
+        }
+}

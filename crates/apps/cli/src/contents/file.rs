@@ -1,0 +1,254 @@
+//! The format of the file. The doc comments of its types are the descriptions in its JSON Schema.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::ops::Not;
+use std::path::PathBuf;
+
+use ottla_operations::registry::Reference;
+use schemars::{JsonSchema, SchemaGenerator, json_schema};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::json_text::JsonText;
+use super::located::Located;
+
+/// The name that stands for the default entity of a quota, as in Apache Kafka's tools.
+pub(super) const DEFAULT_ENTITY: &str = "<default>";
+
+pub(super) type Configs = BTreeMap<String, Located<ConfigValue>>;
+/// An absent section is not managed by the file, unlike an empty one.
+pub(super) type Section<T> = Option<Vec<Located<T>>>;
+
+/// The contents of a Kafka cluster, for `ottla apply`.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ClusterFile {
+    /// The location of this JSON Schema, for editors.
+    #[serde(rename = "$schema", skip_serializing_if = "Option::is_none")]
+    pub(super) json_schema: Option<String>,
+    /// The dynamic defaults of all brokers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) cluster_configs: Option<Configs>,
+    /// Schemas are registered in this order, so a subject can have several versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) schemas: Section<Schema>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) topics: Section<Topic>,
+    /// The users that log in with SCRAM.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) users: Section<User>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) acls: Section<Grant>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) quotas: Section<Quota>,
+}
+
+/// A version of a subject. It has either a `file` or a `schema`.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Schema {
+    pub(super) subject: String,
+    /// The schema's path, relative to this file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) file: Option<PathBuf>,
+    /// avro, protobuf or json. By default, it follows from the extension of `file`, and is avro for a `schema`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) format: Option<String>,
+    /// The subject's compatibility level, such as backward or none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) compatibility: Option<String>,
+    /// The schemas that this one depends on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) references: Vec<Reference>,
+    /// The schema's text.
+    #[serde(rename = "schema", skip_serializing_if = "Option::is_none")]
+    pub(super) text: Option<String>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Topic {
+    pub(super) name: String,
+    /// It can grow, but not shrink. By default, a new topic gets the broker's `num.partitions`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) partitions: Option<i32>,
+    /// By default, a new topic gets the broker's `default.replication.factor`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) replication_factor: Option<i16>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) configs: Configs,
+    /// Produced only when the topic is created. They have the fields that `ottla consume -o json` prints.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) records: Vec<Located<BTreeMap<String, Located<JsonText>>>>,
+}
+
+/// A user without `password_env` or `password_file` must already exist.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct User {
+    pub(super) name: String,
+    /// The environment variable that holds the password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) password_env: Option<String>,
+    /// The file that holds the password, relative to this file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) password_file: Option<PathBuf>,
+}
+
+/// The ACLs of one principal on one resource.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Grant {
+    /// A user's name, or TYPE:NAME.
+    pub(super) principal: String,
+    /// A topic, or * for all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) topic: Option<String>,
+    /// A group, or * for all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) group: Option<String>,
+    /// A transactional id, or * for all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) transactional_id: Option<String>,
+    /// Whether the resource is the cluster.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(super) cluster: bool,
+    /// The id of a delegation token. Only Apache Kafka has them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) delegation_token: Option<String>,
+    /// The owner of delegation tokens.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) user: Option<String>,
+    /// Whether the name of the resource is a prefix.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(super) prefix: bool,
+    /// The address or CIDR range of the clients. By default, any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) host: Option<String>,
+    /// Whether the operations are denied instead of allowed.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(super) deny: bool,
+    /// Such as read, write, create, delete, alter, describe, describe-configs, alter-configs or all.
+    pub(super) operations: Vec<String>,
+}
+
+/// The quotas of a user, a client id, both, or an IP address. The name `<default>` stands for all that have none.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Quota {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) user: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) client_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ip: Option<String>,
+    /// `producer_byte_rate`, `consumer_byte_rate`, `request_percentage`, `controller_mutation_rate` or
+    /// `connection_creation_rate`.
+    pub(super) limits: Configs,
+}
+
+/// A value as the broker receives it, except that it may have a unit.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(try_from = "Value")]
+pub(super) struct ConfigValue(pub(super) String);
+
+impl ClusterFile {
+    /// Parses YAML, of which JSON is a subset. The error names the line.
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let text = text.trim_start_matches('\u{feff}');
+        // The size is not limited, because a file may declare many records.
+        let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false, budget: None };
+        let mut file: Self = serde_saphyr::from_str_with_options(text, options)
+            .map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))?;
+        let records = file.topics.iter_mut().flatten().flat_map(|topic| &mut topic.value.records);
+        for field in records.flat_map(|record| record.value.values_mut()) {
+            if let Some(source) = field.offset.and_then(|offset| text.get(offset..)) {
+                field.value.keep_spelling(source);
+            }
+        }
+        Ok(file)
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        let Self { json_schema: _, cluster_configs, schemas, topics, users, acls, quotas } = self;
+        cluster_configs.is_none()
+            && schemas.is_none()
+            && topics.is_none()
+            && users.is_none()
+            && acls.is_none()
+            && quotas.is_none()
+    }
+}
+
+impl TryFrom<Value> for ConfigValue {
+    type Error = &'static str;
+
+    fn try_from(value: Value) -> Result<Self, Self::Error> {
+        match value {
+            Value::String(text) => Ok(Self(text)),
+            Value::Bool(_) | Value::Number(_) => Ok(Self(value.to_string())),
+            Value::Array(items) => {
+                let items: Result<Vec<_>, _> = items.into_iter().map(|it| Self::try_from(it).map(|it| it.0)).collect();
+                Ok(Self(items?.join(",")))
+            }
+            Value::Null | Value::Object(_) => Err("expected a string, a number, a boolean or a list"),
+        }
+    }
+}
+
+impl JsonSchema for ConfigValue {
+    fn schema_name() -> Cow<'static, str> {
+        "ConfigValue".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> schemars::Schema {
+        json_schema!({
+            "description": "Times and sizes accept units, such as 7d and 1MiB.",
+            "type": ["string", "number", "boolean", "array"],
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn yaml_and_json_give_the_same_file() {
+        let yaml = "topics:\n  - name: no\n    configs: {retention.ms: -1, cleanup.policy: [compact, delete]}\n";
+        let json = "{\n\t\"topics\": [{\"name\": \"no\",\n\t\t\"configs\": \
+                    {\"retention.ms\": \"-1\", \"cleanup.policy\": \"compact,delete\"}}]}";
+        let [yaml, json] = [yaml, json].map(|text| serde_json::to_value(ClusterFile::parse(text).unwrap()).unwrap());
+        assert_eq!(yaml, json);
+    }
+
+    #[test]
+    fn each_error_names_its_line() {
+        for text in [
+            "topics:\n  - name: a\n    partitons: 3\n",
+            "topics:\n  - name: a\n    partitions: many\n",
+            "topics:\n  - name: a\n    name: b\n",
+            "topics:\n  - name: a\n    configs: {retention.ms: null}\n",
+            "users:\n  - name: a\n    password: secret\n",
+            "{\"topics\": [\n{\"name\": \"a\"},\n{\"name\" \"b\"}]}",
+        ] {
+            let error = ClusterFile::parse(text).unwrap_err();
+            assert!(error.contains("line 3") && !error.contains("secret"), "{error}");
+        }
+    }
+
+    #[test]
+    fn json_in_a_record_keeps_its_spelling() {
+        for (written, expected) in [
+            (r#"{"b": 1.10, "a": 2}"#, r#"{"b": 1.10, "a": 2}"#),
+            ("123456789012345678901234567890", "123456789012345678901234567890"),
+            (r#""\ud83d\ude00""#, r#""\ud83d\ude00""#),
+            ("{b: 1, a: 2}", r#"{"b":1,"a":2}"#),
+            ("12 monkeys", r#""12 monkeys""#),
+        ] {
+            let file = ClusterFile::parse(&format!("topics: [{{name: é, records: [{{value: {written}}}]}}]")).unwrap();
+            assert_eq!(file.topics.unwrap()[0].records[0]["value"].0.get(), expected);
+        }
+    }
+}

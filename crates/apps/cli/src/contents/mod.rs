@@ -1,0 +1,139 @@
+//! The declared contents of a cluster: the file of `ottla apply`, `ottla export` and `ottla start --test --init`.
+//!
+//! A file is applied in two phases. Planning compares it with the cluster and validates each change, so an invalid
+//! file changes nothing. Execution then makes the changes in order.
+
+mod access;
+pub(crate) mod apply;
+mod configs;
+pub(crate) mod export;
+mod file;
+mod json_text;
+mod located;
+mod plan;
+mod records;
+mod schemas;
+mod scope;
+mod topics;
+
+use std::path::{Path, PathBuf};
+
+use ottla_client::{AdminConfig, ProducerConfig};
+
+use self::access::Passwords;
+use self::file::{ClusterFile, ConfigValue, Topic};
+use self::located::Located;
+use self::plan::{Plan, Target};
+use self::scope::Scopes;
+use crate::error::{Error, Result};
+use crate::own_cluster::OwnCluster;
+
+/// The declared contents of a cluster. `docs/apply.md` describes the file.
+#[derive(Debug, Default)]
+pub struct Contents {
+    file: ClusterFile,
+    /// The paths in the file are relative to this path's directory.
+    path: PathBuf,
+}
+
+impl Contents {
+    /// Reads a YAML or JSON file.
+    ///
+    /// # Errors
+    /// The file cannot be read, or does not have the expected fields.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        Self::try_read(path).map_err(|error| error.to_string())
+    }
+
+    /// Returns the JSON Schema of the file.
+    #[must_use]
+    pub fn json_schema() -> serde_json::Value {
+        schemars::generate::SchemaSettings::draft07().into_generator().into_root_schema_for::<ClusterFile>().into()
+    }
+
+    /// Adds topics in the syntax of `KAFKA_CREATE_TOPICS`: `NAME[:PARTITIONS[:REPLICAS[:CLEANUP_POLICY]]],...`.
+    ///
+    /// # Errors
+    /// An entry has another form.
+    pub fn add_topics(&mut self, list: &str) -> Result<(), String> {
+        for entry in list.split([',', '\n']).map(str::trim).filter(|entry| !entry.is_empty()) {
+            let topics = self.file.topics.get_or_insert_default();
+            let invalid = || format!("\"{entry}\" is not NAME[:PARTITIONS[:REPLICAS[:CLEANUP_POLICY]]]");
+            // The comma in `compact,delete` does not start another topic.
+            let policy = topics.last_mut().and_then(|topic| topic.value.configs.get_mut("cleanup.policy"));
+            if let (Some(policy), "compact" | "delete") = (policy, entry) {
+                policy.value.0.extend([",", entry]);
+                continue;
+            }
+            let mut fields = entry.splitn(4, ':');
+            let policy = |policy: &str| ("cleanup.policy".to_owned(), ConfigValue(policy.to_owned()).into());
+            topics.push(Located::from(Topic {
+                name: fields.next().unwrap_or_default().to_owned(),
+                partitions: fields.next().map(str::parse).transpose().map_err(|_| invalid())?,
+                replication_factor: fields.next().map(str::parse).transpose().map_err(|_| invalid())?,
+                configs: fields.map(policy).collect(),
+                records: Vec::new(),
+            }));
+        }
+        Ok(())
+    }
+
+    /// Applies the contents to a new cluster, and waits until their records are acknowledged.
+    ///
+    /// # Errors
+    /// Names the first entry that the cluster rejects.
+    pub async fn create(&self, cluster: OwnCluster<'_>) -> Result<(), String> {
+        self.try_create(cluster).await.map_err(|error| error.to_string())
+    }
+
+    async fn try_create(&self, cluster: OwnCluster<'_>) -> Result<()> {
+        if self.file.is_empty() {
+            return Ok(());
+        }
+        let admin = cluster.builder::<AdminConfig>().connect().await?;
+        let mut target = Target::new(&self.file, admin, cluster.registry()?, cluster.builder::<ProducerConfig>())?;
+        let plan = Box::pin(self.plan(&mut target, &Scopes::default(), &Passwords::Replace)).await?;
+        Box::pin(plan.execute(&mut target, |_| {})).await
+    }
+
+    fn try_read(path: &Path) -> Result<Self> {
+        let text = if path == "-" { std::io::read_to_string(std::io::stdin()) } else { std::fs::read_to_string(path) };
+        let text = text.map_err(|error| Error::file("read", path, &error))?;
+        let invalid = |why| Error::usage(format!("{} is invalid", path.display())).why(why);
+        Ok(Self { file: ClusterFile::parse(&text).map_err(invalid)?, path: path.to_owned() })
+    }
+
+    /// Compares the contents with the cluster. The changes that others depend on come first. ACLs come last, because
+    /// they can take away the permission for the rest.
+    async fn plan(&self, target: &mut Target, scopes: &Scopes, passwords: &Passwords) -> Result<Plan<'_>> {
+        let file = &self.file;
+        scopes.check(file)?;
+        let mut plan = Plan::new(&self.path);
+        plan.add_schemas(file, target, scopes).await?;
+        plan.add_cluster_configs(file, &target.admin, scopes).await?;
+        plan.add_topics(file, &target.admin, scopes).await?;
+        plan.check_retention_changes()?;
+        plan.add_users(file, &target.admin, scopes, passwords).await?;
+        plan.add_quotas(file, &target.admin, scopes).await?;
+        plan.add_acls(file, &target.admin, scopes).await?;
+        Ok(plan)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_of_topics_has_optional_fields_and_a_policy_with_a_comma() {
+        let mut contents = Contents::default();
+        contents.add_topics("a, b:2:3:compact,delete,c:4,").unwrap();
+        let expected = serde_json::json!({ "topics": [
+            { "name": "a" },
+            { "name": "b", "partitions": 2, "replication_factor": 3, "configs": { "cleanup.policy": "compact,delete" } },
+            { "name": "c", "partitions": 4 },
+        ] });
+        assert_eq!(serde_json::to_value(&contents.file).unwrap(), expected);
+        assert!(contents.add_topics("d:many").unwrap_err().contains("d:many"));
+    }
+}

@@ -1,0 +1,200 @@
+//! The changes that make a cluster match a file, and their execution.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+use ottla_access::acl::Acl;
+use ottla_access::quota::{QuotaEntity, QuotaKey};
+use ottla_client::admin::{ConfigResource, NewTopic, ScramUser};
+use ottla_client::{Admin, Builder, Producer, ProducerConfig};
+use ottla_operations::acls::exactly;
+use ottla_operations::configs::ConfigChange;
+use ottla_operations::registry::{Definition, Deletion, Normalize, Registry};
+use serde::Serialize;
+
+use super::file::{ClusterFile, Topic};
+use super::located::Located;
+use super::records::{self, Encoders};
+use crate::error::{Error, Exit, Result};
+
+/// The clients of the cluster that a file is applied to.
+pub(super) struct Target {
+    pub(super) admin: Admin,
+    registry: Option<Registry>,
+    /// Only if the file has records.
+    producer: Option<Producer>,
+}
+
+/// One request of a plan.
+pub(super) enum Action<'a> {
+    SetCompatibility { subject: &'a str, level: &'a str },
+    RegisterSchema { subject: &'a str, definition: Definition },
+    DeleteSubject(Deletion),
+    AlterConfigs { resource: ConfigResource, values: Vec<(String, Option<String>)>, effects: Vec<ConfigChange> },
+    CreateTopic(NewTopic),
+    ProduceRecords(&'a Topic),
+    AddPartitions { topic: &'a str, total: i32 },
+    DeleteTopic(String),
+    SetPassword { user: ScramUser, password: String },
+    DeleteUser(ScramUser),
+    AlterQuotas { entity: QuotaEntity, values: Vec<(QuotaKey, Option<f64>)> },
+    CreateAcls(Vec<Acl>),
+    DeleteAcls(Vec<Acl>),
+}
+
+pub(super) struct Step<'a> {
+    pub(super) action: Action<'a>,
+    /// The words after "cannot" in its error.
+    task: String,
+    line: Option<u64>,
+}
+
+/// One line of the diff.
+#[derive(Debug, Serialize)]
+pub(super) struct Difference {
+    pub(super) kind: &'static str,
+    pub(super) name: String,
+    /// What differs, unless it is the whole thing.
+    pub(super) field: Option<String>,
+    /// `None` if the cluster lacks it.
+    pub(super) old_value: Option<String>,
+    /// `None` if it is deleted.
+    pub(super) new_value: Option<String>,
+}
+
+pub(super) struct Plan<'a> {
+    path: &'a Path,
+    pub(super) steps: Vec<Step<'a>>,
+    pub(super) differences: Vec<Difference>,
+    pub(super) warnings: Vec<String>,
+    pub(super) encoders: Encoders,
+    declared: BTreeSet<String>,
+}
+
+impl Target {
+    pub(super) fn new(
+        file: &ClusterFile,
+        admin: Admin,
+        registry: Option<Registry>,
+        producer: Builder<ProducerConfig>,
+    ) -> Result<Self> {
+        let has_records = file.topics.iter().flatten().any(|topic| !topic.records.is_empty());
+        let producer = has_records.then(|| producer.set("allow.auto.create.topics", "false").build()).transpose()?;
+        Ok(Self { admin, registry, producer })
+    }
+
+    pub(super) fn registry(&mut self) -> Result<&mut Registry> {
+        self.registry.as_mut().ok_or_else(|| Error::usage("schemas need the schema registry"))
+    }
+}
+
+impl<'a> Plan<'a> {
+    pub(super) const fn new(path: &'a Path) -> Self {
+        Self {
+            path,
+            steps: Vec::new(),
+            differences: Vec::new(),
+            warnings: Vec::new(),
+            encoders: Encoders::new(),
+            declared: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn push(&mut self, line: Option<u64>, task: String, action: Action<'a>) {
+        self.steps.push(Step { action, task, line });
+    }
+
+    /// Adds a line to the diff. `values` are the old and the new one.
+    pub(super) fn show(&mut self, kind: &'static str, name: &str, field: Option<&str>, values: [Option<String>; 2]) {
+        let [old_value, new_value] = values;
+        let field = field.map(str::to_owned);
+        self.differences.push(Difference { kind, name: name.to_owned(), field, old_value, new_value });
+    }
+
+    /// Fails if `thing` has been declared before, because the two entries might contradict each other.
+    pub(super) fn declare<T>(&mut self, entry: &Located<T>, thing: String) -> Result<()> {
+        let error = self.invalid(entry.line, format!("{thing} is declared twice"));
+        if self.declared.insert(thing) { Ok(()) } else { Err(error) }
+    }
+
+    /// Returns the error for a mistake in this line of the file.
+    pub(super) fn invalid(&self, line: Option<u64>, problem: impl Display) -> Error {
+        Error::usage(self.locate(line, problem))
+    }
+
+    /// Explains why the `task` for this line of the file fails.
+    pub(super) fn failed(&self, line: Option<u64>, task: &str, error: impl Into<Error>) -> Error {
+        error.into().context(self.locate(line, format_args!("cannot {task}")))
+    }
+
+    fn locate(&self, line: Option<u64>, text: impl Display) -> String {
+        line.map_or_else(|| text.to_string(), |line| format!("{}, line {line}: {text}", self.path.display()))
+    }
+
+    /// Resolves a path in the file.
+    pub(super) fn resolve(&self, path: &Path) -> PathBuf {
+        self.path.parent().unwrap_or(self.path).join(path)
+    }
+
+    /// Makes the changes, and stops at the first that fails. `on_progress` receives the number of completed steps.
+    pub(super) async fn execute(mut self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
+        for (index, Step { action, task, line }) in std::mem::take(&mut self.steps).into_iter().enumerate() {
+            if let Err(error) = self.perform(action, target).await {
+                let error = self.failed(line, &task, error);
+                let hint = "the earlier changes have been made; apply the file again to continue";
+                return Err(if index == 0 { error } else { error.with_exit(Exit::Partial).hint(hint) });
+            }
+            on_progress(index as u64 + 1);
+        }
+        Ok(())
+    }
+
+    async fn perform(&mut self, action: Action<'_>, target: &mut Target) -> Result<()> {
+        let admin = target.admin.clone();
+        match action {
+            Action::SetCompatibility { subject, level } => {
+                target.registry()?.set_compatibility(Some(subject), level).await?;
+            }
+            Action::RegisterSchema { subject, definition } => {
+                let id = target.registry()?.register(subject, &definition, Normalize::AsConfigured).await?;
+                if let Some(encoder) = self.encoders.get_mut(subject).filter(|it| it.text == definition.text) {
+                    encoder.id = id;
+                }
+            }
+            Action::DeleteSubject(deletion) => deletion.execute(target.registry()?).await?,
+            Action::AlterConfigs { resource, values, .. } => admin.alter_configs(&resource, &values).await?,
+            Action::CreateTopic(topic) => _ = admin.create_topic(topic).await?,
+            Action::ProduceRecords(topic) => {
+                let producer = target.producer.as_ref().expect("a file with records has a producer");
+                records::produce(topic, producer, &self.encoders).await?;
+            }
+            Action::AddPartitions { topic, total } => admin.create_partitions(topic, total).await?,
+            Action::DeleteTopic(name) => admin.delete_topic(&name).await?,
+            Action::SetPassword { user, password } => {
+                for (mechanism, iterations) in user.credentials {
+                    admin.set_password(&user.name, &[mechanism], &password, iterations).await?;
+                }
+            }
+            Action::DeleteUser(user) => {
+                for (mechanism, _) in user.credentials {
+                    admin.delete_credential(&user.name, mechanism).await?;
+                }
+            }
+            Action::AlterQuotas { entity, values } => admin.alter_quotas(&entity, &values).await?,
+            Action::CreateAcls(acls) => admin.create_acls(&acls).await?,
+            Action::DeleteAcls(acls) => _ = admin.delete_acls(&Vec::from_iter(acls.iter().map(exactly))).await?,
+        }
+        Ok(())
+    }
+
+    /// Returns whether the plan deletes something, or makes a change that cannot be undone.
+    pub(super) fn is_destructive(&self) -> bool {
+        let is_final = |step: &Step<'_>| {
+            matches!(&step.action, Action::AddPartitions { .. })
+                || matches!(&step.action, Action::AlterConfigs { effects, .. }
+                    if effects.iter().any(ConfigChange::is_destructive))
+        };
+        self.differences.iter().any(|it| it.new_value.is_none()) || self.steps.iter().any(is_final)
+    }
+}

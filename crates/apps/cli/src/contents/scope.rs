@@ -1,0 +1,79 @@
+//! What `ottla apply --prune` may delete.
+
+use std::str::FromStr;
+
+use clap::ValueEnum;
+
+use super::file::ClusterFile;
+use crate::error::{Error, Result};
+
+/// A kind of thing that the file declares.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum Kind {
+    ClusterConfigs,
+    Schemas,
+    Topics,
+    TopicConfigs,
+    Users,
+    Acls,
+    Quotas,
+}
+
+/// The things of one kind whose name matches a pattern.
+#[derive(Debug, Clone)]
+pub(super) struct Scope {
+    kind: Kind,
+    /// A name, or a prefix followed by `*`.
+    pattern: String,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Scopes {
+    pub(super) list: Vec<Scope>,
+    /// The user as whom the command logs in. Its credentials and ACLs are never deleted.
+    pub(super) own_user: Option<String>,
+}
+
+impl Scopes {
+    pub(super) fn has(&self, kind: Kind) -> bool {
+        self.list.iter().any(|it| it.kind == kind)
+    }
+
+    pub(super) fn contains(&self, kind: Kind, name: &str) -> bool {
+        let matches = |pattern: &str| pattern.strip_suffix('*').map_or(pattern == name, |it| name.starts_with(it));
+        self.list.iter().any(|it| it.kind == kind && matches(&it.pattern))
+    }
+
+    /// Fails if a scope's section is absent, because that is probably the wrong file or a truncated one.
+    pub(super) fn check(&self, file: &ClusterFile) -> Result<()> {
+        for Scope { kind, .. } in &self.list {
+            let (section, is_present) = match kind {
+                Kind::ClusterConfigs => ("cluster_configs", file.cluster_configs.is_some()),
+                Kind::Schemas => ("schemas", file.schemas.is_some()),
+                Kind::Topics | Kind::TopicConfigs => ("topics", file.topics.is_some()),
+                Kind::Users => ("users", file.users.is_some()),
+                Kind::Acls => ("acls", file.acls.is_some()),
+                Kind::Quotas => ("quotas", file.quotas.is_some()),
+            };
+            if !is_present {
+                let error = Error::usage(format!("--prune needs a section `{section}` in the file"));
+                return Err(error.hint("to delete everything in the scope, add the section with no entries"));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl FromStr for Scope {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (kind, pattern) = text.split_once('=').ok_or("expected KIND=PATTERN, such as 'topics=billing.*'")?;
+        let kinds = "cluster-configs, schemas, topics, topic-configs, users, acls or quotas";
+        let kind = ValueEnum::from_str(kind, false).map_err(|_| format!("the kind must be {kinds}"))?;
+        if pattern.is_empty() || pattern.strip_suffix('*').unwrap_or(pattern).contains('*') {
+            return Err("the pattern must be a name, or a prefix followed by *".to_owned());
+        }
+        Ok(Self { kind, pattern: pattern.to_owned() })
+    }
+}

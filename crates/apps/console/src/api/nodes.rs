@@ -1,0 +1,200 @@
+//! Maintenance, the removal of brokers, and self-healing.
+
+use ottla_operations::healing::Recommendation;
+use ottla_operations::maintenance::Maintenance;
+use ottla_operations::reassign::{BalancerMode, Move, Plan, throttle};
+use ottla_operations::removal::Removal;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{ApiError, Change, Code, Command, Mode, NoQuery, Result, Routes, User, all_succeeded};
+
+/// The number of moves that a response lists.
+const MAX_LISTED_MOVES: usize = 1000;
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.report("healing", "Describes what self-healing would do", describe_healing);
+    routes.change::<Heal>("healing/apply", "Starts what self-healing recommends");
+    routes.report("brokers/maintenance/state", "Describes whether a broker is safe to stop", describe_maintenance);
+    routes.change::<SetMaintenance>("brokers/maintenance", "Begins or ends the maintenance of a broker");
+    routes.change::<RemoveBroker>("brokers/remove", "Starts to empty a broker, or removes a broker that is empty");
+}
+
+/// What self-healing would do now.
+#[derive(Serialize, JsonSchema)]
+struct HealingPlan {
+    mode: BalancerMode,
+    /// Why nothing may move now.
+    pause: Option<String>,
+    /// The changes, as one phrase per reason.
+    summary: Vec<String>,
+    /// The replicas that should move, but cannot.
+    obstacles: Vec<String>,
+    /// The first 1,000 moves.
+    moves: Vec<Move>,
+}
+
+impl From<&Recommendation> for HealingPlan {
+    fn from(it: &Recommendation) -> Self {
+        let moves = it.plan.moves.iter().take(MAX_LISTED_MOVES).cloned().collect();
+        Self { mode: it.mode, pause: it.pause.clone(), summary: it.summary(), obstacles: it.obstacles.clone(), moves }
+    }
+}
+
+async fn describe_healing(user: User, _: NoQuery) -> Result<HealingPlan> {
+    Ok(HealingPlan::from(&Recommendation::read(user.admin(), user.forwarder()).await?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Heal {}
+
+impl Change for Heal {
+    type Output = HealingPlan;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({})]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("cluster heal").flag("--no-wait")
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some("heal")
+    }
+
+    fn permission(&self) -> String {
+        "ALTER on the cluster, and ALTER_CONFIGS on the cluster and the topics".to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<HealingPlan> {
+        let recommendation = Recommendation::read(user.admin(), user.admin()).await?;
+        if let Some(pause) = &recommendation.pause {
+            return Err(ApiError::new(Code::Conflict, format!("the cluster cannot be healed now: {pause}")));
+        }
+        if mode == Mode::Apply {
+            recommendation.replace_voter(user.admin()).await?;
+            start(user, &recommendation.plan, true).await?;
+        }
+        Ok(HealingPlan::from(&recommendation))
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct BrokerQuery {
+    broker: i32,
+}
+
+async fn describe_maintenance(user: User, query: BrokerQuery) -> Result<Maintenance> {
+    Ok(Maintenance::read(user.admin(), query.broker).await?)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SetMaintenance {
+    broker: i32,
+    /// False to end the maintenance.
+    is_active: bool,
+}
+
+impl Change for SetMaintenance {
+    type Output = Maintenance;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "broker": 1, "is_active": true }), json!({ "broker": 1, "is_active": false })]
+    }
+
+    fn command(&self) -> Command {
+        let command = Command::new("broker maintenance").arg(self.broker).flag("--no-wait");
+        if self.is_active { command } else { command.flag("--end") }
+    }
+
+    fn permission(&self) -> String {
+        "ALTER_CONFIGS on the cluster".to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<Maintenance> {
+        let state = Maintenance::read(user.admin(), self.broker).await?;
+        if self.is_active {
+            state.check_start()?;
+        }
+        if mode == Mode::Apply {
+            state.set(user.admin(), self.is_active).await?;
+        }
+        Ok(state)
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RemoveBroker {
+    /// The broker's id, in decimal.
+    broker: String,
+}
+
+/// The next step of a removal.
+#[derive(Serialize, JsonSchema)]
+struct RemovalStep {
+    /// The number of moves that this step starts.
+    move_count: usize,
+    copy_bytes: Option<u64>,
+    /// The number of moves that are already taking replicas off the broker.
+    running_moves: usize,
+    is_voter: bool,
+    /// Whether the broker is empty, so that this step removes it.
+    is_final: bool,
+    warnings: Vec<String>,
+}
+
+impl Change for RemoveBroker {
+    type Output = RemovalStep;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "broker": "4" })]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("broker remove").arg(&self.broker).flag("--no-wait")
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.broker)
+    }
+
+    fn permission(&self) -> String {
+        "ALTER on the cluster, and ALTER_CONFIGS on the cluster and the topics".to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<RemovalStep> {
+        let admin = user.admin();
+        let missing = || ApiError::new(Code::NotFound, format!("broker {} is not in the cluster", self.broker));
+        let removal = Removal::read(admin, self.broker.parse().map_err(|_| missing())?).await?.ok_or_else(missing)?;
+        if mode == Mode::Apply {
+            removal.begin(admin).await?;
+            if removal.is_empty() {
+                removal.finish(admin).await?;
+            } else {
+                start(user, &removal.plan, removal.balancer.is_some()).await?;
+            }
+        }
+        Ok(RemovalStep {
+            move_count: removal.plan.moves.len(),
+            copy_bytes: removal.plan.copy_bytes(),
+            running_moves: removal.running.len(),
+            is_voter: removal.is_voter,
+            is_final: removal.is_empty(),
+            warnings: removal.warnings,
+        })
+    }
+}
+
+async fn start(user: &User, plan: &Plan, has_balancer: bool) -> Result<()> {
+    let results = plan.start(user.admin()).await;
+    if has_balancer {
+        throttle::delegate(user.admin(), &plan.accepted(&results)).await?;
+    }
+    all_succeeded(results)
+}

@@ -1,0 +1,170 @@
+//! The plan of self-healing, computed by a client with the same planner as in the controller (ADR 0034).
+
+use std::collections::BTreeMap;
+
+use ottla_client::admin::{Metadata, Reassignment};
+use ottla_client::{Admin, TopicPartition};
+use ottla_planner::{Blocked, Disk, Goals, Healing, Mobility, Obstacle};
+use ottla_protocol::balancer::is_excluded;
+
+use crate::failure::{Error, Failure, Rejection};
+use crate::reassign::{BalancerMode, BalancerStatus, Layout, Plan, VoterReplacement, read_moves};
+use crate::text::plural;
+use crate::units::format_bytes;
+use crate::{total, voters};
+
+/// What self-healing would do now.
+#[derive(Debug, Clone)]
+pub struct Recommendation {
+    /// `ottla.balancer.mode`.
+    pub mode: BalancerMode,
+    /// Why nothing may move now.
+    pub pause: Option<String>,
+    /// The moves, each with its reason.
+    pub plan: Plan,
+    /// The voter to replace.
+    pub voter: Option<VoterReplacement>,
+    /// What cannot be healed, as one sentence per broker and cause.
+    pub obstacles: Vec<String>,
+    /// The rate at which the controller would move the replicas.
+    pub throttle_bytes_per_second: u64,
+}
+
+impl Recommendation {
+    /// Reads the cluster and plans. `forwarder` sends the request to the controller.
+    ///
+    /// # Errors
+    /// Fails if the active controller runs Apache Kafka, or does not respond in time.
+    pub async fn read(admin: &Admin, forwarder: &Admin) -> Result<Self, Error> {
+        let (running, Some(status)) = read_moves(forwarder).await? else {
+            let rejection = Rejection::new(Failure::Unsupported, "only a controller that runs Ottla heals its cluster");
+            return Err(rejection.hint("use `ottla partition balance` and `ottla broker drain`").into());
+        };
+        Ok(Self::plan(admin, &admin.metadata().await?, &running, status).await)
+    }
+
+    /// Like [`Self::read`], for a caller that has read the reassignments, and then the metadata.
+    pub(crate) async fn plan(
+        admin: &Admin,
+        metadata: &Metadata,
+        running: &BTreeMap<TopicPartition, Reassignment>,
+        status: BalancerStatus,
+    ) -> Self {
+        let mut recommendation = Self {
+            mode: status.mode,
+            pause: status.pause.clone(),
+            plan: Plan::default(),
+            voter: status.voter.filter(|_| status.pause.is_none()),
+            obstacles: Vec::new(),
+            throttle_bytes_per_second: status.throttle_bytes_per_second,
+        };
+        if recommendation.pause.is_some() {
+            return recommendation;
+        }
+        let mut layout = Layout::new(metadata, running, Some(status.clone()), None);
+        // Most of the time there is nothing to heal, which the free space shows without the size of every replica.
+        layout.add_details(admin, Some(&[])).await;
+        restrict(&mut layout, metadata, &status);
+        let healing = Healing {
+            gone: status.gone.iter().copied().collect(),
+            filling: status.filling.iter().copied().collect(),
+            max_disk_percent: status.max_disk_percent,
+        };
+        let goals = match Goals::healing(&layout.inner, &healing) {
+            Ok(goals) if goals == Goals::default() => return recommendation,
+            Ok(goals) => goals,
+            Err(pause) => return Self { pause: Some(pause.to_string()), ..recommendation },
+        };
+        layout.inner.brokers.values_mut().for_each(|it| it.disks.clear());
+        layout.add_details(admin, None).await;
+        layout.inner.pin_unmeasured();
+        let percent = u64::from(status.max_disk_percent);
+        let mut full = brokers_to_relieve(&layout.inner, percent);
+        // Planning takes long on a large cluster, and would delay the runtime's other tasks.
+        let planned = tokio::task::spawn_blocking(move || layout.plan(&goals)).await;
+        let (plan, blocked) = planned.expect("the planner does not panic");
+        recommendation.pause = status.last_pause.filter(|_| !plan.moves.is_empty());
+        let loses_replica = |id: &i32| plan.moves.iter().any(|it| it.from.contains(id) && !it.to.contains(id));
+        full.retain(|id| running.is_empty() && !loses_replica(id));
+        let mut obstacles = describe_obstacles(&blocked);
+        let describe = |id| format!("a disk of broker {id} is more than {percent}% full, and no replica can leave it");
+        obstacles.extend(full.into_iter().map(describe));
+        Self { plan, obstacles, ..recommendation }
+    }
+
+    /// Returns whether there is something to apply.
+    #[must_use]
+    pub fn has_changes(&self) -> bool {
+        !self.plan.moves.is_empty() || self.voter.is_some()
+    }
+
+    /// Describes the changes, as one phrase per reason.
+    #[must_use]
+    pub fn summary(&self) -> Vec<String> {
+        let mut sizes = BTreeMap::<&str, Vec<Option<u64>>>::new();
+        for it in &self.plan.moves {
+            sizes.entry(it.reason.as_deref().unwrap_or_default()).or_default().push(it.size_bytes);
+        }
+        let moves = sizes.into_iter().map(|(reason, sizes)| {
+            let partitions = plural(sizes.len(), "partition");
+            let size = total(sizes).map(|bytes| format!(" ({})", format_bytes(bytes))).unwrap_or_default();
+            format!("move {partitions}{size} because {reason}")
+        });
+        let voter = self.voter.map(|VoterReplacement { dead, spare }| match spare {
+            Some(spare) => format!("replace voter {dead} with node {spare}"),
+            None => format!("remove voter {dead}"),
+        });
+        voter.into_iter().chain(moves).collect()
+    }
+
+    /// Replaces the dead voter, if there is one.
+    ///
+    /// # Errors
+    /// Fails if the quorum has changed, or the controller rejects a step.
+    pub async fn replace_voter(&self, admin: &Admin) -> Result<(), Error> {
+        let Some(VoterReplacement { dead, spare }) = self.voter else { return Ok(()) };
+        if let Some(spare) = spare {
+            voters::add(admin, spare, None).await?;
+        }
+        voters::remove(admin, dead).await
+    }
+}
+
+/// Applies the controller's rules for what self-healing leaves alone.
+fn restrict(layout: &mut Layout, metadata: &Metadata, status: &BalancerStatus) {
+    for (id, broker) in &mut layout.inner.brokers {
+        // A broker that does not report its free space could be filled.
+        broker.is_cordoned |= status.maintenance.contains(id) || broker.disks.is_empty();
+    }
+    for it in &mut layout.inner.partitions {
+        let name = TopicPartition::new(it.topic.clone(), it.partition);
+        let is_foreign = it.mobility == Mobility::Moving && !status.is_moving(&it.topic, it.partition);
+        let is_offline = metadata.partition(&name).is_none_or(|it| it.leader.is_none());
+        if is_foreign || is_offline || is_excluded(&status.excluded_topics, &it.topic) {
+            it.mobility = Mobility::Pinned;
+        }
+    }
+}
+
+/// Returns the brokers with a disk above the limit. A volume that other files have filled is not self-healing's concern.
+fn brokers_to_relieve(layout: &ottla_planner::Layout, percent: u64) -> Vec<i32> {
+    let replica_bytes = |disk: &Disk| disk.partitions.iter().filter_map(|it| layout.partitions[*it].size_bytes).sum();
+    let is_full = |disk: &Disk| (1..=replica_bytes(disk)).contains(&disk.bytes_above(percent));
+    layout.brokers.iter().filter(|(_, broker)| broker.disks.iter().any(is_full)).map(|(id, _)| *id).collect()
+}
+
+fn describe_obstacles(blocked: &[Blocked]) -> Vec<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for it in blocked {
+        *counts.entry((it.broker, it.obstacle)).or_default() += 1;
+    }
+    let describe = |((broker, obstacle), count)| {
+        let cause = match obstacle {
+            Obstacle::NoBroker => "there is no other broker to take them",
+            Obstacle::NoSpace => "no other broker has enough disk space",
+            Obstacle::Pinned => "they are offline, excluded, or being moved by an operator",
+        };
+        format!("{} of broker {broker} cannot be replaced, because {cause}", plural(count, "replica"))
+    };
+    counts.into_iter().map(describe).collect()
+}

@@ -1,0 +1,138 @@
+//! Removes a broker from the cluster, whether it is running or not (ADR 0034).
+//!
+//! Each step follows from the state of the cluster, so a removal can be interrupted and repeated:
+//!
+//! 1. [`Removal::begin`] keeps new replicas off the broker.
+//! 2. The caller executes [`Removal::plan`], and reads the removal again until the broker [is empty](Removal::is_empty).
+//! 3. [`Removal::finish`] removes the voter, and unregisters the broker.
+
+use ottla_client::admin::ConfigResource;
+use ottla_client::{Admin, ErrorCode, NodeId};
+use ottla_protocol::balancer::DECOMMISSIONING_BROKERS;
+
+use crate::failure::{Error, Failure, Rejection};
+use crate::log_dirs::{ALL_LOG_DIRS, cordon};
+use crate::reassign::{BalancerStatus, Layout, Move, Plan, PlanError};
+use crate::text::abbreviate;
+use crate::voters;
+
+/// What remains to be done to remove a broker.
+#[derive(Debug, Clone)]
+pub struct Removal {
+    /// The broker's id.
+    pub broker: i32,
+    /// The moves that have yet to start.
+    pub plan: Plan,
+    /// The moves in progress that take a replica off the broker.
+    pub running: Vec<Move>,
+    /// Whether the broker is running.
+    pub is_up: bool,
+    /// Whether the broker is still registered.
+    pub is_registered: bool,
+    /// Whether the node is still a voter.
+    pub is_voter: bool,
+    /// What the cluster tolerates less afterwards.
+    pub warnings: Vec<String>,
+    /// `None` if the active controller runs Apache Kafka.
+    pub balancer: Option<BalancerStatus>,
+}
+
+impl Removal {
+    /// Reads the cluster, and plans what remains. Returns `None` if the cluster has no such node.
+    ///
+    /// # Errors
+    /// Fails if the removal would lose records, lower a replication factor, or leave the quorum without a majority.
+    pub async fn read(admin: &Admin, broker: i32) -> Result<Option<Self>, Error> {
+        let quorum = admin.describe_quorum().await?;
+        let is_voter = voters::check_removal(admin, &quorum, broker).await?.is_some();
+        let layout = Layout::read_with_moves(admin, admin, None).await?;
+        let is_registered = layout.inner.brokers.contains_key(&broker);
+        let is_up = layout.is_up(broker);
+        if is_up && layout.inner.brokers.values().filter(|it| it.is_up).count() == 1 {
+            return Err(Rejection::new(Failure::Unsafe, format!("broker {broker} is the only running broker")).into());
+        }
+        check_leaders(admin, broker).await?;
+        let balancer = layout.balancer.clone();
+        let planned = tokio::task::spawn_blocking(move || layout.plan_drain(&[broker])).await;
+        let plan = match planned.expect("the planner does not panic") {
+            Err(PlanError::UnknownBroker(_)) => Plan::default(),
+            planned => planned?,
+        };
+        let mut running = Move::list(admin).await?;
+        running.retain(|it| it.from.contains(&broker) && !it.to.contains(&broker));
+        let remaining = quorum.voters.len() - 1;
+        let warning = format!(
+            "afterwards the quorum has only {remaining} of the three voters that it needs to survive a failure"
+        );
+        let warnings = Vec::from_iter((is_voter && remaining < 3).then_some(warning));
+        let removal = Self { broker, plan, running, is_up, is_registered, is_voter, warnings, balancer };
+        Ok((is_registered || is_voter || !removal.is_empty()).then_some(removal))
+    }
+
+    /// Returns whether the broker has no replicas.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.plan.moves.is_empty() && self.running.is_empty()
+    }
+
+    /// Keeps new replicas off the broker.
+    ///
+    /// # Errors
+    /// Fails without ALTER_CONFIGS on the cluster.
+    pub async fn begin(&self, admin: &Admin) -> Result<(), Error> {
+        if self.balancer.is_some() && self.is_registered {
+            admin
+                .edit_config_list(&ConfigResource::Cluster, DECOMMISSIONING_BROKERS, &self.broker.to_string(), true)
+                .await?;
+        } else if self.is_up {
+            cordon(admin, self.broker, ALL_LOG_DIRS, true).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the voter, and unregisters the broker. A running Ottla broker then stops.
+    ///
+    /// # Errors
+    /// Fails if the broker has replicas again, or if a controller that runs Apache Kafka would let it register again.
+    pub async fn finish(&self, admin: &Admin) -> Result<(), Error> {
+        assert!(self.is_empty(), "the caller moves the replicas first");
+        voters::remove(admin, self.broker).await?;
+        if self.is_up && self.balancer.is_none() {
+            let message =
+                format!("broker {} is empty, but a controller that runs Apache Kafka cannot stop it", self.broker);
+            return Err(Rejection::new(Failure::Conflict, message).hint("stop it, and run the command again").into());
+        }
+        match admin.unregister_broker(NodeId::new(self.broker)).await {
+            Err(error) if error.code() != Some(ErrorCode::BrokerIdNotRegistered) => Err(error.into()),
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+}
+
+/// Ends a removal that has not finished. The moves that have started continue.
+///
+/// # Errors
+/// Fails without ALTER_CONFIGS on the cluster.
+pub async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
+    if BalancerStatus::read(admin).await?.is_some() {
+        admin.edit_config_list(&ConfigResource::Cluster, DECOMMISSIONING_BROKERS, &broker.to_string(), false).await?;
+    }
+    if admin.brokers().await?.iter().any(|it| it.id.get() == broker) {
+        cordon(admin, broker, ALL_LOG_DIRS, false).await?;
+    }
+    Ok(())
+}
+
+/// Fails if one of the broker's partitions has no leader to copy from. The broker may have the only complete replica.
+async fn check_leaders(admin: &Admin, broker: i32) -> Result<(), Error> {
+    let metadata = admin.metadata().await?;
+    let hosted = metadata.partitions().filter(|(_, it)| it.replicas.contains(&NodeId::new(broker)));
+    let offline = Vec::from_iter(hosted.filter(|(_, it)| it.leader.is_none()).map(|(name, _)| name));
+    if offline.is_empty() {
+        return Ok(());
+    }
+    let rejection = Rejection::new(Failure::Unsafe, format!("removing broker {broker} could lose records"))
+        .why(format!("it has replicas of partitions without a leader: {}", abbreviate(&offline)))
+        .hint("start their brokers, or give up the records with `ottla partition elect --unclean` or `ottla topic delete`");
+    Err(rejection.into())
+}

@@ -1,0 +1,109 @@
+//! Properties of self-healing, maintenance and the removal of brokers.
+
+use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
+
+use super::{Row, key};
+use crate::config::ConfigType::{Int, List, Long, String};
+use crate::config::Status::Supported;
+use crate::config::UpdateMode::ClusterWide;
+use crate::config::Validator::{Any, AtLeast, Between, Ids, OneOf};
+
+/// Only the active controller applies these, so none of them can be set for a single broker.
+pub(super) const KEYS: &[Row] = &[
+    key(
+        "ottla.balancer.mode",
+        String,
+        Some("recommend"),
+        OneOf(&["off", "recommend", "on"]),
+        ClusterWide,
+        Supported,
+        "Whether the cluster heals itself. With on, the active controller replaces dead brokers and voters, fills new \
+         brokers, relieves full disks and repairs rack placement. With recommend, health checks and the console show \
+         the plan, and `ottla cluster heal` applies it.",
+    ),
+    key(
+        "ottla.balancer.node.timeout.ms",
+        Long,
+        Some("900000"),
+        AtLeast(0),
+        ClusterWide,
+        Supported,
+        "How long a broker or a voter must be down before self-healing replaces it. A new active controller starts \
+         this wait again.",
+    ),
+    key(
+        "ottla.balancer.max.disk.percent",
+        Int,
+        Some("80"),
+        Between(10, 100),
+        ClusterWide,
+        Supported,
+        "Usage of a volume above which self-healing moves replicas off it, until it is 5 points below.",
+    ),
+    key(
+        "ottla.balancer.throttle.bytes.per.second",
+        Long,
+        Some("52428800"),
+        AtLeast(1),
+        ClusterWide,
+        Supported,
+        "Rate at which each broker sends and fetches the replicas that self-healing moves. It must exceed the rate at \
+         which those partitions are written. leader.replication.throttled.rate and follower.replication.throttled.rate \
+         take precedence.",
+    ),
+    key(
+        "ottla.balancer.excluded.topics",
+        List,
+        Some(""),
+        Any,
+        ClusterWide,
+        Supported,
+        "Topics that self-healing never moves, even off a dead broker. A name that ends with * is a prefix.",
+    ),
+    key(
+        "ottla.balancer.interval.ms",
+        Long,
+        Some("30000"),
+        AtLeast(100),
+        ClusterWide,
+        Supported,
+        "Interval at which the active controller looks for something to heal.",
+    ),
+    key(
+        FILLING_BROKERS,
+        List,
+        Some(""),
+        Ids,
+        ClusterWide,
+        Supported,
+        "Set by self-healing: the new brokers that do not have their share of the data yet.",
+    ),
+    key(
+        MAINTENANCE_BROKERS,
+        List,
+        Some(""),
+        Ids,
+        ClusterWide,
+        Supported,
+        "Set by `ottla broker maintenance`: the brokers that lead a partition only if no other in-sync replica can, \
+         and that self-healing does not replace.",
+    ),
+    key(
+        DECOMMISSIONING_BROKERS,
+        List,
+        Some(""),
+        Ids,
+        ClusterWide,
+        Supported,
+        "Set by `ottla broker remove`: the brokers that get no new replicas, and cannot become voters.",
+    ),
+    key(
+        REMOVED_LOG_DIRS,
+        List,
+        Some(""),
+        Any,
+        ClusterWide,
+        Supported,
+        "Set when a broker is removed: the ids of the log directories with which no broker can register.",
+    ),
+];

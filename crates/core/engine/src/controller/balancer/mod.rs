@@ -1,0 +1,283 @@
+//! Self-healing: replaces dead brokers and voters, fills new brokers, relieves full disks and repairs rack placement
+//! (ADR 0034).
+//!
+//! With `ottla.balancer.mode=on`, the controller runs rounds:
+//!
+//! 1. It requests the free space of every active broker, and looks for something to heal.
+//! 2. If there is something, it requests the sizes of the replicas too, and plans.
+//! 3. It starts the first moves of the plan, and drops the rest. The next round begins when they have completed.
+//!
+//! Plans are computed outside the engine's steps. The state that a later controller needs is in dynamic configs.
+
+mod moves;
+mod planning;
+mod status;
+mod survey;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::balancer::MOVING_PARTITIONS;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::{DescribeLogDirsResponse, MetadataRecord};
+
+use self::planning::Snapshot;
+pub(crate) use self::survey::SurveyRequest;
+use self::survey::{Detail, Survey};
+use super::Controller;
+use super::requests::Batches;
+use crate::config::{BalancerConfig, BalancerMode};
+use crate::interface::effect::{Deferred, Effect, Effects};
+use crate::interface::input::{Input, PlannedMoves, Verdict};
+use crate::interface::peer::CallId;
+use crate::metadata::{Image, MetadataCause, MetadataEventKind, OTTLA_BROKER, ResourceType};
+use crate::primitives::time::{Mono, Now};
+use crate::quorum::raft::Raft;
+
+/// WebAssembly runs only the explorer's clusters, which do not heal themselves.
+const IS_INCLUDED: bool = !cfg!(target_family = "wasm");
+/// The longest interval at which the balancer checks whether its moves have completed, in ms.
+const POLL_MS: i64 = 500;
+/// The number of intervals after a move during which no disk is relieved. The old replica is deleted with a delay, so
+/// its disk still looks full.
+const RELIEF_PAUSE_INTERVALS: i64 = 4;
+
+#[derive(Debug, Default)]
+pub(super) struct Balancer {
+    /// Since when each fenced broker has been fenced, as far as this controller knows.
+    down_since: OrdMap<NodeId, Mono>,
+    /// The topics that have [`MOVING_PARTITIONS`].
+    moving_topics: OrdSet<String>,
+    /// Whether a record may have changed the brokers or the settings since the last [`Controller::schedule_balancer`].
+    is_outdated: bool,
+    phase: Phase,
+    /// When the next round is due. `None` unless the mode is `on`.
+    round_at: Option<Mono>,
+    /// When to check the moves in progress. `None` if there are none.
+    poll_at: Option<Mono>,
+    relief_at: Mono,
+    /// Numbers the requests and plans. It starts from the quorum epoch, so that a late result for an earlier controller
+    /// cannot match.
+    last_number: u64,
+    requests: Vec<SurveyRequest>,
+    /// The reason for the current pause, so that it is logged only once.
+    pause: Option<String>,
+    events: Vec<MetadataEventKind>,
+}
+
+#[derive(Debug, Default)]
+enum Phase {
+    #[default]
+    Idle,
+    Surveying(Survey),
+    /// The plan with this number is being computed.
+    Planning(u64),
+}
+
+impl Balancer {
+    pub(super) fn new(quorum_epoch: i32) -> Self {
+        Self { last_number: u64::from(quorum_epoch.unsigned_abs()) << 32, ..Self::default() }
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        let phase = match &self.phase {
+            Phase::Idle => self.round_at,
+            Phase::Surveying(survey) => Some(survey.deadline()),
+            Phase::Planning(_) => None,
+        };
+        phase.into_iter().chain(self.poll_at).min()
+    }
+}
+
+impl Controller {
+    /// Reads the settings and the moves in progress from a new image.
+    pub(super) fn load_balancer(&mut self) {
+        self.settings = BalancerConfig::read(self.layers());
+        let topics = self.image.configs.iter().filter(|(_, configs)| configs.contains_key(MOVING_PARTITIONS));
+        self.balancer.moving_topics = topics.map(|(resource, _)| resource.name.clone()).collect();
+        self.balancer.is_outdated = true;
+    }
+
+    /// Keeps the settings and the moves in progress up to date with an emitted record.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "no other record affects brokers or settings")]
+    pub(super) fn track_balancer(&mut self, record: &MetadataRecord) {
+        match record {
+            MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
+                self.settings = BalancerConfig::read(self.layers());
+            }
+            MetadataRecord::ConfigRecord(it) if it.name == MOVING_PARTITIONS => {
+                self.balancer.moving_topics.insert(it.resource_name.clone());
+            }
+            MetadataRecord::RegisterBrokerRecord(_)
+            | MetadataRecord::BrokerRegistrationChangeRecord(_)
+            | MetadataRecord::UnregisterBrokerRecord(_) => {}
+            _ => return,
+        }
+        self.balancer.is_outdated = true;
+    }
+
+    /// Updates the timers after an operation.
+    pub(super) fn schedule_balancer(&mut self, now: Mono) {
+        let balancer = &mut self.balancer;
+        if !core::mem::take(&mut balancer.is_outdated) {
+            return;
+        }
+        let fenced = self.image.brokers.iter().filter(|(_, broker)| broker.is_fenced);
+        balancer.down_since = fenced.map(|(id, _)| (*id, *balancer.down_since.get(id).unwrap_or(&now))).collect();
+        if !balancer.moving_topics.is_empty() {
+            balancer.poll_at.get_or_insert(now.plus_ms(POLL_MS));
+        }
+        if IS_INCLUDED && self.settings.mode == BalancerMode::On {
+            let latest = now.plus_ms(self.settings.interval_ms);
+            balancer.round_at = Some(balancer.round_at.map_or(latest, |at| at.min(latest)));
+        } else {
+            balancer.round_at = None;
+            balancer.phase = Phase::Idle;
+        }
+    }
+
+    /// Runs the timers that are due. The caller appends the records.
+    pub(super) fn tick_balancer(&mut self, committed: &Image, now: Now, raft: &mut Raft, effects: &mut Effects) {
+        if !IS_INCLUDED {
+            return;
+        }
+        if self.balancer.poll_at.is_some_and(|at| at <= now.mono) {
+            self.poll_moves(now.mono);
+        }
+        match &self.balancer.phase {
+            Phase::Idle if self.balancer.round_at.is_some_and(|at| at <= now.mono) => {
+                self.balancer.round_at = Some(now.mono.plus_ms(self.settings.interval_ms));
+                if let Some(reason) = self.kafka_pause() {
+                    return self.set_pause(Some(reason));
+                }
+                self.replace_voter(now, raft, effects);
+                self.begin_survey(Detail::Space, now.mono);
+            }
+            Phase::Surveying(survey) if survey.deadline() <= now.mono => self.begin_plan(committed, now.mono, effects),
+            Phase::Idle | Phase::Surveying(_) | Phase::Planning(_) => {}
+        }
+    }
+
+    /// Delays the timers, because the metadata log accepts no records.
+    pub(super) fn postpone_balancer(&mut self, now: Mono) {
+        let later = |at: Option<Mono>| at.map(|at| at.max(now.plus_ms(POLL_MS)));
+        self.balancer.phase = Phase::Idle;
+        self.balancer.round_at = later(self.balancer.round_at);
+        self.balancer.poll_at = later(self.balancer.poll_at);
+    }
+
+    /// Takes the requests to send to brokers. The caller passes each outcome to [`Self::on_survey_response`].
+    pub(crate) fn take_survey_requests(&mut self) -> Vec<SurveyRequest> {
+        core::mem::take(&mut self.balancer.requests)
+    }
+
+    pub(crate) fn take_balancer_events(&mut self) -> Vec<MetadataEventKind> {
+        core::mem::take(&mut self.balancer.events)
+    }
+
+    /// Handles a broker's response to a [`SurveyRequest`], or the request's failure (`None`).
+    pub(crate) fn on_survey_response(&mut self, id: CallId, response: Option<DescribeLogDirsResponse>, now: Mono) {
+        if let Phase::Surveying(survey) = &mut self.balancer.phase {
+            survey.on_response(id, response, now);
+        }
+    }
+
+    /// Acts on the result of [`Self::begin_plan`].
+    pub(crate) fn on_moves_planned(
+        &mut self,
+        planned: PlannedMoves,
+        committed: &Image,
+        now: Now,
+        raft: &mut Raft,
+        effects: &mut Effects,
+    ) {
+        if !IS_INCLUDED || !matches!(self.balancer.phase, Phase::Planning(number) if number == planned.number) {
+            return;
+        }
+        self.balancer.phase = Phase::Idle;
+        if raft.check_appends().is_err() || self.kafka_pause().is_some() {
+            return;
+        }
+        let base_offset = raft.log_end_offset();
+        match planned.verdict {
+            Verdict::Paused(reason) => self.set_pause(Some(reason)),
+            Verdict::NeedsSizes => self.begin_survey(Detail::Sizes, now.mono),
+            Verdict::Moves(round) => {
+                self.set_pause(None);
+                self.start_round(round);
+            }
+        }
+        if self.append_emitted(Batches::One, committed, now, raft, effects) == Ok(true) {
+            self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
+        } else {
+            self.balancer.events.retain(|it| !matches!(it, MetadataEventKind::AutomaticMove { .. }));
+        }
+    }
+
+    fn poll_moves(&mut self, now: Mono) {
+        let has_ended = self.release_ended_moves();
+        let is_moving = !self.balancer.moving_topics.is_empty();
+        self.balancer.poll_at = is_moving.then(|| now.plus_ms(POLL_MS));
+        if has_ended {
+            let pause_ms = self.settings.interval_ms.saturating_mul(RELIEF_PAUSE_INTERVALS);
+            self.balancer.relief_at = now.plus_ms(pause_ms);
+        }
+        if has_ended && !is_moving {
+            self.balancer.round_at = self.balancer.round_at.map(|_| now);
+        }
+    }
+
+    fn begin_survey(&mut self, detail: Detail, now: Mono) {
+        let brokers = self.image.brokers.iter().filter(|(_, broker)| broker.is_active()).map(|(id, _)| *id);
+        let (survey, requests) = Survey::begin(detail, brokers, &mut self.balancer.last_number, now);
+        self.balancer.requests.extend(requests);
+        self.balancer.phase = Phase::Surveying(survey);
+    }
+
+    fn begin_plan(&mut self, committed: &Image, now: Mono, effects: &mut Effects) {
+        self.balancer.last_number += 1;
+        let number = self.balancer.last_number;
+        let Phase::Surveying(survey) = core::mem::replace(&mut self.balancer.phase, Phase::Planning(number)) else {
+            unreachable!("a survey precedes each plan")
+        };
+        let snapshot = Snapshot {
+            image: committed.clone(),
+            settings: self.settings.clone(),
+            gone: self.gone_brokers(now).collect(),
+            may_relieve_disks: self.balancer.relief_at <= now,
+            survey,
+        };
+        let plan = move || Input::MovesPlanned(PlannedMoves { number, verdict: snapshot.plan() }.into());
+        effects.push(Effect::Compute(Deferred::new(plan)));
+    }
+
+    /// Returns the brokers that have been fenced for too long, except for those in maintenance.
+    fn gone_brokers(&self, now: Mono) -> impl Iterator<Item = NodeId> {
+        let is_overdue = move |since: &Mono| since.plus_ms(self.settings.node_timeout_ms) <= now;
+        let overdue = self.balancer.down_since.iter().filter(move |(_, since)| is_overdue(since));
+        overdue.map(|(id, _)| *id).filter(|id| !self.settings.maintenance.contains(id))
+    }
+
+    /// Returns the reason for a pause if a registered broker is not Ottla. It would not throttle the moves, and during
+    /// a migration the operator decides where the replicas go.
+    fn kafka_pause(&self) -> Option<String> {
+        let (id, _) = self.image.brokers.iter().find(|(_, broker)| !broker.features.contains_key(OTTLA_BROKER))?;
+        Some(alloc::format!("broker {id} runs Apache Kafka, or has not started since a restore or an upgrade"))
+    }
+
+    fn set_pause(&mut self, reason: Option<String>) {
+        if let Some(reason) = reason.clone().filter(|_| reason != self.balancer.pause) {
+            self.balancer.events.push(MetadataEventKind::BalancerPaused { reason });
+        }
+        self.balancer.pause = reason;
+    }
+
+    fn replace_voter(&mut self, now: Now, raft: &mut Raft, effects: &mut Effects) {
+        let Some(replacement) = self.find_voter_replacement(raft, now.mono) else { return };
+        self.balancer
+            .events
+            .push(MetadataEventKind::VoterReplacement { dead: replacement.dead, spare: replacement.spare });
+        self.submit_voter_change(replacement.change, now, raft, effects);
+    }
+}

@@ -1,0 +1,129 @@
+//! Starts the balancer's moves, and records which moves are its own.
+//!
+//! A move is an ordinary reassignment. The topic config [`MOVING_PARTITIONS`] lists it until it ends, which throttles
+//! it, and allows the balancer of any later controller to redirect it.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_planner::Reason;
+use ottla_protocol::balancer::{FILLING_BROKERS, MOVING_PARTITIONS, is_excluded};
+use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::log::LogId;
+
+use crate::controller::Controller;
+use crate::controller::reassignments::{cancelled, keeps_complete_replica, reassigned};
+use crate::interface::input::{PlannedMove, Round};
+use crate::metadata::{ConfigResource, Image, MetadataEventKind, Partition};
+
+/// Returns the partitions of a topic whose moves are the balancer's.
+pub(super) fn moving_partitions(image: &Image, topic: &str) -> OrdSet<PartitionId> {
+    let list = image.configs.get(&ConfigResource::topic(topic)).get(MOVING_PARTITIONS);
+    let items = list.into_iter().flat_map(|list| list.split(','));
+    items.filter_map(|index| index.trim().parse().ok()).map(PartitionId::new).collect()
+}
+
+impl Controller {
+    /// Executes a plan, except for the moves that the metadata has outdated while it was computed.
+    pub(super) fn start_round(&mut self, round: Round) {
+        for log in round.cancelled {
+            let partition = self.image.partition(log).filter(|_| self.is_own_move(log));
+            if let Some(next) = partition.and_then(|it| cancelled(it).ok()) {
+                self.move_automatically(log, next, "a disk of the target is nearly full".into());
+            }
+        }
+        let mut load = self.log_dir_load();
+        let mut started = OrdMap::<String, Vec<PartitionId>>::new();
+        for planned in round.started {
+            let Some(partition) = self.image.partition(planned.log).filter(|it| self.is_current(&planned, it)) else {
+                continue;
+            };
+            let next = reassigned(partition, planned.to, &mut load);
+            if let Some(topic) = self.move_automatically(planned.log, next, planned.reason.to_string()) {
+                started.entry(topic).or_default().push(planned.log.partition);
+            }
+        }
+        for (topic, partitions) in started {
+            let mut moving = moving_partitions(&self.image, &topic);
+            moving.extend(partitions);
+            self.set_list_config(ConfigResource::topic(&topic), MOVING_PARTITIONS, moving);
+        }
+        if let Some(filling) = round.filling {
+            self.set_list_config(ConfigResource::cluster(), FILLING_BROKERS, filling);
+        }
+    }
+
+    /// Makes a partition's move an operator's, because the operator has replaced or cancelled it.
+    pub(in crate::controller) fn disown_move(&mut self, topic: &str, partition: PartitionId) {
+        if self.balancer.moving_topics.contains(topic) {
+            let mut moving = moving_partitions(&self.image, topic);
+            moving.remove(&partition);
+            self.set_list_config(ConfigResource::topic(topic), MOVING_PARTITIONS, moving);
+        }
+    }
+
+    /// Removes the moves that have ended from the topic configs. Returns whether there were any.
+    pub(super) fn release_ended_moves(&mut self) -> bool {
+        let mut has_ended = false;
+        for name in self.balancer.moving_topics.clone() {
+            let mut moving = moving_partitions(&self.image, &name);
+            let count = moving.len();
+            if let Some(topic) = self.image.topics.by_name(&name) {
+                moving.retain(|id| topic.partition(*id).is_some_and(Partition::is_reassigning));
+                has_ended |= moving.len() < count;
+                self.set_list_config(ConfigResource::topic(&name), MOVING_PARTITIONS, moving.iter());
+            }
+            if moving.is_empty() {
+                self.balancer.moving_topics.remove(&name);
+            }
+        }
+        has_ended
+    }
+
+    fn is_own_move(&self, log: LogId) -> bool {
+        let topic = self.image.topics.by_id(log.topic_id);
+        topic.is_some_and(|topic| moving_partitions(&self.image, &topic.name).contains(&log.partition))
+    }
+
+    /// Returns whether the conditions under which a move was planned still hold.
+    fn is_current(&self, planned: &PlannedMove, partition: &Partition) -> bool {
+        let is_open = |id: &NodeId| self.image.is_active(*id) && !self.settings.decommissioning.contains(id);
+        let is_needed = match planned.reason {
+            Reason::BrokerGone(id) => {
+                !self.image.is_unfenced(NodeId::new(id)) && !self.settings.maintenance.contains(&NodeId::new(id))
+            }
+            Reason::BrokerDrained(_)
+            | Reason::DiskUsage(_)
+            | Reason::FewReplicas
+            | Reason::Racks
+            | Reason::BelowShare(_)
+            | Reason::FewLeaders(_) => true,
+        };
+        let topic = self.image.topics.by_id(planned.log.topic_id);
+        is_needed
+            && topic.is_some_and(|it| !is_excluded(&self.settings.excluded_topics, &it.name))
+            && partition.leader.is_some()
+            && partition.target_replicas() == planned.from
+            && (!partition.is_reassigning() || self.is_own_move(planned.log))
+            && planned.to.iter().all(|id| planned.from.contains(id) || is_open(id))
+    }
+
+    /// Changes a partition's replicas, unless that would lose records. Returns the topic's name if it did.
+    fn move_automatically(&mut self, log: LogId, next: Partition, reason: String) -> Option<String> {
+        let topic = self.image.topics.by_id(log.topic_id)?;
+        let before = topic.partition(log.partition).filter(|before| keeps_complete_replica(before, &next))?;
+        let name = topic.name.clone();
+        let event = MetadataEventKind::AutomaticMove {
+            topic: name.clone(),
+            partition: log.partition,
+            from: before.target_replicas(),
+            to: next.target_replicas(),
+            reason,
+        };
+        let change = self.plan_reassignment(topic, log.partition, before, next).ok()??;
+        self.emit(change);
+        self.balancer.events.push(event);
+        Some(name.to_string())
+    }
+}

@@ -1,0 +1,58 @@
+//! Finds a voter that has been down for too long, and a controller that can take its place (ADR 0034).
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::voters_record::Endpoint;
+
+use super::messages::VoterChange;
+use super::peers::ReplicaKey;
+use super::{Raft, Role, voters};
+use crate::primitives::time::Mono;
+
+/// How long a spare controller may take to respond and to catch up, in ms.
+const ADD_TIMEOUT_MS: i64 = 10_000;
+
+/// The replacement of a dead voter, which never lowers the number of failures that the quorum tolerates.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct VoterReplacement {
+    pub(crate) dead: NodeId,
+    /// The controller to add first. `None` if the number of voters is even, as it is after that step.
+    pub(crate) spare: Option<NodeId>,
+    /// The next step.
+    pub(crate) change: VoterChange,
+}
+
+impl Raft {
+    /// Returns the next step in replacing a voter that has not contacted this leader for `timeout_ms`, if there is one.
+    /// `endpoints_of` returns the listeners of a node that may become a voter.
+    pub(crate) fn find_voter_replacement(
+        &self,
+        now: Mono,
+        timeout_ms: i64,
+        may_replace: impl Fn(NodeId) -> bool,
+        endpoints_of: impl Fn(NodeId) -> Option<Vec<Endpoint>>,
+    ) -> Option<VoterReplacement> {
+        let Role::Leader(leader) = &self.role else { return None };
+        if self.voters.latest().kraft_version() == 0 || leader.voter_change.is_some() {
+            return None;
+        }
+        let fetch_ms = self.setup.timeouts.fetch_ms;
+        let (dead, _) = leader.replicas.iter().find(|(key, it)| {
+            it.is_voter() && it.last_contact.plus_ms(timeout_ms.max(fetch_ms)) <= now && may_replace(key.id)
+        })?;
+        let current = self.voters.current();
+        if current.len().is_multiple_of(2) {
+            return Some(VoterReplacement { dead: dead.id, spare: None, change: VoterChange::Remove(*dead) });
+        }
+        let is_voter = |key: &ReplicaKey| current.iter().any(|voter| voter.key.id == key.id);
+        let mut observers = leader
+            .replicas
+            .iter()
+            .filter(|(key, it)| !is_voter(key) && it.caught_up_at.is_some_and(|at| now < at.plus_ms(fetch_ms)));
+        let (spare, endpoints) = observers.find_map(|(key, _)| Some((*key, endpoints_of(key.id)?)))?;
+        let voter = voters::entry(spare, endpoints);
+        let change = VoterChange::Add { voter, timeout_ms: ADD_TIMEOUT_MS, ack_when_committed: true };
+        Some(VoterReplacement { dead: dead.id, spare: Some(spare.id), change })
+    }
+}

@@ -1,0 +1,42 @@
+//! The configs and tagged fields with which nodes and commands manage the placement of replicas (ADR 0034).
+
+/// The cluster-wide config that lists the brokers in maintenance.
+pub const MAINTENANCE_BROKERS: &str = "ottla.maintenance.brokers";
+/// The cluster-wide config that lists the brokers whose removal has begun.
+pub const DECOMMISSIONING_BROKERS: &str = "ottla.decommissioning.brokers";
+/// The cluster-wide config that lists the log directories of the brokers that have been removed.
+pub const REMOVED_LOG_DIRS: &str = "ottla.removed.log.dirs";
+/// The cluster-wide config that lists the new brokers that the balancer has begun to fill.
+pub const FILLING_BROKERS: &str = "ottla.balancer.filling.brokers";
+/// The topic config that lists the partitions that the balancer is moving.
+pub const MOVING_PARTITIONS: &str = "ottla.balancer.moving.partitions";
+
+/// A tagged field of ListPartitionReassignments. In a request, it is empty. In the response, it is the state of the
+/// balancer as a JSON object.
+pub const STATUS_TAG: u32 = 20_300;
+/// A tagged field of DescribeLogDirs. In a request, it is empty. In a partition of the response, it is the bytes per
+/// second that producers have recently written to the replica, as a big-endian `u64`.
+pub const WRITE_RATE_TAG: u32 = 20_300;
+
+/// Returns whether a broker or topic config records the progress of an operation on the nodes of one cluster. Such a
+/// config must not be restored from a backup, or exported.
+#[must_use]
+pub fn is_operation_state(name: &str) -> bool {
+    [MAINTENANCE_BROKERS, DECOMMISSIONING_BROKERS, REMOVED_LOG_DIRS, FILLING_BROKERS, MOVING_PARTITIONS].contains(&name)
+        || name.ends_with(".replication.throttled.replicas")
+}
+
+/// Returns the value of a [`WRITE_RATE_TAG`] among a partition's tagged fields, or 0.
+#[must_use]
+pub fn write_rate(partition: &crate::messages::describe_log_dirs_response::DescribeLogDirsPartition) -> u64 {
+    let field = partition.unknown_tagged_fields.iter().find(|(tag, _)| *tag == WRITE_RATE_TAG);
+    field.and_then(|(_, value)| value.first_chunk().copied()).map_or(0, u64::from_be_bytes)
+}
+
+/// Returns whether one of the `patterns` of `ottla.balancer.excluded.topics` matches a topic. A pattern is a name, or a
+/// prefix followed by `*`.
+#[must_use]
+pub fn is_excluded(patterns: &[impl AsRef<str>], topic: &str) -> bool {
+    let matches = |pattern: &str| pattern.strip_suffix('*').map_or(pattern == topic, |it| topic.starts_with(it));
+    patterns.iter().any(|pattern| matches(pattern.as_ref()))
+}

@@ -1,0 +1,58 @@
+//! Self-healing (ADR 0034): nodes stay down until they are replaced, and return as empty brokers that get filled.
+//!
+//! - `endless-healing`: after the faults, the moves come to an end, and no further move follows.
+//! - `wrong-healing`: each partition then has its original number of replicas, and no throttle remains.
+
+use ottla_engine::metadata::ConfigResource;
+use ottla_protocol::balancer::MOVING_PARTITIONS;
+
+use super::{Anomaly, Simulation};
+
+pub(super) const INTERVAL_MS: u64 = 300;
+/// How long a fenced node may be down before it is replaced, in ms.
+pub(super) const NODE_TIMEOUT_MS: u64 = 600;
+/// The cluster counts as balanced after this time without a move, in µs.
+const QUIET_US: u64 = 8 * INTERVAL_MS * 1000;
+
+impl Simulation {
+    /// May keep a node down for longer than self-healing waits. Returns whether a fault was injected.
+    pub(super) fn maybe_lose_node(&mut self, at: usize) -> bool {
+        if !(self.plan.heals && self.plan.has_crashes && self.machines[at].is_running() && self.faults.chance(1, 4)) {
+            return false;
+        }
+        let downtime_us = self.faults.between(2_000_000, 7_000_000);
+        self.crash_for(at, downtime_us);
+        true
+    }
+
+    /// Runs until nothing has moved for several rounds, and checks the result.
+    pub(super) fn await_balance(&mut self) {
+        let started_at = self.now;
+        let mut seen = (self.metadata.moves.len(), self.now);
+        self.run_for(QUIET_US);
+        self.await_absence(|sim| {
+            if sim.metadata.moves.len() > seen.0 {
+                seen = (sim.metadata.moves.len(), sim.now);
+            }
+            let detail =
+                format!("{} us after the faults, {:?} has moved", seen.1 - started_at, sim.metadata.moves.last());
+            (sim.now < seen.1 + QUIET_US).then_some(Anomaly { name: "endless-healing", detail })
+        });
+        self.await_convergence();
+        self.await_absence(Self::find_wrong_healing);
+    }
+
+    fn find_wrong_healing(&self) -> Option<Anomaly> {
+        let image = self.machines[self.metadata.controller()?].node()?.image();
+        let detail = self.metadata.partitions().find_map(|(log, topic, partition)| {
+            // An operator who replaces a move in progress may add a replica.
+            let planned = self.plan.topic(topic).map(|it| usize::from(it.replication_factor.unsigned_abs()));
+            if planned.is_some_and(|count| partition.replicas.len() != count && !self.plan.reassigns) {
+                return Some(format!("{log} has the replicas {:?}", partition.replicas));
+            }
+            let moving = image.configs.get(&ConfigResource::topic(topic)).get(MOVING_PARTITIONS)?;
+            Some(format!("the partitions {moving} of {topic} are still throttled"))
+        })?;
+        Some(Anomaly { name: "wrong-healing", detail })
+    }
+}

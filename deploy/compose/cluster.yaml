@@ -1,0 +1,6 @@
+# `docker compose run --rm apply` makes the cluster match this file. See docs/apply.md.
+topics:
+  - name: orders
+    partitions: 6
+    configs:
+      retention.ms: 30d
