@@ -46,7 +46,7 @@ def prometheus(request, cluster):
 
 def test_promtool():
     run("promtool", "check", "config", "prometheus.yml", cwd=MONITORING_DIR)
-    run("promtool", "check", "rules", "--lint-fatal", "alerts.yml", cwd=MONITORING_DIR)
+    run("promtool", "check", "rules", "--lint-fatal", "alerts.yml", "kafka-names.yml", cwd=MONITORING_DIR)
     run("promtool", "test", "rules", "alerts.test.yml", cwd=MONITORING_DIR)
 
 
@@ -91,6 +91,8 @@ def test_rules(prometheus):
     for rule in prometheus.rules():
         if rule["health"] != "ok":
             problems.append(f"{rule['name']} cannot be evaluated: {rule.get('lastError')}")
+        if rule["type"] == "recording" and not prometheus.history(rule["name"]):
+            problems.append(f"{rule['name']} has never been recorded")
         for selector in sorted(set(re.findall(r"\b(?:ottla|process)_\w+(?:\{.*?\})?", rule["query"]))):
             if not prometheus.history(f"count({selector})"):
                 problems.append(f"{rule['name']}: no series matches {selector}")

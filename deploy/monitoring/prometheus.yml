@@ -5,6 +5,8 @@ global:
 
 rule_files:
   - alerts.yml
+  # Only for alerts and dashboards that were written for Apache Kafka.
+  - kafka-names.yml
 
 alerting:
   alertmanagers:

@@ -112,10 +112,18 @@ class Case:
 
 
 CASES = {
-    "kill-one": Case(kill_one, {"OttlaNodeDown", "OttlaBrokerFenced", "OttlaUnderReplicated"}),
-    "kill-two": Case(kill_two, {"OttlaNodeDown", "OttlaNoController", "OttlaControllerUnreachable"}, is_outage=True),
-    "unavailable-partitions": Case(unavailable_partitions, {"OttlaLeaderless", "OttlaUnderMinIsr"}, is_outage=True),
-    "stalled-consumer": Case(stalled_consumer, {"OttlaGroupStalled"}),
+    "kill-one": Case(kill_one, {"OttlaNodeDown", "OttlaBrokerFenced", "OttlaUnderReplicated", "KafkaUnderReplicated"}),
+    "kill-two": Case(
+        kill_two,
+        {"OttlaNodeDown", "OttlaNoController", "OttlaControllerUnreachable", "KafkaNoController"},
+        is_outage=True,
+    ),
+    "unavailable-partitions": Case(
+        unavailable_partitions,
+        {"OttlaLeaderless", "OttlaUnderMinIsr", "KafkaOfflinePartitions", "KafkaUnderMinIsr"},
+        is_outage=True,
+    ),
+    "stalled-consumer": Case(stalled_consumer, {"OttlaGroupStalled", "KafkaConsumerLag"}),
     "old-backlog": Case(old_backlog, {"OttlaGroupBehind"}),
     "missing-dead-letter-topic": Case(missing_dead_letter_topic, {"OttlaDeadLettersFailing"}),
     "full-disk": Case(full_disk, {"OttlaLogDirFull", "OttlaUnderReplicated"}, is_outage=True),

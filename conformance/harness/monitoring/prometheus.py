@@ -8,10 +8,12 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from pathlib import Path
 
 from ..paths import ROOT, HarnessError, free_port, wait_until
 
 MONITORING_DIR = ROOT / "deploy" / "monitoring"
+KAFKA_ALERTS = Path(__file__).with_name("kafka-alerts.yml")
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignores the proxy variables
 # The bounds for the shortened durations in the alert rules. The minimum must outlast a controller election, and the
 # maximum keeps the run short.
@@ -32,6 +34,7 @@ def configuration(cluster, secure_node):
     """Returns the example configuration, plus the job that docs/monitoring.md shows for secured nodes."""
     example = (MONITORING_DIR / "prometheus.yml").read_text()
     example = re.sub(r"(_interval): \w+", r"\1: 500ms", example)
+    example = example.replace("rule_files:\n", f"rule_files:\n  - {KAFKA_ALERTS.name}\n")
     example = with_targets(example, [f"{node.host}:{node.http_port}" for node in cluster.nodes])
     page = (ROOT / "docs" / "monitoring.md").read_text()
     secure_job = re.search(r"```yaml\nscrape_configs:\n(  - job_name: ottla-secure\n.*?)```", page, re.DOTALL)[1]
@@ -51,7 +54,8 @@ class Prometheus:
     def start(self, config):
         self.dir.mkdir()
         (self.dir / "prometheus.yml").write_text(config)
-        (self.dir / "alerts.yml").write_text(shorten((MONITORING_DIR / "alerts.yml").read_text()))
+        for rules in (MONITORING_DIR / "alerts.yml", MONITORING_DIR / "kafka-names.yml", KAFKA_ALERTS):
+            (self.dir / rules.name).write_text(shorten(rules.read_text()))
         command = [
             "prometheus",
             f"--config.file={self.dir / 'prometheus.yml'}",
