@@ -1,8 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { applyChange, clientOf, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
 
-// Shorten the broker session. Tests share a cluster only if their flags match, so this test also gets its own cluster.
-test.use({ clusterFlags: "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500" });
+// Shorten the broker session, and leave the election to the test. Tests share a cluster only if their flags match, so
+// this test also gets its own cluster.
+test.use({
+  clusterFlags:
+    "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500 --set ottla.leader.return.delay.ms=-1",
+});
 
 test("the pages show what a killed broker affects and what is unknown, until it restarts", async ({
   page,
@@ -42,7 +46,7 @@ test("the pages show what a killed broker affects and what is unknown, until it 
   await expectAccessibleInBothThemes(page);
 
   await follow(page, "Open broker 2");
-  await expect(page.getByText("ottla broker drain 2")).toBeVisible();
+  await expect(page.getByText("ottla broker remove 2")).toBeVisible();
   await page.goBack();
   await follow(page, "Affected topics");
   await expect(rowOf(page, "orders")).toContainText("3 under-replicated");

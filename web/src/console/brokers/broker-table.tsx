@@ -37,9 +37,10 @@ export function BrokerTable({ brokers }: { brokers: BrokerSummary[] }) {
   return <Table name="Brokers" rows={brokers} rowKey={({ id }) => id} columns={COLUMNS} />;
 }
 
-function BrokerStatus({ state, offline_log_dirs }: BrokerSummary) {
+function BrokerStatus({ state, restriction, offline_log_dirs }: BrokerSummary) {
   if (state !== "up") return <Status tone="bad">{capitalize(state)}</Status>;
-  return offline_log_dirs.length > 0 ? <Status tone="bad">Disk failed</Status> : <Status tone="ok">Up</Status>;
+  if (offline_log_dirs.length > 0) return <Status tone="bad">Disk failed</Status>;
+  return restriction ? <Status tone="idle">{capitalize(restriction)}</Status> : <Status tone="ok">Up</Status>;
 }
 
 function Disk({ size_bytes, free_bytes }: BrokerSummary) {

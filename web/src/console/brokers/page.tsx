@@ -1,6 +1,6 @@
 import { count } from "../../text/format";
 import type { List } from "../api/client";
-import type { BrokerSummary } from "../api/schema";
+import type { BrokerSummary, Maintenance } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { ConfigTable } from "../configs/config-table";
 import { Loaded } from "../ui/loaded";
@@ -8,6 +8,8 @@ import { Page } from "../ui/page";
 import { Problem } from "../ui/status";
 import { BalanceButton, ElectButton } from "./balancing";
 import { BrokerTable } from "./broker-table";
+import { Healing } from "./healing";
+import { MaintenanceButton, MaintenanceState, RemoveButton } from "./lifecycle";
 import { Quorum } from "./quorum";
 import { ReassignmentProgress } from "./reassignments";
 
@@ -24,13 +26,12 @@ export default function BrokersPage({ path: [id] }: { path: string[] }) {
       }
     >
       <Brokers />
+      <Healing />
       <Quorum />
       <ReassignmentProgress />
     </Page>
   ) : (
-    <Page title={`Broker ${id}`} parent={{ name: "Brokers", href: "brokers" }}>
-      <Broker id={id} />
-    </Page>
+    <Broker id={id} />
   );
 }
 
@@ -52,13 +53,25 @@ function Brokers() {
 /** Only a running broker reports its configuration, so a broker that is not up shows its state instead. */
 function Broker({ id }: { id: string }) {
   const broker = useApi<List<BrokerSummary>>("brokers").data?.items.find((broker) => String(broker.id) === id);
-  return (
+  const actions = broker && (
     <>
-      {broker && <BrokerProblem {...broker} />}
-      {broker && <BrokerTable brokers={[broker]} />}
-      {(broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+      <MaintenanceButton {...broker} />
+      <RemoveButton {...broker} />
     </>
   );
+  return (
+    <Page title={`Broker ${id}`} parent={{ name: "Brokers", href: "brokers" }} actions={actions}>
+      {broker && <BrokerProblem {...broker} />}
+      {broker?.restriction === "maintenance" && <ReadinessToStop id={id} />}
+      {broker && <BrokerTable brokers={[broker]} />}
+      {(broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+    </Page>
+  );
+}
+
+function ReadinessToStop({ id }: { id: string }) {
+  const resource = useApi<Maintenance>(`brokers/maintenance/state?broker=${id}`);
+  return <Loaded resource={resource}>{(state) => <MaintenanceState {...state} />}</Loaded>;
 }
 
 function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary) {
@@ -71,7 +84,7 @@ function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary)
       {state === "unreachable" && "Check its host and its process. If it stays silent, the controller fences it. "}
       {state === "down" && (
         <>
-          Start it or, if it will not return, run <code>ottla broker drain {id}</code>.{" "}
+          Start it or, if it will not return, run <code>ottla broker remove {id}</code>.{" "}
         </>
       )}
       <a class="link" href="topics?unhealthy=true&internal=true">

@@ -47,7 +47,20 @@ function Moves({ moves, progress }: Reassignments) {
           {throttle !== null && `, throttled to ${bytes(throttle)}/s`}.
         </Meter>
       </div>
-      <Table name="Reassignments" rows={moves} rowKey={(move) => `${move.topic}/${move.partition}`} columns={COLUMNS} />
+      <MoveTable name="Reassignments" moves={moves} />
     </>
   );
+}
+
+export function MoveTable({
+  name,
+  moves,
+  extraColumns = [],
+}: {
+  name: string;
+  moves: Move[];
+  extraColumns?: Column<Move>[];
+}) {
+  const columns = [...COLUMNS, ...extraColumns];
+  return <Table name={name} rows={moves} rowKey={(move) => `${move.topic}/${move.partition}`} columns={columns} />;
 }

@@ -97,6 +97,8 @@ function causeOf({ check, subjects: [first = ""], subject_count }: HealthCheck):
   const topic = /^([\w.-]+)-\d+(?: on |$)/.exec(first)?.[1];
   const broker = /\bbroker (\d+)/.exec(first)?.[1];
   if (check === "preferred_leaders" || check === "reassignments") return ["brokers", "Open the brokers"];
+  if (check.startsWith("healing")) return ["brokers", "Open the plan"];
+  if (check === "redundancy") return ["topics?internal=true", "Open the topics"];
   if (topic && subject_count === 1) return [url`topics/${topic}/partitions`, `Open ${topic}`];
   if (topic) return ["topics?unhealthy=true&internal=true", "Open the affected topics"];
   if (broker && subject_count === 1) return [`brokers/${broker}`, `Open broker ${broker}`];
@@ -112,6 +114,8 @@ function describe({ check, status, problem, subjects, subject_count }: HealthChe
   switch (check) {
     case "brokers":
     case "connections":
+    case "maintenance":
+    case "removals":
       return `${names} ${is} ${problem}.`;
     case "quorum":
       return status === "failing"
@@ -128,6 +132,10 @@ function describe({ check, status, problem, subjects, subject_count }: HealthChe
       return `${partitions} ${is} ${problem}.`;
     case "preferred_leaders":
       return `${partitions} ${is} not led by the preferred leader.`;
+    case "redundancy":
+      return `${subject_count === 1 ? "The topic" : "The topics"} ${subjectList} ${problem}.`;
+    case "healing":
+      return `It is ${problem} to ${subjectList}.`;
     default:
       // A subject may start with a topic name, which must keep its case.
       return `${subjectList}: ${problem}.`;
