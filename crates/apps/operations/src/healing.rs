@@ -54,13 +54,14 @@ impl Recommendation {
             mode: status.mode,
             pause: status.pause.clone(),
             plan: Plan::default(),
-            voter: status.voter.filter(|_| status.pause.is_none()),
+            voter: None,
             obstacles: Vec::new(),
             throttle_bytes_per_second: status.throttle_bytes_per_second,
         };
         if recommendation.pause.is_some() {
             return recommendation;
         }
+        recommendation.voter = status.voter;
         let mut layout = Layout::new(metadata, running, Some(status.clone()), None);
         // Most of the time there is nothing to heal, which the free space shows without the size of every replica.
         layout.add_details(admin, Some(&[])).await;
@@ -83,7 +84,9 @@ impl Recommendation {
         // Planning takes long on a large cluster, and would delay the runtime's other tasks.
         let planned = tokio::task::spawn_blocking(move || layout.plan(&goals)).await;
         let (plan, blocked) = planned.expect("the planner does not panic");
-        recommendation.pause = status.last_pause.filter(|_| !plan.moves.is_empty());
+        if !plan.moves.is_empty() {
+            recommendation.pause = status.last_pause;
+        }
         let loses_replica = |id: &i32| plan.moves.iter().any(|it| it.from.contains(id) && !it.to.contains(id));
         full.retain(|id| running.is_empty() && !loses_replica(id));
         let mut obstacles = describe_obstacles(&blocked);
@@ -146,7 +149,7 @@ fn restrict(layout: &mut Layout, metadata: &Metadata, status: &BalancerStatus) {
     }
 }
 
-/// Returns the brokers with a disk above the limit. A volume that other files have filled is not self-healing's concern.
+/// Returns the brokers with a disk above the limit. A volume that other files have filled does not count.
 fn brokers_to_relieve(layout: &ottla_planner::Layout, percent: u64) -> Vec<i32> {
     let replica_bytes = |disk: &Disk| disk.partitions.iter().filter_map(|it| layout.partitions[*it].size_bytes).sum();
     let is_full = |disk: &Disk| (1..=replica_bytes(disk)).contains(&disk.bytes_above(percent));

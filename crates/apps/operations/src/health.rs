@@ -144,7 +144,7 @@ fn check_healing(recommendation: &Recommendation) -> impl Iterator<Item = Check>
         plan,
         Check::new("healing_blocked", Status::Notice, "cannot be healed", obstacles)
             .advise("Start the broker, or add one with enough disk space."),
-        Check::new("healing_paused", Status::Notice, "self-healing waits", pause.iter().filter(|_| is_on))
+        Check::new("healing_paused", Status::Notice, "self-healing waits", if is_on { pause.as_ref() } else { None })
             .advise("It continues by itself once the cause is gone."),
     ];
     checks.into_iter().filter(|it| it.status != Status::Ok)

@@ -121,7 +121,8 @@ pub(crate) const KINDS: &[Kind] = &[
         check: "memory",
         problem: "is near a memory budget, at which it rejects new state",
         next_step: "If a client keeps creating producers, groups or other state, make it reuse them, and delete what \
-                    it has left. For segments, raise the topics' segment.ms and segment.bytes. Otherwise give the nodes more memory, or raise the named property.",
+                    it has left. For segments, raise the topics' segment.ms and segment.bytes. Otherwise give the \
+                    nodes more memory, or raise the named property.",
     },
     Kind {
         name: "coordinator_failed",

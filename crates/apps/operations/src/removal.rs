@@ -3,7 +3,7 @@
 //! Each step follows from the state of the cluster, so a removal can be interrupted and repeated:
 //!
 //! 1. [`Removal::begin`] keeps new replicas off the broker.
-//! 2. The caller executes [`Removal::plan`], and reads the removal again until the broker [is empty](Removal::is_empty).
+//! 2. The caller executes [`Removal::plan`], and reads the removal again until [`Removal::is_empty`].
 //! 3. [`Removal::finish`] removes the voter, and unregisters the broker.
 
 use ottla_client::admin::ConfigResource;
@@ -133,6 +133,6 @@ async fn check_leaders(admin: &Admin, broker: i32) -> Result<(), Error> {
     }
     let rejection = Rejection::new(Failure::Unsafe, format!("removing broker {broker} could lose records"))
         .why(format!("it has replicas of partitions without a leader: {}", abbreviate(&offline)))
-        .hint("start their brokers, or give up the records with `ottla partition elect --unclean` or `ottla topic delete`");
+        .hint("start their brokers, or give up the records with `ottla partition elect --unclean`");
     Err(rejection.into())
 }

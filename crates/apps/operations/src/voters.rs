@@ -55,11 +55,12 @@ pub fn check_addition(quorum: &Quorum, node: i32) -> Result<Option<Uuid>, Error>
     let is_current = QuorumStatus::from(quorum).replicas.iter().any(|it| it.node == node && !it.is_behind());
     // A node whose disk was replaced is listed with both directories for a while.
     let latest = quorum.observers.iter().filter(|it| it.id.get() == node).max_by_key(|it| it.last_fetch);
-    let directory = latest.and_then(|it| it.directory_id).filter(|_| is_current).ok_or_else(|| {
-        Rejection::new(Failure::NotFound, format!("node {node} is not following the metadata log"))
-            .hint("start it with --controller-port and --join; `ottla cluster quorum` then shows it as an observer")
-    })?;
-    Ok(Some(directory))
+    if is_current && let Some(directory) = latest.and_then(|it| it.directory_id) {
+        return Ok(Some(directory));
+    }
+    let rejection = Rejection::new(Failure::NotFound, format!("node {node} is not following the metadata log"))
+        .hint("start it with --controller-port and --join; `ottla cluster quorum` then shows it as an observer");
+    Err(rejection.into())
 }
 
 /// Removes `node` from the voters, if it is one.

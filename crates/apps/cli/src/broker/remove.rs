@@ -17,7 +17,7 @@ const MAX_ROUNDS: usize = 10;
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Args)]
-#[command(after_help = examples(&["ottla broker remove 3 --dry-run  # exits with 12 if it is a voter of a static quorum"]))]
+#[command(after_help = examples(&["ottla broker remove 3 --dry-run  # exits with 12 for a static voter"]))]
 pub(super) struct RemoveArgs {
     /// The id of the broker.
     broker: i32,

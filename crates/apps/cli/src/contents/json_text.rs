@@ -1,4 +1,4 @@
-//! The key or the value of a declared record, whose bytes must not change on their way from the file.
+//! The key or the value of a declared record, whose bytes must be those in the file.
 
 use std::fmt;
 

@@ -130,7 +130,8 @@ mod tests {
         contents.add_topics("a, b:2:3:compact,delete,c:4,").unwrap();
         let expected = serde_json::json!({ "topics": [
             { "name": "a" },
-            { "name": "b", "partitions": 2, "replication_factor": 3, "configs": { "cleanup.policy": "compact,delete" } },
+            { "name": "b", "partitions": 2, "replication_factor": 3,
+              "configs": { "cleanup.policy": "compact,delete" } },
             { "name": "c", "partitions": 4 },
         ] });
         assert_eq!(serde_json::to_value(&contents.file).unwrap(), expected);

@@ -60,7 +60,7 @@ impl Execution {
         Self { default_throttle: bytes_per_second, ..self }
     }
 
-    /// Shows `plan`, asks for confirmation and executes it. `if_empty` is the message to print if the plan has no moves.
+    /// Shows `plan`, asks for confirmation and executes it. `if_empty` is printed if the plan has no moves.
     pub(crate) async fn run(self, cx: &Context, plan: &Plan, if_empty: &str) -> Result<()> {
         let report = self.report(cx, plan).await?;
         if plan.moves.is_empty() {

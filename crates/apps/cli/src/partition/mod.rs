@@ -39,8 +39,8 @@ enum Command {
     Replicate(ReplicateArgs),
     /// Even out the data and the leaders of the brokers.
     ///
-    /// The plan spreads each partition over the racks. It evens out the bytes of large partitions to within a tenth, and
-    /// the number of small ones. Where it has a choice, it also evens out the write rates.
+    /// The plan spreads each partition over the racks. It evens out the bytes of large partitions to within a tenth,
+    /// and the number of small ones. Where it has a choice, it also evens out the write rates.
     Balance(BalanceArgs),
     /// Hand leadership back to the preferred replicas, or force an election in offline partitions.
     Elect(elect::ElectArgs),

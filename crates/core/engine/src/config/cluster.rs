@@ -189,10 +189,11 @@ impl Reader<'_> {
     }
 
     pub(super) fn leader_rebalance(&self) -> RebalanceConfig {
+        let return_delay_ms = self.integer("ottla.leader.return.delay.ms");
         RebalanceConfig {
             is_enabled: self.boolean("auto.leader.rebalance.enable"),
             check_interval_ms: self.integer("leader.imbalance.check.interval.seconds").saturating_mul(1000),
-            return_delay_ms: Some(self.integer("ottla.leader.return.delay.ms")).filter(|ms| *ms >= 0),
+            return_delay_ms: (return_delay_ms >= 0).then_some(return_delay_ms),
         }
     }
 

@@ -3,8 +3,8 @@
 //! A partition's first replica is its preferred leader. A broker loses its leaderships while it is down. With
 //! `auto.leader.rebalance.enable`, the controller schedules a rebalance when any partition gets a non-preferred leader.
 //! The rebalance runs after the delay set by `leader.imbalance.check.interval.seconds`, and elects every preferred
-//! replica that is back in the ISR by then. If the replica's broker has restarted or left maintenance, the delay is only
-//! `ottla.leader.return.delay.ms` from when it is in sync.
+//! replica that is back in the ISR by then. If the replica's broker has restarted or left maintenance, the delay is
+//! only `ottla.leader.return.delay.ms` from when it is in sync.
 
 use alloc::format;
 use alloc::string::String;

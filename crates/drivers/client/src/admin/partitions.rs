@@ -48,8 +48,8 @@ impl Admin {
         self.reassign(&BTreeMap::from_iter(targets), true).await
     }
 
-    /// Like [`Self::alter_partition_reassignments`], but a partition fails with INVALID_REPLICATION_FACTOR if its number
-    /// of replicas would change (KIP-860). Brokers before Kafka 4.1 do not check that.
+    /// Like [`Self::alter_partition_reassignments`], but a partition fails with INVALID_REPLICATION_FACTOR if its
+    /// number of replicas would change (KIP-860). Brokers before Kafka 4.1 do not check that.
     pub async fn alter_partition_reassignments_keeping_replication_factor(
         &self,
         targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,

@@ -79,7 +79,8 @@ fn an_invalid_file_changes_nothing_and_the_error_names_the_line() {
 fn only_what_is_within_the_scope_is_deleted() {
     let cluster = Cluster::start();
     let name = unique("prune");
-    let topics = "topics: [{name: NAME.a.1, configs: {segment.ms: 1d}}, {name: NAME.a.2, records: [{value: x}]}, {name: NAME.b}]";
+    let topics = "topics: [{name: NAME.a.1, configs: {segment.ms: 1d}}, \
+                  {name: NAME.a.2, records: [{value: x}]}, {name: NAME.b}]";
     cluster.apply("", &topics.replace("NAME", &name)).success();
     let fewer = format!("topics: [{{name: {name}.a.1}}]");
     assert!(cluster.apply("--check", &fewer).stderr.contains("segment.ms, which is not in the file"));

@@ -82,8 +82,8 @@ pub(super) const KEYS: &[Row] = &[
     state_budget(
         "ottla.segment.memory.max.bytes",
         ReadOnly,
-        "Memory budget for the segments of all logs, which count as 3 KiB each. Above it, no segment of less than 64 MiB \
-         is rolled for its size or its age. If unset, 1/16 of ottla.memory.max.bytes.",
+        "Memory budget for the segments of all logs, which count as 3 KiB each. Above it, no segment of less than \
+         64 MiB is rolled for its size or its age. If unset, 1/16 of ottla.memory.max.bytes.",
     ),
     state_budget(
         "ottla.connection.memory.max.bytes",

@@ -267,7 +267,9 @@ impl Controller {
     }
 
     fn set_pause(&mut self, reason: Option<String>) {
-        if let Some(reason) = reason.clone().filter(|_| reason != self.balancer.pause) {
+        if reason != self.balancer.pause
+            && let Some(reason) = reason.clone()
+        {
             self.balancer.events.push(MetadataEventKind::BalancerPaused { reason });
         }
         self.balancer.pause = reason;

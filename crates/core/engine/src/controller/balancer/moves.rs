@@ -28,8 +28,9 @@ impl Controller {
     /// Executes a plan, except for the moves that the metadata has outdated while it was computed.
     pub(super) fn start_round(&mut self, round: Round) {
         for log in round.cancelled {
-            let partition = self.image.partition(log).filter(|_| self.is_own_move(log));
-            if let Some(next) = partition.and_then(|it| cancelled(it).ok()) {
+            if self.is_own_move(log)
+                && let Some(Ok(next)) = self.image.partition(log).map(cancelled)
+            {
                 self.move_automatically(log, next, "a disk of the target is nearly full".into());
             }
         }

@@ -47,7 +47,7 @@ impl Controller {
         let is_in_service = |id| !self.settings.maintenance.contains(&id);
         let endpoints_of = |id| {
             let is_spare = is_in_service(id) && !self.settings.decommissioning.contains(&id);
-            self.registered_endpoints(id).filter(|_| is_spare)
+            if is_spare { self.registered_endpoints(id) } else { None }
         };
         raft.find_voter_replacement(now, self.settings.node_timeout_ms, is_in_service, endpoints_of)
     }

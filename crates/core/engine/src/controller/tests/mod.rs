@@ -3,6 +3,7 @@
 
 pub(crate) mod alter_partition;
 mod auto_replication;
+mod balancer;
 mod broker_lifecycles;
 pub(crate) mod cluster;
 mod connections;

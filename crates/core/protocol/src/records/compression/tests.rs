@@ -27,6 +27,16 @@ fn every_codec_round_trips_at_every_size() {
 }
 
 #[test]
+fn no_zstd_level_has_a_window_of_more_than_2_mib() {
+    for level in [1, 8, 9, 19, 22] {
+        let stored = compressed(Compression::Zstd, Some(level), &[7; 1000]);
+        // The window descriptor follows the magic number and one byte of flags (RFC 8878, section 3.1.1.1.2).
+        assert!(10 + (stored[5] >> 3) <= 21, "level {level}");
+        assert_eq!(decompress(Compression::Zstd, &stored, 1000), Ok(vec![7; 1000]));
+    }
+}
+
+#[test]
 fn higher_levels_compress_better() {
     let body: Vec<u8> = (0..200_000u32).flat_map(|i| (i.wrapping_mul(2_654_435_761) >> 24).to_le_bytes()).collect();
     for (codec, low, high) in [(Compression::Gzip, 1, 9), (Compression::Zstd, -5, 12)] {

@@ -53,7 +53,9 @@ impl Simulation {
             change.acknowledged_in.is_some_and(|since| since <= epoch) && voters.contains(node) != change.is_voter
         });
         // Self-healing changes the voters too.
-        if let Some((node, change)) = lost.filter(|_| !self.plan.heals) {
+        if !self.plan.heals
+            && let Some((node, change)) = lost
+        {
             let problem = format!("the voters in epoch {epoch} are {voters:?}, despite {change:?} of node {node}");
             self.report_once("wrong-voters", &problem);
         }
