@@ -5,7 +5,7 @@ test.use({
   clusterFlags: "--set ottla.balancer.max.disk.percent=100 --set ottla.leader.return.delay.ms=100",
 });
 
-test("a broker goes through maintenance, and is not removed while its replicas need it", async ({ page }) => {
+test("a broker goes through maintenance, and a static voter is not removed", async ({ page }) => {
   await page.goto("brokers/2");
   await page.getByRole("button", { name: "Begin maintenance" }).click();
   await expect(page.getByRole("dialog")).toContainText("ottla broker maintenance 2");
@@ -26,6 +26,6 @@ test("a broker goes through maintenance, and is not removed while its replicas n
 
   await page.getByRole("button", { name: "Remove", exact: true }).click();
   const dialog = page.getByRole("dialog");
-  await expect(dialog).toContainText("replica");
+  await expect(dialog).toContainText("static quorum");
   await expect(dialog.getByRole("button", { name: "Remove" })).toBeDisabled();
 });

@@ -10,7 +10,7 @@ use crate::layout::{self, Layout, Mobility, Placement};
 use crate::outcome::{Move, Obstacle, Reason};
 
 /// A replica below this size is always [small](Class::Small).
-const MIN_LARGE_BYTES: u64 = 1 << 20;
+pub(crate) const MIN_LARGE_BYTES: u64 = 1 << 20;
 /// How far below the limit the moves leave a disk, in percentage points, so that it does not cross the limit again
 /// right away.
 const DISK_MARGIN_PERCENT: u64 = 5;
@@ -42,6 +42,8 @@ pub(crate) struct Broker {
     pub(crate) accepts_replicas: bool,
     /// The sum of the weights of its replicas, by class.
     pub(crate) load: [u64; 2],
+    /// The size of its replicas of both classes.
+    pub(crate) size_bytes: u64,
     pub(crate) bytes_per_second: u64,
     /// The number of partitions that have it as their preferred leader.
     pub(crate) leaders: usize,
@@ -231,9 +233,11 @@ impl<'a> Draft<'a> {
         let (class, weight) = self.class_and_weight(partition);
         let incoming_bytes = self.incoming_bytes(partition, index);
         let bytes_per_second = self.placement(partition).bytes_per_second;
+        let size_bytes = self.placement(partition).known_bytes();
         let broker = &mut self.brokers[index];
         broker.hosted[class as usize].insert((scramble(partition), partition));
         broker.load[class as usize] = broker.load[class as usize].saturating_add(weight);
+        broker.size_bytes = broker.size_bytes.saturating_add(size_bytes);
         broker.bytes_per_second = broker.bytes_per_second.saturating_add(bytes_per_second);
         broker.incoming_bytes = broker.incoming_bytes.saturating_add(incoming_bytes);
         *self.topic_replicas[index].entry(self.topics[partition]).or_default() += 1;
@@ -243,9 +247,11 @@ impl<'a> Draft<'a> {
         let (class, weight) = self.class_and_weight(partition);
         let incoming_bytes = self.incoming_bytes(partition, index);
         let bytes_per_second = self.placement(partition).bytes_per_second;
+        let size_bytes = self.placement(partition).known_bytes();
         let broker = &mut self.brokers[index];
         broker.hosted[class as usize].remove(&(scramble(partition), partition));
         broker.load[class as usize] = broker.load[class as usize].saturating_sub(weight);
+        broker.size_bytes = broker.size_bytes.saturating_sub(size_bytes);
         broker.bytes_per_second = broker.bytes_per_second.saturating_sub(bytes_per_second);
         broker.incoming_bytes = broker.incoming_bytes.saturating_sub(incoming_bytes);
         *self.topic_replicas[index].entry(self.topics[partition]).or_default() -= 1;

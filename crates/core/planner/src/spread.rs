@@ -8,7 +8,7 @@ use core::cmp::Reverse;
 
 use ottla_collections::OrdSet;
 
-use crate::draft::{Class, Draft, Urgency, scramble};
+use crate::draft::{Broker, Class, Draft, MIN_LARGE_BYTES, Urgency, scramble};
 use crate::goals::Spread;
 use crate::outcome::Reason;
 
@@ -49,6 +49,8 @@ struct Pass {
     tolerance: u64,
     /// The load of each broker in an even spread. A rack with few brokers has more than the cluster's mean.
     shares: Vec<u64>,
+    /// The size that each broker may reach with the replicas of both classes.
+    ceiling_bytes: Vec<u64>,
     /// The sources and targets between which nothing can move.
     exhausted: OrdSet<(usize, usize)>,
     moves: usize,
@@ -56,18 +58,26 @@ struct Pass {
 
 impl Pass {
     fn new(draft: &Draft<'_>, class: Class, sources: &[usize], targets: &[usize]) -> Self {
-        let mean = |rack: Option<usize>| {
+        let mean = |rack: Option<usize>, measure: &dyn Fn(&Broker) -> u64| {
             let members = sources.iter().map(|it| &draft.brokers[*it]);
-            let loads = members.filter(|it| rack.is_none_or(|rack| it.rack == rack)).map(|it| it.load[class as usize]);
-            loads.clone().fold(0, u64::saturating_add).checked_div(loads.count() as u64).unwrap_or(0)
+            let values = members.filter(|it| rack.is_none_or(|rack| it.rack == rack)).map(measure);
+            values.clone().fold(0, u64::saturating_add).checked_div(values.count() as u64).unwrap_or(0)
         };
-        let overall = mean(None);
+        let shares = |measure: &dyn Fn(&Broker) -> u64| {
+            let overall = mean(None, measure);
+            Vec::from_iter(draft.brokers.iter().map(|it| overall.max(mean(Some(it.rack), measure))))
+        };
+        let load = |broker: &Broker| broker.load[class as usize];
+        // In a cluster that is nearly empty, only the number of replicas matters.
+        let ceiling =
+            |share: u64| if share < MIN_LARGE_BYTES { u64::MAX } else { (share / 100).saturating_mul(CEILING_PERCENT) };
         Self {
             class,
             sources: sources.to_vec(),
             targets: targets.to_vec(),
-            tolerance: if class == Class::Large { overall / 100 * TOLERANCE_PERCENT } else { 1 },
-            shares: draft.brokers.iter().map(|it| overall.max(mean(Some(it.rack)))).collect(),
+            tolerance: if class == Class::Large { mean(None, &load) / 100 * TOLERANCE_PERCENT } else { 1 },
+            shares: shares(&load),
+            ceiling_bytes: shares(&|broker| broker.size_bytes).into_iter().map(ceiling).collect(),
             exhausted: OrdSet::new(),
             moves: 0,
         }
@@ -118,12 +128,14 @@ impl Pass {
             // A source that falls far below its share would need a move of its own.
             ideal_weight = deficit.min(source_load.saturating_sub(share).saturating_add(self.tolerance / 2));
         }
+        let max_bytes = self.ceiling_bytes[target].saturating_sub(to.size_bytes);
         let weight = |partition| draft.class_and_weight(partition).1;
         let hosted = &from.hosted[self.class as usize];
         let start = (scramble(self.moves), 0);
         let partitions = hosted.range(start..).chain(hosted.range(..start)).map(|(_, partition)| *partition);
         let movable = partitions.filter(|&it| {
             weight(it) <= max_weight
+                && draft.placement(it).known_bytes() <= max_bytes
                 && draft.is_candidate(it, target)
                 && draft.keeps_racks(it, source, target)
                 && draft.is_free(it)
