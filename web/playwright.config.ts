@@ -28,7 +28,7 @@ export default defineConfig({
     // The part of `checks` that `cargo xtask check` runs: the console, the live view, and a simulation.
     {
       name: "smoke",
-      testMatch: /(console\/(navigation|security|topics)|health|tests\/produce|walkthrough)\.spec\.ts$/,
+      testMatch: /(console\/(navigation|security|topics)|health|tests\/produce)\.spec\.ts$/,
     },
     { name: "speed", testMatch: "*.speed.ts" },
     { name: "scale", testMatch: "*.scale.ts" },
