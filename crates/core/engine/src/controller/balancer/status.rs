@@ -26,10 +26,11 @@ impl Controller {
             moves.extend(moving_partitions(&self.image, topic).into_iter().map(|id| json!([topic, id.get()])));
         }
         let replacement = self.find_voter_replacement(raft, now);
+        let last_pause = if self.balancer.round_at.is_some() { self.balancer.pause.as_ref() } else { None };
         let status = json!({
             "mode": self.settings.mode.name(),
             "pause": self.kafka_pause(),
-            "last_pause": self.balancer.pause.as_ref().filter(|_| self.balancer.round_at.is_some()),
+            "last_pause": last_pause,
             "max_disk_percent": self.settings.max_disk_percent,
             "throttle_bytes_per_second": self.settings.throttle_bytes_per_second,
             "excluded_topics": self.settings.excluded_topics,
