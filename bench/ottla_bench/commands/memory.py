@@ -2,6 +2,7 @@
 
     bench/run memory                  all floods, one after the other, on nodes with 256 MiB
     bench/run memory --only offsets   one flood
+    bench/run memory --one-small      only the last node has the limit
 
 Fails if a node exits, if the health check does not name the flooding client, if a new application cannot start, or if
 an established one loses or duplicates a record.
@@ -31,6 +32,12 @@ from ..rounds import print_header, print_row
 from ..units import MIB
 
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "leader.imbalance.check.interval.seconds": 5}
+# State that is not replicated. A node without a limit gets these budgets, so that each flood ends.
+LOCAL_SHARES = {
+    "ottla.fetch.session.memory.max.bytes": 32,
+    "ottla.share.session.memory.max.bytes": 64,
+    "ottla.connection.memory.max.bytes": 16,
+}
 CONNECTIONS_PER_NODE = 8
 REJECTIONS_PER_CONNECTION = 5
 LEAKY_HOST = "127.0.0.2"
@@ -192,6 +199,7 @@ def add_options(parser):
     add_selection(parser, "--only", FLOODS)
     add_shared(parser, timeout=180)
     parser.add_argument("--limit-mib", type=int, default=256, help="memory limit of each node's cgroup")
+    parser.add_argument("--one-small", action="store_true", help="limit only the last node's memory")
     parser.add_argument("--lag-monitor", action="store_true", help="keep the lag monitor running")
 
 
@@ -203,6 +211,9 @@ def run(options):
     with contextlib.ExitStack() as stack:
         for node in cluster.nodes:
             node.flags = ("--registry-port", str(free_port()))
+            if options.one_small and node is not cluster.nodes[-1]:
+                node.settings |= {name: options.limit_mib * MIB // divisor for name, divisor in LOCAL_SHARES.items()}
+                continue
             node.launcher = stack.enter_context(machine.memory_cgroup(f"{node}-{os.getpid()}", options.limit_mib * MIB))
         stack.enter_context(cluster).wait()
         print_header(["step", "created", "anonymous MiB", "peak resident MiB", "estimated state MiB"])

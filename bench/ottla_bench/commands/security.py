@@ -3,6 +3,7 @@
     tls        produce and fetch over SSL and PLAINTEXT, against Apache Kafka
     acls       small requests without an authorizer and with 10,000 ACLs; the time to create the ACLs
     quotas     the rate and the fairness under quotas of 10 MiB/s
+    tracking   small requests with and without the tracking of clients and events
     plaintext  throughput and small requests without security, against the binary in --baseline
 
 --mib applies to throughput, --seconds to quotas, and --warmup to tls. By default, plaintext runs only with --baseline.
@@ -291,7 +292,13 @@ def plaintext(options):
             compare_brokers("plaintext", workload, {"baseline": baseline, "ottla": ottla}, "PLAINTEXT", options)
 
 
-CELLS = {"tls": tls, "acls": authorization, "quotas": quotas, "plaintext": plaintext}
+def tracking(options):
+    off = {"ottla.client.tracking.max.bytes": 0, "ottla.event.history.max.bytes": 0}
+    with running(brokers.Ottla, "untracked", settings=off) as baseline, running(brokers.Ottla, "ottla") as ottla:
+        compare_brokers("tracking", small_requests, {"off": baseline, "on": ottla}, "PLAINTEXT", options)
+
+
+CELLS = {"tls": tls, "acls": authorization, "quotas": quotas, "tracking": tracking, "plaintext": plaintext}
 
 
 def add_options(parser):

@@ -22,6 +22,9 @@ enum Kind {
     /// Inspect consumer groups and their lag, and move their offsets.
     #[command(alias = "groups")]
     Group(crate::group::GroupArgs),
+    /// Show which applications use the cluster, and how.
+    #[command(alias = "clients")]
+    Client(crate::client::ClientCommandArgs),
     /// Read and change the configs of topics, brokers and groups.
     #[command(alias = "configs")]
     Config(crate::config::ConfigArgs),
@@ -47,7 +50,7 @@ enum Kind {
     Apply(crate::contents::apply::ApplyArgs),
     /// Print the file for `ottla apply` that describes the cluster, in YAML or JSON.
     Export(crate::contents::export::ExportArgs),
-    /// Check and heal the cluster, and change its voters and features.
+    /// Check and heal the cluster, list its events, and change its voters and features.
     Cluster(crate::cluster::ClusterArgs),
     /// List and remove brokers, and take them out of service.
     #[command(alias = "brokers")]
@@ -81,6 +84,7 @@ impl Kind {
             Self::Topic(args) => Box::pin(crate::topic::run(args, cx)).await,
             Self::Consume(args) => Box::pin(crate::consume::run(args, cx)).await,
             Self::Group(args) => Box::pin(crate::group::run(args, cx)).await,
+            Self::Client(args) => Box::pin(crate::client::run(args, cx)).await,
             Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
             Self::Schema(args) => Box::pin(crate::schema::run(args, cx)).await,
             Self::Connector(args) => Box::pin(crate::connector::run(args, cx)).await,

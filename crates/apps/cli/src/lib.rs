@@ -5,6 +5,7 @@
 //! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
 //! determines the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
 
+mod client;
 mod client_args;
 mod command;
 mod confirm;

@@ -49,11 +49,12 @@ pub(crate) fn warning_line(warning: &str) -> String {
 }
 
 /// Escapes control characters. Names and messages come from other clients and from brokers, and could otherwise break
-/// a table's lines or send commands to the terminal.
+/// a table's lines, reverse them, or send commands to the terminal.
 pub(crate) fn printable(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
-        if c.is_control() { escaped.extend(c.escape_default()) } else { escaped.push(c) }
+        let changes_direction = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        if c.is_control() || changes_direction { escaped.extend(c.escape_default()) } else { escaped.push(c) }
     }
     escaped
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::{join, join_all};
 use ottla_client::admin::Diagnostic;
-use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -74,28 +74,10 @@ pub(crate) async fn tiered_sizes(admin: &Admin) -> BTreeMap<TopicPartition, Tier
 /// # Errors
 /// Fails without DESCRIBE on the cluster, or if no broker returns the metadata.
 pub async fn denials(admin: &Admin) -> Result<Listing<(NodeId, DeniedAction)>> {
-    let brokers = admin.describe_cluster().await?.brokers;
-    let reports = join_all(brokers.iter().map(|it| read::<DeniedAction>(admin, it.id, Diagnostic::Denials)));
-    let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
-    let mut items = Vec::new();
-    let mut missing = BTreeMap::<String, Vec<String>>::new();
-    let mut miss = |id: NodeId, why: &str| missing.entry(why.to_owned()).or_default().push(format!("broker {id}"));
-    for (broker, report) in brokers.iter().zip(reports) {
-        match report {
-            Ok(denials) => items.extend(denials.into_iter().map(|it| (broker.id, it))),
-            Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => return Err(error),
-            Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {
-                miss(broker.id, "not supported; see the authorizer's log");
-            }
-            Err(error) => miss(broker.id, &error.to_string()),
-        }
-    }
-    fenced.iter().flatten().for_each(|broker| miss(broker.id, "down"));
-    let warnings =
-        missing.iter().map(|(why, brokers)| format!("cannot read the denials of {}: {why}", brokers.join(", ")));
-    let unlisted = fenced.err().map(|error| format!("cannot list the brokers that are down: {error}"));
-    items.sort_by_key(|(_, it)| Reverse(it.last_seen_ms));
-    Ok(Listing { items, warnings: warnings.chain(unlisted).collect() })
+    let mut reports = read_all::<DeniedAction>(admin, Diagnostic::Denials).await?;
+    reports.items.sort_by_key(|(_, it)| Reverse(it.last_seen_ms));
+    let warnings = reports.warnings("denials", "not supported; see the authorizer's log");
+    Ok(Listing { items: reports.items, warnings })
 }
 
 /// Lists a group's recent rebalances, oldest first.
@@ -109,4 +91,59 @@ pub async fn rebalances(admin: &Admin, coordinator: NodeId, group: &str) -> Resu
 pub(crate) async fn read<T: DeserializeOwned>(admin: &Admin, broker: NodeId, report: Diagnostic<'_>) -> Result<Vec<T>> {
     let json = admin.limited_to(DETAIL_TIMEOUT).diagnostic(broker, report).await?;
     serde_json::from_slice(&json).map_err(|_| ErrorCode::CorruptMessage.into())
+}
+
+/// Reads a report from every broker. Fails without DESCRIBE on the cluster if the report needs it.
+pub(crate) async fn read_all<T: DeserializeOwned>(admin: &Admin, report: Diagnostic<'_>) -> Result<Reports<T>> {
+    let brokers = admin.describe_cluster().await?.brokers;
+    let results = join_all(brokers.iter().map(|it| read(admin, it.id, report)));
+    let (results, fenced) = join(results, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
+    let fenced = fenced.map(|brokers| brokers.iter().map(|it| it.id).collect());
+    let has_response = results.iter().any(Result::is_ok);
+    let mut reports = Reports { items: Vec::new(), has_response, failures: Vec::new(), fenced };
+    for (broker, result) in brokers.iter().zip(results) {
+        match result {
+            Ok(entries) => reports.items.extend(entries.into_iter().map(|it| (broker.id, it))),
+            Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => return Err(error),
+            Err(error) => reports.failures.push((broker.id, error)),
+        }
+    }
+    Ok(reports)
+}
+
+/// The entries of all brokers' reports.
+pub(crate) struct Reports<T> {
+    pub(crate) items: Vec<(NodeId, T)>,
+    has_response: bool,
+    failures: Vec<(NodeId, Error)>,
+    fenced: Result<Vec<NodeId>>,
+}
+
+impl<T> Reports<T> {
+    /// Returns whether any broker has the report. Fails if no broker has said either.
+    pub(crate) fn is_supported(&self) -> Result<bool> {
+        if self.has_response || self.failures.iter().any(|(_, error)| is_unsupported(error)) {
+            return Ok(self.has_response);
+        }
+        Err(self.failures.first().map_or(ErrorCode::BrokerNotAvailable.into(), |(_, error)| error.clone()))
+    }
+
+    /// Names the brokers whose `entries` are missing. `unsupported` is the reason for those that lack the report.
+    pub(crate) fn warnings(&self, entries: &str, unsupported: &str) -> Vec<String> {
+        let mut missing = BTreeMap::<String, Vec<String>>::new();
+        let mut miss = |id: NodeId, why: String| missing.entry(why).or_default().push(format!("broker {id}"));
+        for (id, error) in &self.failures {
+            miss(*id, if is_unsupported(error) { unsupported.to_owned() } else { error.to_string() });
+        }
+        self.fenced.iter().flatten().for_each(|id| miss(*id, "down".to_owned()));
+        let warnings =
+            missing.iter().map(|(why, brokers)| format!("cannot read the {entries} of {}: {why}", brokers.join(", ")));
+        let unlisted =
+            self.fenced.as_ref().err().map(|error| format!("cannot list the brokers that are down: {error}"));
+        warnings.chain(unlisted).collect()
+    }
+}
+
+fn is_unsupported(error: &Error) -> bool {
+    error.code() == Some(ErrorCode::UnsupportedVersion)
 }

@@ -8,6 +8,7 @@
 
 pub mod abort;
 pub mod acls;
+pub mod activity;
 pub mod backup;
 pub mod brokers;
 pub mod configs;

@@ -14,6 +14,9 @@ const TRAFFIC_TAG: u32 = 20_303;
 const SHARE_PARTITIONS_TAG: u32 = 20_304;
 const TIERED_SIZES_TAG: u32 = 20_305;
 const BACKUP_TAG: u32 = 20_306;
+const CLIENTS_TAG: u32 = 20_307;
+const EVENTS_TAG: u32 = 20_308;
+const STORE_EVENTS_TAG: u32 = 20_309;
 
 /// A report that an Ottla broker keeps in memory.
 ///
@@ -38,6 +41,13 @@ pub enum Diagnostic<'a> {
     /// The backup of the whole cluster as the broker last saw it: one entry, or none while backups are off. Needs
     /// DESCRIBE on the cluster.
     Backup,
+    /// The broker's clients that a JSON query selects (ADR 0035), as one entry. Without DESCRIBE on the cluster,
+    /// the report covers only the user's own clients.
+    Clients(&'a str),
+    /// The events in the broker's history that a JSON query selects (ADR 0035). Needs DESCRIBE on the cluster.
+    Events(&'a str),
+    /// Adds another node's events to the broker's history, one per line. The report is empty. Needs CLUSTER_ACTION.
+    StoreEvents(&'a str),
 }
 
 impl<'a> Diagnostic<'a> {
@@ -51,6 +61,9 @@ impl<'a> Diagnostic<'a> {
             TRAFFIC_TAG => Some(Self::Traffic),
             TIERED_SIZES_TAG => Some(Self::TieredSizes),
             BACKUP_TAG => Some(Self::Backup),
+            CLIENTS_TAG => str::from_utf8(data).ok().map(Self::Clients),
+            EVENTS_TAG => str::from_utf8(data).ok().map(Self::Events),
+            STORE_EVENTS_TAG => str::from_utf8(data).ok().map(Self::StoreEvents),
             SHARE_PARTITIONS_TAG => {
                 str::from_utf8(data).ok().map(|id| Self::SharePartitions((!id.is_empty()).then_some(id)))
             }
@@ -68,6 +81,9 @@ impl<'a> Diagnostic<'a> {
             Self::Traffic => TRAFFIC_TAG,
             Self::TieredSizes => TIERED_SIZES_TAG,
             Self::Backup => BACKUP_TAG,
+            Self::Clients(_) => CLIENTS_TAG,
+            Self::Events(_) => EVENTS_TAG,
+            Self::StoreEvents(_) => STORE_EVENTS_TAG,
             Self::SharePartitions(_) => SHARE_PARTITIONS_TAG,
         }
     }
@@ -82,7 +98,11 @@ impl<'a> Diagnostic<'a> {
             | Self::TieredSizes
             | Self::Backup
             | Self::SharePartitions(None) => Bytes::new(),
-            Self::Rebalances(group) | Self::SharePartitions(Some(group)) => Bytes::copy_from_slice(group.as_bytes()),
+            Self::Rebalances(text)
+            | Self::SharePartitions(Some(text))
+            | Self::Clients(text)
+            | Self::Events(text)
+            | Self::StoreEvents(text) => Bytes::copy_from_slice(text.as_bytes()),
         };
         let mut request = DescribeClusterRequest::default();
         request.unknown_tagged_fields.push(self.tag(), data);

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use ottla_engine::input::Request;
-use ottla_protocol::activity::LAG_CLIENT_ID;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::records::REGISTRY_CLIENT_ID;
 pub use ottla_protocol::{ErrorCode, messages::ApiKey};
 pub use ottla_runtime::faults::{ActiveRule, Effect, InvalidRule, Rule, When};
 use ottla_runtime::faults::{Fault, Rules, TopicIds, Wait};
 use tokio::sync::watch;
+
+use crate::peers::is_node_client_id;
 
 /// The `client.id` with which a test can change the cluster without triggering its rules.
 pub const EXEMPT_CLIENT_ID: &str = "ottla-faults";
@@ -77,8 +77,6 @@ impl Faults {
     }
 }
 
-/// Nodes call each other as `ottla-NODE_ID`.
 fn is_exempt(client_id: &str) -> bool {
-    [EXEMPT_CLIENT_ID, LAG_CLIENT_ID, REGISTRY_CLIENT_ID, "ottla-console"].contains(&client_id)
-        || client_id.strip_prefix("ottla-").is_some_and(|id| id.parse::<u32>().is_ok())
+    [EXEMPT_CLIENT_ID, "ottla-console"].contains(&client_id) || is_node_client_id(client_id)
 }

@@ -8,6 +8,7 @@ mod cluster;
 pub mod config;
 pub mod descriptors;
 pub mod driver;
+mod events;
 mod fairness;
 pub mod faults;
 pub mod frame;

@@ -12,7 +12,7 @@ use crate::random;
 
 /// The space that each log directory reserves for metadata. It is enough to restart a node with tens of thousands of
 /// partitions.
-const RESERVE_BYTES: u64 = 8 << 20;
+pub(crate) const RESERVE_BYTES: u64 = 8 << 20;
 
 /// Returns the path of the file that exists while a restore is unfinished. It contains the id of the source cluster.
 pub(crate) fn restore_marker(config: &NodeConfig) -> PathBuf {

@@ -21,6 +21,7 @@ use crate::bind;
 use crate::bind::ListenError;
 use crate::descriptors::{Descriptors, Shares};
 use crate::driver::{Clock, Driver, NodeState};
+use crate::events::{EventLog, EventTasks};
 use crate::faults::Faults;
 use crate::http::{self, AllowedHosts, HttpState, NodeView};
 use crate::join::{JoinError, find_cluster, log_dir_owner};
@@ -198,10 +199,11 @@ impl BoundNode {
         let is_standalone = config.is_controller && !config.listeners.iter().any(|listener| listener.is_controller);
         let stop_timeout = if is_standalone { STOP_TIMEOUT } else { STOP_TIMEOUT + CONTROLLED_SHUTDOWN_TIMEOUT };
         let counters = Arc::new(Counters::default());
+        let events = EventLog::new(&config);
         let setup = NodeSetup { config: config.clone(), incarnation_id: random::id(), seed: random::id().as_u128() };
         let driver = Driver::new(
             Box::new(Node::new(setup)),
-            Box::new(EventObserver::new(Arc::clone(&counters))),
+            Box::new(EventObserver::new(Arc::clone(&counters), Arc::clone(&events))),
             storage,
             clock,
             Peers::new(&format!("ottla-{}", addresses.node_id), security.connectors(), Handle::current()),
@@ -212,9 +214,11 @@ impl BoundNode {
             driver.set_remote(Remote::start(&config, store, Arc::clone(driver.storage()), cores())?);
         }
         security.attach(&driver, &config.cluster_id);
-        let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config, faults);
+        let net =
+            Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config, faults, Arc::clone(&events));
         tokio::spawn(Arc::clone(&net.traffic_history).record(Arc::clone(&counters)));
         let endpoints = Endpoints::new(&config, &addresses, security.connectors());
+        let event_tasks = EventTasks::start(&events, &driver, &endpoints);
         let registry = Registry::start(&driver, clock, &config, endpoints.clone(), cores());
         if let Some((bound, port)) = registry_port.zip(security.registry.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
@@ -246,7 +250,7 @@ impl BoundNode {
         // Serve controller listeners immediately, because other nodes may join and wait for this controller while it
         // starts.
         net.serve(ListenerType::Controller, controllers);
-        Ok((Services { driver, net, stop_timeout }, addresses))
+        Ok((Services { driver, net, event_tasks, stop_timeout }, addresses))
     }
 }
 
@@ -255,6 +259,7 @@ impl BoundNode {
 struct Services {
     driver: Arc<Driver>,
     net: Arc<Net>,
+    event_tasks: EventTasks,
     /// How long the shutdown waits for the core.
     stop_timeout: Duration,
 }
@@ -369,7 +374,7 @@ impl Services {
             tokio::time::timeout(self.stop_timeout, async { state.wait_for(has_ended).await.map(|it| it.clone()) })
                 .await;
         let ended = ended.map_err(|_| NodeError::StopTimedOut(self.stop_timeout))?.map_err(|_| driver_gone())?;
-        self.net.shutdown(CONNECTION_DRAIN_TIMEOUT).await;
+        tokio::join!(self.net.shutdown(CONNECTION_DRAIN_TIMEOUT), self.event_tasks.stop());
         match ended {
             NodeState::Stopped(broker_epoch) => close_storage(self.driver.storage(), broker_epoch).await,
             NodeState::Failed(reason) => Err(NodeError::Failed(reason)),

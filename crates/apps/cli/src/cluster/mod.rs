@@ -1,5 +1,6 @@
 //! `ottla cluster`.
 
+mod events;
 mod features;
 mod heal;
 mod voters;
@@ -38,6 +39,8 @@ enum Command {
         "ottla cluster health --watch",
     ]))]
     Health(Watch),
+    /// Show what has happened and why: failures, elections, rebalances, repairs, moves, and changes with their user.
+    Events(events::EventsArgs),
     /// Show the active controller, and how far each node has replicated the metadata log.
     #[command(after_help = examples(&["ottla cluster quorum"]))]
     Quorum(Watch),
@@ -69,6 +72,7 @@ pub(crate) async fn run(args: ClusterArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Info(watch) => watch.run(cx, async || info(cx).await).await,
         Command::Health(watch) => health(watch, cx).await,
+        Command::Events(args) => Box::pin(events::run(args, cx)).await,
         Command::Quorum(watch) => watch.run(cx, async || quorum(cx).await).await,
         Command::Heal(args) => Box::pin(heal::run(args, cx)).await,
         Command::Voter(args) => voters::run(args, cx).await,

@@ -20,6 +20,7 @@ mod session_info;
 mod user;
 
 mod acls;
+mod activity;
 mod brokers;
 mod configs;
 mod connect;
@@ -98,6 +99,7 @@ fn routes() -> Routes {
     delays::routes(&mut routes);
     overview::routes(&mut routes);
     throughput::routes(&mut routes);
+    activity::routes(&mut routes);
     topics::routes(&mut routes);
     configs::routes(&mut routes);
     records::routes(&mut routes);

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+pub use ottla_timeline::Level;
+use serde::Serialize;
 
 use super::command::{Author, Command, Fault, Peers};
 use super::group::{PartitionMove, RecordLock};
@@ -41,21 +42,6 @@ pub struct EventView<'a> {
     /// The keys of the first four `recs`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<Option<Name>>,
-}
-
-/// The severity of an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
-pub enum Level {
-    /// Heartbeats and samples.
-    Trace,
-    /// Per-record events.
-    Info,
-    /// Changes of role, membership or configuration, and other infrequent events.
-    Notice,
-    /// Faults and data loss.
-    Alarm,
 }
 
 /// A header of a record.

@@ -4,6 +4,7 @@
 #[path = "../testkit/mod.rs"]
 mod testkit;
 
+mod activity;
 mod api_versions;
 mod backup_commands;
 mod cluster;

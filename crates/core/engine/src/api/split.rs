@@ -84,7 +84,7 @@ impl RequestParts {
     pub fn add_response(&mut self, response: Response) {
         match response {
             Response::Body(body) => self.parts.add_response(*body),
-            Response::Close(reason) => self.close_reason = Some(reason),
+            Response::Close(disconnect) => self.close_reason = Some(disconnect.reason),
             Response::Silent => {}
         }
     }
@@ -93,7 +93,7 @@ impl RequestParts {
     #[must_use]
     pub fn into_response(self) -> Response {
         match self.close_reason {
-            Some(reason) => Response::Close(reason),
+            Some(reason) => Response::close(reason),
             None => self.parts.into_response().map_or(Response::Silent, |body| Response::Body(Box::new(body))),
         }
     }

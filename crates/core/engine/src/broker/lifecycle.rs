@@ -93,12 +93,13 @@ impl Lifecycle {
             max_supported_version: feature.max,
             ..Default::default()
         };
+        let ottla = Feature { name: OTTLA_BROKER, min: 0, max: metadata::memory_level(config.memory.max_bytes) };
         let request = BrokerRegistrationRequest {
             broker_id: config.node_id.get(),
             cluster_id: config.cluster_id.clone(),
             incarnation_id: self.incarnation_id,
             listeners: config.listeners.iter().filter(|listener| !listener.is_controller).map(listener).collect(),
-            features: FEATURES.iter().chain([&Feature { name: OTTLA_BROKER, min: 0, max: 0 }]).map(feature).collect(),
+            features: FEATURES.iter().chain([&ottla]).map(feature).collect(),
             rack: config.rack.clone(),
             log_dirs: log_dirs.online().iter().copied().collect(),
             previous_broker_epoch: self.previous_broker_epoch.unwrap_or(-1),

@@ -99,6 +99,11 @@ impl StateKind {
             Self::ShareSessions => max_bytes / 64,
         }
     }
+
+    /// Returns whether one node admits the state, and others then have to hold it.
+    const fn is_replicated(self) -> bool {
+        !matches!(self, Self::FetchSessions | Self::ShareSessions | Self::Segments | Self::Connections)
+    }
 }
 
 /// The memory limits of a node, in bytes.
@@ -121,14 +126,37 @@ pub struct MemoryConfig {
     /// The size of a produced batch after decompression, unless `max.decompressed.message.bytes` is set. Compaction
     /// holds a whole batch in memory.
     pub decompressed_batch_bytes: u64,
-    state_bytes: [u64; StateKind::ALL.len()],
+    /// `ottla.client.tracking.max.bytes`.
+    pub client_tracking_bytes: u64,
+    /// `ottla.event.history.max.bytes`.
+    pub event_history_bytes: u64,
+    /// The memory from which the budgets of replicated state derive.
+    replica_bytes: u64,
+    /// The budgets that are set.
+    state_bytes: [Option<u64>; StateKind::ALL.len()],
 }
 
 impl MemoryConfig {
     /// Returns the budget of one kind of state, in bytes.
     #[must_use]
     pub const fn state_bytes(&self, kind: StateKind) -> u64 {
-        self.state_bytes[kind as usize]
+        match self.state_bytes[kind as usize] {
+            Some(bytes) => bytes,
+            None if kind.is_replicated() => kind.share_of(self.replica_bytes),
+            None => kind.share_of(self.max_bytes),
+        }
+    }
+
+    /// Returns the limits for a cluster whose smallest broker has `broker_bytes` of memory. A follower cannot reject
+    /// state, so a node may admit only what that broker can hold too.
+    #[must_use]
+    pub fn within(self, broker_bytes: Option<u64>) -> Self {
+        self.for_broker(self.max_bytes.min(broker_bytes.unwrap_or(u64::MAX)))
+    }
+
+    /// Returns the limits for the replicated state of a broker that has `broker_bytes` of memory.
+    pub(crate) const fn for_broker(self, broker_bytes: u64) -> Self {
+        Self { replica_bytes: broker_bytes, ..self }
     }
 }
 
@@ -149,7 +177,10 @@ impl Reader<'_> {
             remote_cache_bytes: self.budget("ottla.remote.storage.cache.bytes", max_bytes / 16),
             share_cache_bytes: MAX_SHARE_CACHE_BYTES.min(max_bytes / 32),
             decompressed_batch_bytes: max_bytes / 16,
-            state_bytes: StateKind::ALL.map(|kind| self.budget(kind.property(), kind.share_of(max_bytes))),
+            client_tracking_bytes: self.budget("ottla.client.tracking.max.bytes", max_bytes / 128),
+            event_history_bytes: self.budget("ottla.event.history.max.bytes", max_bytes / 128),
+            replica_bytes: max_bytes,
+            state_bytes: StateKind::ALL.map(|kind| u64::try_from(self.integer(kind.property())).ok()),
         }
     }
 

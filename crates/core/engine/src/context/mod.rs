@@ -61,8 +61,17 @@ impl Context<'_> {
     pub(crate) fn complete(&mut self, request: RequestId, mut response: Response) {
         match &mut response {
             Response::Body(body) => self.amend(request, body),
-            Response::Silent if self.requests.has_amendment(request) => response = denied_without_acks(),
-            Response::Silent | Response::Close(_) => {}
+            Response::Silent if self.requests.has_amendment(request) => {
+                let mut denials = ResponseBody::Produce(Default::default());
+                self.amend(request, &mut denials);
+                response = Response::failed_without_acks(denials);
+            }
+            Response::Silent => {}
+            Response::Close(disconnect) => {
+                if let Some(unsent) = &mut disconnect.unsent {
+                    self.amend(request, unsent);
+                }
+            }
         }
         if self.requests.close(request) {
             self.effects.push(Effect::Respond(request, response));
@@ -104,9 +113,4 @@ impl Context<'_> {
         }
         result
     }
-}
-
-/// Closes the connection, which is the only way to report an error to a producer with `acks=0`.
-pub(crate) fn denied_without_acks() -> Response {
-    Response::Close("a Produce request with acks=0 was not authorized".into())
 }

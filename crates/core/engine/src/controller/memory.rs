@@ -20,8 +20,7 @@ impl Controller {
 
     /// Admits a client's new partitions of `topic`, given the replicas of each. Internal topics always fit.
     ///
-    /// Brokers do not register their memory. A controller that is also a broker assumes that the others have as much as
-    /// it has. A dedicated controller may be much smaller than the brokers, so it counts only the metadata.
+    /// Every node holds their metadata, and each broker holds its replicas. The node that would be fullest decides.
     pub(super) fn admit_partitions(
         &mut self,
         topic: &str,
@@ -32,18 +31,21 @@ impl Controller {
             return Ok(());
         }
         let mut new_replicas = OrdMap::<NodeId, usize>::new();
-        if self.config.is_broker {
-            for node in assignment.iter().flatten() {
-                *new_replicas.entry(*node).or_default() += 1;
-            }
+        for node in assignment.iter().flatten() {
+            *new_replicas.entry(*node).or_default() += 1;
         }
-        let fullest =
-            new_replicas.into_iter().max_by_key(|(node, new)| self.image.topics.replica_count_on(*node) + new);
-        let (node, replicas) = fullest.unwrap_or((self.config.node_id, 0));
         let topics = usize::from(self.image.topics.by_name(topic).is_none());
-        let added = PartitionFootprint { topics, partitions: assignment.len(), replicas };
-        let usage = PartitionFootprint::of(node, &self.image).usage(&self.config.memory);
-        self.admit(usage, added.bytes(), cause)
+        let growth_on = |(node, memory_bytes): (NodeId, u64)| {
+            let replicas = new_replicas.get(&node).copied().unwrap_or(0);
+            let added = PartitionFootprint { topics, partitions: assignment.len(), replicas };
+            let usage = PartitionFootprint::of(node, &self.image).usage(&self.config.memory.for_broker(memory_bytes));
+            (usage, added.bytes())
+        };
+        let brokers = self.image.brokers.iter().filter_map(|(node, broker)| Some((*node, broker.memory_bytes()?)));
+        let nodes = brokers.chain([(self.config.node_id, self.config.memory.max_bytes)]);
+        let permille = |(usage, bytes): &(Usage, u64)| (usage.used_bytes + bytes) * 1000 / usage.max_bytes.max(1);
+        let (usage, bytes) = nodes.map(growth_on).max_by_key(permille).expect("the controller is one of the nodes");
+        self.admit(usage, bytes, cause)
     }
 
     /// Admits the ACLs, credentials or quotas that `records` add.
@@ -57,7 +59,8 @@ impl Controller {
     }
 
     pub(super) fn admit_configs(&mut self, bytes: u64, cause: &MetadataCause) -> Result<(), ApiError> {
-        self.admit(config_usage(&self.image, &self.config.memory), bytes, cause)
+        let memory = self.config.memory.within(self.image.smallest_broker_memory());
+        self.admit(config_usage(&self.image, &memory), bytes, cause)
     }
 
     fn admit(&mut self, usage: Usage, bytes: u64, cause: &MetadataCause) -> Result<(), ApiError> {

@@ -10,6 +10,7 @@ use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
 use super::{Controller, Operation};
 use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
 use crate::interface::effect::Effects;
+use crate::interface::event::ControllerOperation;
 use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
 use crate::primitives::time::{Mono, Now};
@@ -242,6 +243,8 @@ impl Controller {
             };
             self.remove_from_isrs_with_unconfirmed(expired, false);
             self.fence_broker(expired);
+        } else if is_rebalance_due {
+            cause = MetadataCause::Operation(ControllerOperation::LeaderRebalance);
         }
         if is_rebalance_due {
             self.rebalance_leaders(now.mono);
@@ -295,7 +298,9 @@ impl Controller {
     pub(crate) fn cause_of(&self, offset: Offset) -> MetadataCause {
         let contains_offset = |pending: &&Pending| (pending.base_offset..pending.end_offset).contains(&offset);
         match self.pending.iter().find(contains_offset).map(|pending| &pending.reply) {
-            Some(Ok((request, _))) => request.cause.clone(),
+            Some(Ok((request, _))) => {
+                ControllerOperation::of(&request.body).map_or_else(|| request.cause.clone(), MetadataCause::Operation)
+            }
             Some(Err(cause)) => cause.clone(),
             None => MetadataCause::Node,
         }

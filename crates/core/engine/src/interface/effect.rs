@@ -1,6 +1,7 @@
 //! Effects: the I/O that a node requests from its driver.
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -11,6 +12,7 @@ use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_access::quota::Quotas;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::log::{DiskJob, Ticket};
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::records::{SchemaRules, ValidationRules};
@@ -30,7 +32,33 @@ pub enum Response {
     Silent,
     /// Close the connection instead of responding. Used when the protocol has no suitable error code. The driver logs
     /// the reason once.
-    Close(String),
+    Close(Box<Disconnect>),
+}
+
+/// Why a connection is closed instead of getting a response.
+#[derive(Debug, Clone)]
+pub struct Disconnect {
+    /// The message for the log.
+    pub reason: String,
+    /// The response to a Produce request with `acks=0`. It is not sent, but shows which partitions have failed.
+    pub unsent: Option<ResponseBody>,
+}
+
+impl Response {
+    /// Returns a [`Self::Close`] without an unsent response.
+    pub fn close(reason: impl Into<String>) -> Self {
+        Self::Close(Box::new(Disconnect { reason: reason.into(), unsent: None }))
+    }
+
+    /// Fails a Produce request with `acks=0`. Closing the connection is the only way to notify its producer.
+    pub(crate) fn failed_without_acks(unsent: ResponseBody) -> Self {
+        let mut first_error = None;
+        unsent.for_each_error(|code| first_error = first_error.or(Some(ErrorCode::from_wire(code).name())));
+        let error = first_error.unwrap_or("an error");
+        let reason =
+            format!("a produce request with acks=0 failed with {error}; closing the connection to notify the producer");
+        Self::Close(Box::new(Disconnect { reason, unsent: Some(unsent) }))
+    }
 }
 
 /// A job that validates one partition's record batches.

@@ -30,10 +30,6 @@ const SHARE_VERSION: &str = "share.version";
 /// The feature that selects the transaction protocol and record format (KIP-890).
 pub(crate) const TRANSACTION_VERSION: &str = "transaction.version";
 
-/// The feature by which a registration shows that its broker runs Ottla. It is never finalized, and has only level 0,
-/// so Apache Kafka's controllers accept it.
-pub(crate) const OTTLA_BROKER: &str = "ottla.broker";
-
 /// All features of Apache Kafka 4.4. A new cluster starts at the highest level of each, as with `kafka-storage format`.
 ///
 /// Clients discover supported APIs from the ApiVersions key list. The only feature level that clients read is

@@ -20,11 +20,12 @@ pub(crate) use coordinator_topics::{CoordinatorTopic, has_backup};
 pub use effective::topic_config;
 pub(crate) use effective::{TopicConfigs, layers};
 pub(crate) use features::{
-    ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, OTTLA_BROKER,
-    STREAMS_VERSION, TRANSACTION_VERSION,
+    ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, STREAMS_VERSION,
+    TRANSACTION_VERSION,
 };
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
 pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};
+pub(crate) use image::{OTTLA_BROKER, memory_level};
 pub(crate) use internal_topic::InternalTopic;
 pub(crate) use leader_hint::LeaderHint;
 pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate, locate_for};

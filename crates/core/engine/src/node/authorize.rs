@@ -31,7 +31,7 @@ impl Node {
             return Ok(());
         }
         if !self.raft.has_caught_up() && api != ApiKey::ApiVersions {
-            return Err(Response::Close(format!(
+            return Err(Response::close(format!(
                 "only super users are served until this node has loaded its ACLs; if {} is a controller, add it to \
                  super.users",
                 request.origin.principal
@@ -46,8 +46,8 @@ impl Node {
         match verdict {
             Ok(None) => {}
             Ok(Some(amendment)) => self.requests.amend_later(request.id, request.origin.clone(), amendment),
-            Err(_) if matches!(&request.body, RequestBody::Produce(body) if body.acks == 0) => {
-                return Err(crate::context::denied_without_acks());
+            Err(denials) if matches!(&request.body, RequestBody::Produce(body) if body.acks == 0) => {
+                return Err(Response::failed_without_acks(*denials));
             }
             Err(body) => return Err(Response::Body(body)),
         }

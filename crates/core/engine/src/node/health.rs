@@ -61,7 +61,7 @@ impl Node {
     /// Returns the status of the memory budgets, except those of schemas and connections, which the driver has.
     pub fn budgets(&self) -> impl Iterator<Item = BudgetReport> {
         let memory = &self.config.memory;
-        let partitions = PartitionFootprint::of(self.config.node_id, self.image()).usage(memory);
+        let partitions = PartitionFootprint::of(self.config.node_id, self.image()).usage(&self.static_config.memory);
         let of_controller = self.controller.as_ref().map_or(&self.budgets, |controller| controller.budgets());
         let metadata = [partitions, config_usage(self.image(), memory)].map(|usage| of_controller.report(usage));
         self.broker.memory_usage(memory).into_iter().map(|usage| self.budgets.report(usage)).chain(metadata)

@@ -456,5 +456,5 @@ fn close_late_requests(inputs: &mut dyn Iterator<Item = Input>, effects: &mut Ef
 }
 
 fn stopped_response(request: RequestId) -> Effect {
-    Effect::Respond(request, Response::Close("the node has stopped".into()))
+    Effect::Respond(request, Response::close("the node has stopped"))
 }

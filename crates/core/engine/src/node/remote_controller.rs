@@ -211,6 +211,7 @@ fn envelope(request: &ControllerRequest) -> RequestBody {
     let caller = match &request.cause {
         MetadataCause::Request(caller) => Some(caller),
         MetadataCause::Node
+        | MetadataCause::Operation(_)
         | MetadataCause::Record(_)
         | MetadataCause::SessionExpired(_)
         | MetadataCause::ProcessDied(_) => None,

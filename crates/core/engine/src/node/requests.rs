@@ -86,7 +86,7 @@ impl Node {
                 self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
             }
             (Requester::Client(_), Some(_)) if self.broker.is_stopping() => {
-                self.broker(io).1.complete(request.id, Response::Close("the node is stopping".into()));
+                self.broker(io).1.complete(request.id, Response::close("the node is stopping"));
             }
             (Requester::Client(_), Some(route)) => {
                 let (broker, mut cx) = self.broker(io);
@@ -105,7 +105,7 @@ impl Node {
             // Not normally reached: the driver rejects unsupported APIs first.
             (Requester::Client(_) | Requester::Peer(_), None) => {
                 let reason = format!("{} is not served on this listener", api.name());
-                self.broker(io).1.complete(request.id, Response::Close(reason));
+                self.broker(io).1.complete(request.id, Response::close(reason));
             }
             (Requester::Broker(_) | Requester::Node, _) => {
                 unreachable!("these requesters call the controller directly")

@@ -76,7 +76,7 @@ impl Node {
         self.register_with_leader(io);
         if self.broker.is_stopping() {
             for client in self.remote_controller.take_clients() {
-                self.broker(io).1.complete(client, Response::Close("the node is stopping".into()));
+                self.broker(io).1.complete(client, Response::close("the node is stopping"));
             }
         }
         self.send_outbound(io);
@@ -315,6 +315,8 @@ impl Node {
         let changes = self.metadata.take_changes();
         if changes.contains(&Change::BrokerConfigChanged) {
             self.read_config(io);
+        } else if changes.iter().any(|it| matches!(it, Change::BrokerChanged(_))) {
+            self.fit_budgets_to_brokers();
         }
         let (broker, mut cx) = self.broker(io);
         for change in changes {
@@ -396,6 +398,14 @@ impl Node {
         self.config = Arc::new(self.static_config.with_dynamic_config(layers));
         self.connection_configs.announce(self.static_config.connection_overrides(layers), io.effects);
         self.broker.configure_rates(&self.config);
+        self.fit_budgets_to_brokers();
+    }
+
+    fn fit_budgets_to_brokers(&mut self) {
+        let memory = self.config.memory.within(self.metadata.image().smallest_broker_memory());
+        if memory != self.config.memory {
+            Arc::make_mut(&mut self.config).memory = memory;
+        }
     }
 
     pub(super) fn report(&mut self, kind: MetadataEventKind, io: &mut Io<'_>) {

@@ -58,7 +58,7 @@ impl RequestHead {
         match response {
             Response::Body(body) => match encode_response(self.correlation_id, self.version, &body) {
                 Ok(frame) => Outcome::Frame(frame),
-                Err(error) => Outcome::Response(Response::Close(format!("cannot encode the response: {error}"))),
+                Err(error) => Outcome::Response(Response::close(format!("cannot encode the response: {error}"))),
             },
             response @ (Response::Silent | Response::Close(_)) => Outcome::Response(response),
         }

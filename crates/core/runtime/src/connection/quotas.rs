@@ -170,11 +170,13 @@ impl QuotaManager {
 }
 
 impl Meter {
-    /// Charges the response, mutes the connection if needed, and sets the response's throttle time.
-    pub fn finish(self, throttle: &Throttle, response: &mut Response, now: Mono) {
+    /// Charges the response, mutes the connection if needed, and sets the response's throttle time. Returns that time in
+    /// ms, even if there is no response to carry it.
+    pub fn finish(self, throttle: &Throttle, response: &mut Response, now: Mono) -> u64 {
         let Self { manager, limits, is_inter_broker } = self;
         if is_inter_broker && !matches!(response, Response::Body(body) if is_inter_node_denial(body)) {
-            return throttle.busy_micros.store(0, Ordering::Relaxed);
+            throttle.busy_micros.store(0, Ordering::Relaxed);
+            return 0;
         }
         let mut delay_ms = limits.request.as_ref().map_or(0, |limit| {
             let percent_seconds = throttle.busy_micros.swap(0, Ordering::Relaxed) as f64 / 1e4;
@@ -198,6 +200,7 @@ impl Meter {
                 body.set_throttle_time_ms(u32::try_from(remaining_ms).unwrap_or(u32::MAX));
             }
         }
+        remaining_ms
     }
 }
 

@@ -198,7 +198,7 @@ impl ActiveRule {
         Some(match amendment {
             _ if has_rest || rule.when == When::After => Fault::Amend(amendment),
             Amendment::Fail(body) => Fault::Respond(Response::Body(body)),
-            Amendment::Close(reason) => Fault::Respond(Response::Close(reason)),
+            Amendment::Close(reason) => Fault::Respond(Response::close(reason)),
         })
     }
 }
@@ -223,7 +223,7 @@ impl Amendment {
         match (self, response) {
             (Self::Fail(failed), Response::Body(body)) => selection::replace(body, *failed),
             (Self::Fail(_), Response::Silent | Response::Close(_)) => {}
-            (Self::Close(reason), response) => *response = Response::Close(reason),
+            (Self::Close(reason), response) => *response = Response::close(reason),
         }
     }
 }

@@ -12,7 +12,7 @@ const NOT_PERMITTED: u32 = 42205;
 /// The admission control for the registry's writes on one node.
 #[derive(Debug)]
 pub struct SchemaBudget {
-    config: MemoryConfig,
+    config: Mutex<MemoryConfig>,
     budget: Mutex<Budget>,
 }
 
@@ -20,7 +20,13 @@ impl SchemaBudget {
     /// Creates the budget of a node with these limits.
     #[must_use]
     pub fn new(config: MemoryConfig) -> Self {
-        Self { config, budget: Mutex::default() }
+        Self { config: Mutex::new(config), budget: Mutex::default() }
+    }
+
+    /// Applies [`MemoryConfig::within`].
+    pub fn fit_within(&self, broker_bytes: Option<u64>) {
+        let mut config = self.config.lock();
+        *config = config.within(broker_bytes);
     }
 
     /// Returns `decision`, or an error response if its records do not fit into a state of this size.
@@ -36,7 +42,7 @@ impl SchemaBudget {
         self.budget.lock().report(self.usage(counts))
     }
 
-    const fn usage(&self, counts: Counts) -> Usage {
-        Usage::new(StateKind::Schemas, counts.held_bytes as u64, &self.config)
+    fn usage(&self, counts: Counts) -> Usage {
+        Usage::new(StateKind::Schemas, counts.held_bytes as u64, &self.config.lock())
     }
 }

@@ -92,7 +92,13 @@ impl Connection {
 
     /// Serves the connection until it closes.
     pub(super) async fn serve(mut self: Box<Self>) {
+        if let Some(clients) = &self.net.clients {
+            clients.open(self.origin.connection);
+        }
         let reason = self.run().await;
+        if let Some(clients) = &self.net.clients {
+            clients.close(self.origin.connection);
+        }
         let now = self.net.clock.mono();
         match &reason {
             CloseReason::Disconnected | CloseReason::Finished => {
@@ -225,7 +231,7 @@ impl Connection {
             has_responses = true;
             match if let Outcome::Response(response) = outcome { head.encode(response) } else { outcome } {
                 Outcome::Frame(frame) => self.writer.push(frame)?,
-                Outcome::Response(Response::Close(reason)) => self.drain(CloseReason::Rejected(reason)),
+                Outcome::Response(Response::Close(disconnect)) => self.drain(CloseReason::Rejected(disconnect.reason)),
                 Outcome::Response(Response::Silent | Response::Body(_)) => {}
             }
         }

@@ -15,51 +15,72 @@ use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use serde_json::{Value, json};
 
-use super::Net;
+use super::{Net, activity_reports};
 use crate::driver::{NodeState, Responder};
+
+/// Returns whether [`attach`] takes too long for a network thread.
+pub(super) fn may_block(request: &Request) -> bool {
+    let RequestBody::DescribeCluster(body) = &request.body else { return false };
+    matches!(
+        Diagnostic::requested_by(body),
+        Some(Diagnostic::Clients(_) | Diagnostic::Events(_) | Diagnostic::StoreEvents(_))
+    )
+}
 
 /// Wraps `responder` to add the requested diagnostic. Returns it unchanged if the request has none.
 pub(super) fn attach(net: &Net, request: &Request, responder: Box<dyn Responder>) -> Box<dyn Responder> {
     let RequestBody::DescribeCluster(body) = &request.body else { return responder };
     let Some(report) = Diagnostic::requested_by(body) else { return responder };
     let (code, json) = match read(net, &request.origin, report) {
-        Ok(entries) => (0, entries.to_string()),
+        Ok(json) => (0, json),
         Err(error) => (error.code(), String::new()),
     };
     let data = [&code.to_be_bytes(), json.as_bytes()].concat().into();
     Box::new(WithReport { responder, tag: report.tag(), data })
 }
 
-fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, ErrorCode> {
+fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<String, ErrorCode> {
     // The ACLs are incomplete until the node is ready.
     if *net.driver.state().borrow() != NodeState::Ready {
         return Err(ErrorCode::BrokerNotAvailable);
     }
     let principal = &origin.principal;
     let host = origin.address;
-    let operation = Operation::Describe;
-    let authorize = |resource_type, resource_name, error| {
+    let require = |operation, resource_type, resource_name, error| {
         let action = Action { principal, host, operation, resource_type, resource_name };
         if net.security.authorize(ApiKey::DescribeCluster.name(), &action) { Ok(()) } else { Err(error) }
     };
-    let may_describe = |resource_type, resource_name: &str| {
-        net.security.allows(&Action { principal, host, operation, resource_type, resource_name })
+    let require_on_cluster =
+        |operation| require(operation, ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed);
+    let allows = net.security.current_acls();
+    let may = |operation, resource_type, resource_name: &str| {
+        allows(&Action { principal, host, operation, resource_type, resource_name })
     };
-    match report {
+    let may_describe = |resource_type, resource_name: &str| may(Operation::Describe, resource_type, resource_name);
+    let entries: Value = match report {
+        Diagnostic::Clients(query) => return activity_reports::clients(net, query, principal.as_str(), &may),
+        Diagnostic::Events(query) => {
+            require_on_cluster(Operation::Describe)?;
+            return activity_reports::events(net, query, &may);
+        }
+        Diagnostic::StoreEvents(lines) => {
+            require_on_cluster(Operation::ClusterAction)?;
+            return activity_reports::store_events(net, lines);
+        }
         Diagnostic::Denials => {
             // A denial quotes an ACL, so reading denials needs the same permission as listing ACLs.
-            authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
+            require_on_cluster(Operation::Describe)?;
             let denials = net.security.audit().recent_denials.lock().to_vec();
-            Ok(denials.iter().map(|denial| denial.to_json()).collect())
+            denials.iter().map(|denial| denial.to_json()).collect()
         }
         Diagnostic::Rebalances(group) => {
-            authorize(ResourceType::Group, group, ErrorCode::GroupAuthorizationFailed)?;
+            require(Operation::Describe, ResourceType::Group, group, ErrorCode::GroupAuthorizationFailed)?;
             let group = net.driver.group(group).ok_or(ErrorCode::NotCoordinator)?;
-            Ok(group.rebalances.iter().map(rebalance_to_json).collect())
+            group.rebalances.iter().map(rebalance_to_json).collect()
         }
         Diagnostic::Traffic => {
-            authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
-            Ok(net.traffic_history.to_json())
+            require_on_cluster(Operation::Describe)?;
+            net.traffic_history.to_json()
         }
         Diagnostic::SharePartitions(only) => {
             let mut partitions = net.driver.share_partitions();
@@ -68,7 +89,7 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
                     && may_describe(ResourceType::Group, &it.group)
                     && may_describe(ResourceType::Topic, &it.partition.topic)
             });
-            Ok(partitions.into_iter().map(|it| json!(share_partition_report(it))).collect())
+            partitions.into_iter().map(|it| json!(share_partition_report(it))).collect()
         }
         Diagnostic::TieredSizes => {
             let partitions = net.driver.remote_status().partitions;
@@ -81,11 +102,11 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
                     "total_bytes": it.size_bytes + it.local_only_bytes,
                 })
             };
-            Ok(visible.map(to_json).collect())
+            visible.map(to_json).collect()
         }
         Diagnostic::Backup => {
-            authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
-            Ok(Value::from_iter(backup_to_json(net)))
+            require_on_cluster(Operation::Describe)?;
+            Value::from_iter(backup_to_json(net))
         }
         Diagnostic::Problems => {
             let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
@@ -99,9 +120,10 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
                 problem["detail"] = Value::Null;
                 may_describe(ResourceType::Topic, problem["topic"].as_str()?).then_some(problem)
             });
-            Ok(visible.collect())
+            visible.collect()
         }
-    }
+    };
+    Ok(entries.to_string())
 }
 
 fn backup_to_json(net: &Net) -> Option<Value> {

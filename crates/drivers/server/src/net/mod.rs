@@ -1,6 +1,9 @@
 //! The network layer: request framing, response delivery, and the limits that stop one client from starving the others.
 
 mod accept;
+mod activity_reports;
+mod admin_changes;
+mod clients;
 mod close_reason;
 mod closed_connections;
 mod connection;
@@ -27,15 +30,18 @@ use ottla_engine::config::{ConfigMap, NodeConfig, StateKind};
 use ottla_engine::effect::{Denial, SecurityChange};
 use ottla_engine::memory::BudgetReport;
 use ottla_runtime::connection::Admission;
+use ottla_usage::TrackerStats;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
 use crate::driver::{Clock, Driver, SecuritySink};
+use crate::events::EventLog;
 use crate::fairness::FairSemaphore;
 use crate::faults::Faults;
 use crate::frame::budget::Budget;
 use crate::security::Security;
 use accept::AcceptRate;
+use clients::Clients;
 use closed_connections::ClosedConnections;
 pub(crate) use diagnostics::rebalance_to_json;
 use injection::Injector;
@@ -79,6 +85,9 @@ pub struct Net {
     closed_connections: ClosedConnections,
     admission: Admission,
     request_stats: Arc<RequestStats>,
+    /// `None` if clients are not tracked.
+    clients: Option<Arc<Clients>>,
+    events: Arc<EventLog>,
     semaphores: Semaphores,
     security: Arc<Security>,
     accept_rate: AcceptRate,
@@ -101,12 +110,20 @@ struct Semaphores {
     part: Arc<Semaphore>,
     /// Held for one socket read of a frame above `MMAP_THRESHOLD`.
     large_read: Arc<Semaphore>,
+    /// Held while a report on clients or events is built.
+    report: Arc<Semaphore>,
 }
 
 impl Default for Semaphores {
     fn default() -> Self {
         let one = || Arc::new(Semaphore::new(1));
-        Self { expensive: FairSemaphore::new(1, 1), huge: FairSemaphore::new(1, 1), part: one(), large_read: one() }
+        Self {
+            expensive: FairSemaphore::new(1, 1),
+            huge: FairSemaphore::new(1, 1),
+            part: one(),
+            large_read: one(),
+            report: one(),
+        }
     }
 }
 
@@ -136,20 +153,26 @@ pub struct NetStats {
     pub throttle_time_ms: u64,
     /// Connections that a connection rate quota delayed or closed.
     pub throttled_connections: u64,
+    /// The tracked clients.
+    pub clients: TrackerStats,
+    /// Events that were left out of the history since startup.
+    pub dropped_events: u64,
 }
 
 impl Net {
     /// Creates the network layer. Must be called within a tokio runtime.
-    #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         driver: Arc<Driver>,
         clock: Clock,
         limits: Limits,
         security: Arc<Security>,
         config: &NodeConfig,
         faults: Option<Faults>,
+        events: Arc<EventLog>,
     ) -> Arc<Self> {
         let net = Arc::new(Self {
+            clients: Clients::new(config.memory.client_tracking_bytes, clock, &driver),
+            events,
             driver,
             clock,
             limits,
@@ -234,6 +257,8 @@ impl Net {
             throttled_requests: self.admission.quotas.throttled_requests.load(Ordering::Relaxed),
             throttle_time_ms: self.admission.quotas.throttle_time_ms.load(Ordering::Relaxed),
             throttled_connections: self.admission.quotas.throttled_connections.load(Ordering::Relaxed),
+            clients: self.clients.as_ref().map(|it| it.stats()).unwrap_or_default(),
+            dropped_events: self.events.dropped(),
         }
     }
 }

@@ -9,6 +9,7 @@ use ottla_engine::api::ListenerType;
 use ottla_engine::input::Origin;
 use ottla_runtime::connection::Throttle;
 
+use super::admin_changes::LastCommit;
 use super::outbox::Outbox;
 use crate::fairness::Owner;
 
@@ -29,6 +30,9 @@ pub(super) struct Peer {
     pub(super) is_admitted: AtomicBool,
     /// Whether the connection comes from another node, and therefore never has to make room for a client.
     pub(super) is_node: AtomicBool,
+    /// Whether the principal has CLUSTER_ACTION. Set by the first request that claims to come from a node.
+    pub(super) may_be_node: OnceLock<bool>,
+    pub(super) last_commit: LastCommit,
     /// The memory in incomplete or deferred requests and in unsent responses, as of the task's last wait.
     pub(super) held_bytes: AtomicU64,
     /// Set while the connection holds memory and waits for its client.
@@ -81,6 +85,8 @@ impl Peer {
             password_login: OnceLock::new(),
             is_admitted: AtomicBool::new(false),
             is_node: AtomicBool::new(false),
+            may_be_node: OnceLock::new(),
+            last_commit: LastCommit::default(),
             held_bytes: AtomicU64::new(0),
             stalled_since: Since::default(),
             starved_since: Since::default(),

@@ -15,6 +15,8 @@ use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_protocol::messages::ApiKey;
 use ottla_runtime::connection::{Admitted, Cost, Decoded, Meter, Outcome, RequestHead};
 
+use super::admin_changes::AdminChange;
+use super::clients::TrackedRequest;
 use super::injection::Start;
 use super::peer::Peer;
 use super::request_stats::RequestTimer;
@@ -23,6 +25,7 @@ use super::{Net, diagnostics};
 use crate::driver::{Clock, Responder};
 use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::frame::Frame;
+use crate::peers::is_node_client_id;
 
 /// A decoded frame.
 pub(super) enum Incoming {
@@ -77,7 +80,10 @@ pub(super) fn decode(
     if !peer.is_admitted.load(Ordering::Relaxed) && !admit(net, peer, request) {
         return Err("the connection limit is reached, and the remaining connections are reserved for nodes".to_owned());
     }
-    let timer = net.request_stats.begin(request, peer.listener_type);
+    let timer = net.request_stats.begin(request, peer.listener_type, net.clock.mono());
+    let is_client = !is_from_node(net, peer, request);
+    let tracked = if is_client { net.clients.as_ref().map(|clients| clients.begin(request)) } else { None };
+    let change = AdminChange::of(request, &peer.last_commit, &net.events, net.clock);
     let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
@@ -94,7 +100,16 @@ pub(super) fn decode(
     };
     let number = peer.outbox.push(head, (frame.charge, permit));
     let large = (!matches!(split, Split::Whole(_))).then_some(head);
-    let responder = Box::new(OutboxResponder { peer: Arc::clone(peer), number, meter, timer, clock: net.clock, large });
+    let responder = Box::new(OutboxResponder {
+        peer: Arc::clone(peer),
+        number,
+        meter,
+        timer,
+        tracked,
+        change,
+        clock: net.clock,
+        large,
+    });
     let (start, responder) = match fault {
         Some((injector, fault)) => injector.inject(fault, peer, responder),
         None => (Start::Now, responder as Box<dyn Responder>),
@@ -119,6 +134,9 @@ pub(super) fn decode(
 /// `number` is the request's place in the outbox.
 fn prepare(net: &Arc<Net>, peer: &Arc<Peer>, number: u64, split: Split, responder: Box<dyn Responder>) -> Incoming {
     match split {
+        Split::Whole(request) if diagnostics::may_block(&request) => {
+            Incoming::Task(Box::pin(serve_report(Arc::clone(net), Arc::clone(peer), number, request, responder)))
+        }
         Split::Whole(request) => {
             let responder = diagnostics::attach(net, &request, responder);
             Incoming::Request(request, responder)
@@ -131,6 +149,24 @@ fn prepare(net: &Arc<Net>, peer: &Arc<Peer>, number: u64, split: Split, responde
             responder.respond(Response::Body(Box::new(body)), false);
             Incoming::Completed
         }
+    }
+}
+
+/// Builds a report off the network threads, one at a time, and then submits its request.
+async fn serve_report(
+    net: Arc<Net>,
+    peer: Arc<Peer>,
+    number: u64,
+    request: Box<Request>,
+    responder: Box<dyn Responder>,
+) {
+    let Ok(permit) = Arc::clone(&net.semaphores.report).acquire_owned().await else { return };
+    if peer.outbox.is_pending(number) {
+        tokio::task::spawn_blocking(move || {
+            let responder = diagnostics::attach(&net, &request, responder);
+            drop(permit);
+            net.driver.submit([(request, responder)]);
+        });
     }
 }
 
@@ -156,11 +192,27 @@ fn admit(net: &Net, peer: &Peer, request: &Request) -> bool {
     let Origin { principal, address, listener, .. } = &*request.origin;
     let is_for_nodes = peer.listener_type == ListenerType::Controller
         || (**listener == *settings.config.replication.listener && is_node_request(request));
+    let is_node = is_for_nodes && (peer.is_node.load(Ordering::Relaxed) || has_cluster_action(net, &request.origin));
+    net.connections.admit(peer, Owner::of(principal, *address), is_node, &settings.config.connection_limits)
+}
+
+/// Returns whether a request comes from a node instead of a client. With ACLs, a client cannot hide by claiming that.
+fn is_from_node(net: &Net, peer: &Peer, request: &Request) -> bool {
+    if peer.listener_type == ListenerType::Controller {
+        return true;
+    }
+    let claims_to_be = is_node_request(request) || request.client_id.as_deref().is_some_and(is_node_client_id);
+    // ApiVersions precedes authentication.
+    claims_to_be
+        && request.body.api_key() != ApiKey::ApiVersions
+        && *peer.may_be_node.get_or_init(|| has_cluster_action(net, &request.origin))
+}
+
+fn has_cluster_action(net: &Net, origin: &Origin) -> bool {
+    let Origin { principal, address, .. } = origin;
     let operation = Operation::ClusterAction;
     let resource_type = ResourceType::Cluster;
-    let action = Action { principal, host: *address, operation, resource_type, resource_name: CLUSTER_NAME };
-    let is_node = is_for_nodes && (peer.is_node.load(Ordering::Relaxed) || net.security.allows(&action));
-    net.connections.admit(peer, Owner::of(principal, *address), is_node, &settings.config.connection_limits)
+    net.security.allows(&Action { principal, host: *address, operation, resource_type, resource_name: CLUSTER_NAME })
 }
 
 /// Delivers a response to its connection's outbox.
@@ -170,6 +222,8 @@ struct OutboxResponder {
     number: u64,
     meter: Option<Meter>,
     timer: RequestTimer,
+    tracked: Option<TrackedRequest>,
+    change: Option<Box<AdminChange>>,
     clock: Clock,
     /// Set if the response may be large. Encoding it is slow, so that is not left to a network thread.
     large: Option<RequestHead>,
@@ -181,10 +235,15 @@ impl Responder for OutboxResponder {
     }
 
     fn respond(self: Box<Self>, mut response: Response, more_follow: bool) {
-        if let Some(meter) = self.meter {
-            meter.finish(&self.peer.throttle, &mut response, self.clock.mono());
+        let now = self.clock.mono();
+        let throttle_time_ms = self.meter.map_or(0, |meter| meter.finish(&self.peer.throttle, &mut response, now));
+        self.timer.finish(&response, now);
+        if let Some(tracked) = self.tracked {
+            tracked.finish(&response, throttle_time_ms, now);
         }
-        self.timer.finish(&response);
+        if let Some(change) = self.change {
+            change.finish(&response, &self.peer.last_commit, self.clock.now());
+        }
         let outcome = match self.large {
             Some(head) => head.encode(response),
             None => Outcome::Response(response),

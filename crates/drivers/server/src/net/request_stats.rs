@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use ottla_engine::Mono;
 use ottla_engine::api::{ListenerType, is_inter_broker_request};
 use ottla_engine::effect::Response;
 use ottla_engine::event::Caller;
@@ -44,7 +45,7 @@ pub(crate) struct ApiStats {
 pub(super) struct RequestTimer {
     stats: Arc<RequestStats>,
     index: usize,
-    started: Instant,
+    started: Mono,
     /// The sender and the API version, if requests are logged.
     logged: Option<Box<(Caller, i16)>>,
 }
@@ -75,7 +76,7 @@ impl RequestStats {
 
     /// Starts measuring a request.
     #[expect(clippy::wildcard_enum_match_arm, reason = "only Fetch statistics depend on the sender")]
-    pub(super) fn begin(self: &Arc<Self>, request: &Request, listener_type: ListenerType) -> RequestTimer {
+    pub(super) fn begin(self: &Arc<Self>, request: &Request, listener_type: ListenerType, now: Mono) -> RequestTimer {
         let index = match request.body.api_key() {
             ApiKey::Fetch if listener_type == ListenerType::Controller => QUORUM_FETCH,
             ApiKey::Fetch if is_inter_broker_request(request) => FOLLOWER_FETCH,
@@ -83,7 +84,7 @@ impl RequestStats {
         };
         let is_logged = tracing::enabled!(target: REQUEST, tracing::Level::DEBUG);
         let logged = is_logged.then(|| Box::new((Caller::from_request(request), request.version)));
-        RequestTimer { stats: Arc::clone(self), index, started: Instant::now(), logged }
+        RequestTimer { stats: Arc::clone(self), index, started: now, logged }
     }
 }
 
@@ -111,10 +112,10 @@ impl ApiStats {
 
 impl RequestTimer {
     /// Counts the request and the errors in its response.
-    pub(super) fn finish(self, response: &Response) {
+    pub(super) fn finish(self, response: &Response, now: Mono) {
         let api = &self.stats.apis[self.index];
         api.count.fetch_add(1, Ordering::Relaxed);
-        let duration = self.started.elapsed();
+        let duration = Duration::from_micros(now.as_micros().saturating_sub(self.started.as_micros()));
         api.duration.observe(duration);
         if let Some((caller, version)) = self.logged.as_deref() {
             log_request(caller, *version, duration, response);
@@ -158,8 +159,8 @@ mod tests {
         for error_code in [0, 27, 27, i16::MAX] {
             let index = index_of(ApiKey::Heartbeat);
             let body = HeartbeatResponse { error_code, ..Default::default() };
-            let timer = RequestTimer { stats: Arc::clone(&stats), index, started: Instant::now(), logged: None };
-            timer.finish(&Response::Body(Box::new(body.into())));
+            let timer = RequestTimer { stats: Arc::clone(&stats), index, started: Mono::from_micros(1), logged: None };
+            timer.finish(&Response::Body(Box::new(body.into())), Mono::from_micros(2));
         }
         let used: Vec<(_, _, Vec<_>)> =
             stats.used_apis().map(|api| (api.name, api.count(), api.errors().collect())).collect();

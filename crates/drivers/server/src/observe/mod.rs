@@ -1,4 +1,4 @@
-//! Converts the node's events into metric counters and log lines.
+//! Converts the node's events into metric counters, log lines and the event history.
 
 mod log_levels;
 pub(crate) mod targets;
@@ -14,6 +14,7 @@ use ottla_engine::{Event, EventKind, Observer};
 use ottla_protocol::records::TransactionResult;
 use tracing::Span;
 
+use crate::events::EventLog;
 use crate::histogram::Histogram;
 pub use log_levels::LogLevels;
 use targets::Component;
@@ -60,16 +61,16 @@ pub struct Counters {
 #[derive(Debug)]
 pub struct EventObserver {
     counters: Arc<Counters>,
+    history: Arc<EventLog>,
     /// Identifies the node in log lines when several nodes share a process.
     span: Span,
     levels: Option<LogLevels>,
 }
 
 impl EventObserver {
-    /// Creates an observer that updates `counters` and logs within the caller's current span.
-    #[must_use]
-    pub fn new(counters: Arc<Counters>) -> Self {
-        Self { counters, span: Span::current(), levels: LogLevels::current() }
+    /// Creates an observer that updates `counters` and `history`, and logs within the caller's current span.
+    pub(crate) fn new(counters: Arc<Counters>, history: Arc<EventLog>) -> Self {
+        Self { counters, history, span: Span::current(), levels: LogLevels::current() }
     }
 }
 
@@ -80,6 +81,7 @@ impl Observer for EventObserver {
 
     fn event(&mut self, event: &Event) {
         self.counters.count(event);
+        self.history.observe(event);
         let _node = self.span.enter();
         log_event(event);
     }

@@ -55,7 +55,11 @@ impl Component {
     #[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
     pub(super) const fn of(kind: &EventKind) -> Self {
         match kind {
-            EventKind::Metadata(MetadataEventKind::LeaderChanged { .. })
+            EventKind::Metadata(
+                MetadataEventKind::LeaderChanged { .. }
+                | MetadataEventKind::IsrChanged { .. }
+                | MetadataEventKind::ReplicasChanged { .. },
+            )
             | EventKind::PartitionOnline { .. }
             | EventKind::PartitionOffline { .. }
             | EventKind::ReplicaWithdrawn { .. }

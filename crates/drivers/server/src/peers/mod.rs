@@ -18,6 +18,7 @@
 
 mod backoff;
 mod channel;
+mod client_ids;
 mod connection;
 mod connectors;
 mod endpoints;
@@ -41,6 +42,7 @@ use tracing::{Instrument as _, Span};
 use channel::Channel;
 use queue::PendingCall;
 
+pub(crate) use client_ids::{EVENTS_CLIENT_ID, is_node_client_id};
 pub use connection::{Connection, PeerError};
 pub use connectors::Connectors;
 pub use endpoints::Endpoints;

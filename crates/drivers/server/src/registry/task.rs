@@ -70,6 +70,7 @@ impl Task {
             self.driver.with_image(|image| {
                 if self.metadata.0 != Some(image.end_offset) {
                     self.metadata = (Some(image.end_offset), Metadata::of(image, &self.config));
+                    self.registry.budget.fit_within(image.smallest_broker_memory());
                 }
             });
             for effect in self.service.poll(clock.now(), &self.metadata.1) {

@@ -189,8 +189,17 @@ impl Security {
 
     /// Like [`Self::authorize`], for an action that only filters a response. A denial is not audited.
     pub(crate) fn allows(&self, action: &Action<'_>) -> bool {
-        let Some(authorizer) = &self.shared.config.authorizer else { return true };
-        self.shared.metadata().is_some_and(|metadata| authorizer.decide(metadata.acls(), action).is_allowed())
+        self.current_acls()(action)
+    }
+
+    /// Returns [`Self::allows`] for the ACLs of this moment. Calling it does not take the core lock.
+    pub(crate) fn current_acls(&self) -> impl Fn(&Action<'_>) -> bool {
+        let authorizer = self.shared.config.authorizer.as_ref();
+        let metadata = authorizer.and_then(|_| self.shared.metadata());
+        move |action| {
+            let Some(authorizer) = authorizer else { return true };
+            metadata.as_ref().is_some_and(|metadata| authorizer.decide(metadata.acls(), action).is_allowed())
+        }
     }
 
     pub(crate) fn audit(&self) -> &Audit {

@@ -13,7 +13,7 @@ use crate::api::User;
 
 /// The recent rebalances of a group.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct Timeline {
+pub(super) struct RebalanceHistory {
     /// Why the coordinator's report is missing. The entries are then inferred from successive measurements.
     inferred_because: Option<String>,
     /// Newest first.
@@ -36,7 +36,7 @@ struct TimelineEntry {
     member_count: Option<usize>,
 }
 
-impl Timeline {
+impl RebalanceHistory {
     /// The caller has checked that `user` may describe the group.
     pub(super) async fn read(user: &User, lag: &GroupLag, history: &GroupHistory) -> Self {
         match report(user, lag).await {

@@ -1,6 +1,7 @@
 //! TLS, SASL, ACLs and quotas in a real process. During each attack, a healthy client must still be served.
 
 mod acls;
+mod activity;
 mod admin;
 mod cluster;
 mod console;

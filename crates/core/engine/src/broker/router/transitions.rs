@@ -141,7 +141,7 @@ impl Broker {
                 self.fetches.wake_all(&self.shared.replicas, cx);
                 // Close the connections instead of waiting: these requests need a controller, which may be unavailable.
                 for waiting in self.auto_create.take_waiting().chain(self.coordinators.take_awaiting_producer_id()) {
-                    cx.complete(waiting, Response::Close("the node is stopping".into()));
+                    cx.complete(waiting, Response::close("the node is stopping"));
                 }
             }
         }

@@ -96,7 +96,7 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
             ((StallKind::Follower, None, Some(follower)), detail, true)
         }
     };
-    (key, Stall { kind: key.0, detail: detail.into(), is_current })
+    (key, Stall { kind: key.0, follower: key.2, detail: detail.into(), is_current })
 }
 
 fn list(items: impl IntoIterator<Item: Display>) -> String {

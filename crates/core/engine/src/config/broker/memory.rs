@@ -27,6 +27,26 @@ pub(super) const KEYS: &[Row] = &[
         "Memory limit for in-flight requests and unsent responses across all connections. At the limit, connections \
          wait for memory before they read more requests. If unset, at most 1/8 of ottla.memory.max.bytes.",
     ),
+    key(
+        "ottla.client.tracking.max.bytes",
+        Long,
+        Some("16777216"),
+        AtLeast(0),
+        ReadOnly,
+        Supported,
+        "Memory for what `ottla client list` shows. At the limit, the broker forgets clients that have left. 0 turns \
+         the tracking off. If unset, at most 1/128 of ottla.memory.max.bytes.",
+    ),
+    key(
+        "ottla.event.history.max.bytes",
+        Long,
+        Some("8388608"),
+        AtLeast(0),
+        ReadOnly,
+        Supported,
+        "Memory for what `ottla cluster events` shows. Its file takes up to twice as much. 0 turns the history off. \
+         If unset, at most 1/128 of ottla.memory.max.bytes.",
+    ),
     state_budget(
         "ottla.producer.memory.max.bytes",
         ClusterWide,

@@ -29,9 +29,10 @@ use super::Controller;
 use super::requests::Batches;
 use crate::config::{BalancerConfig, BalancerMode};
 use crate::interface::effect::{Deferred, Effect, Effects};
+use crate::interface::event::ControllerOperation;
 use crate::interface::input::{Input, PlannedMoves, Verdict};
 use crate::interface::peer::CallId;
-use crate::metadata::{Image, MetadataCause, MetadataEventKind, OTTLA_BROKER, ResourceType};
+use crate::metadata::{Image, MetadataCause, MetadataEventKind, ResourceType};
 use crate::primitives::time::{Mono, Now};
 use crate::quorum::raft::Raft;
 
@@ -209,7 +210,7 @@ impl Controller {
             }
         }
         if self.append_emitted(Batches::One, committed, now, raft, effects) == Ok(true) {
-            self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
+            self.wait_for_commit(base_offset, Err(MetadataCause::Operation(ControllerOperation::SelfHealing)), raft);
         } else {
             self.balancer.events.retain(|it| !matches!(it, MetadataEventKind::AutomaticMove { .. }));
         }
@@ -262,7 +263,7 @@ impl Controller {
     /// Returns the reason for a pause if a registered broker is not Ottla. It would not throttle the moves, and during
     /// a migration the operator decides where the replicas go.
     fn kafka_pause(&self) -> Option<String> {
-        let (id, _) = self.image.brokers.iter().find(|(_, broker)| !broker.features.contains_key(OTTLA_BROKER))?;
+        let (id, _) = self.image.brokers.iter().find(|(_, broker)| !broker.runs_ottla())?;
         Some(alloc::format!("broker {id} runs Apache Kafka, or has not started since a restore or an upgrade"))
     }
 

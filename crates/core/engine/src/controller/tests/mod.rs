@@ -11,6 +11,7 @@ pub(crate) mod elections;
 mod features;
 mod heartbeats;
 mod listener;
+mod memory;
 mod reassignments;
 mod recovery;
 mod registration;

@@ -61,6 +61,8 @@ impl EventKind {
                 MetadataEventKind::BrokerRegistered { .. } => "broker.started",
                 MetadataEventKind::BrokerUnfenced { .. } => "broker.unfenced",
                 MetadataEventKind::BrokerFenced { .. } => "broker.fenced",
+                MetadataEventKind::BrokerUnregistered { .. } => "broker.unregistered",
+                MetadataEventKind::FeatureChanged { .. } => "feature.changed",
                 MetadataEventKind::TopicCreated { .. } => "topic.created",
                 MetadataEventKind::TopicNotCreated { .. } => "topic.failed",
                 MetadataEventKind::TopicDeleted { .. } => "topic.deleted",
@@ -89,6 +91,10 @@ impl EventKind {
                 MetadataEventKind::CredentialSet { .. } => "credential.set",
                 MetadataEventKind::CredentialDeleted { .. } => "credential.deleted",
                 MetadataEventKind::QuotaChanged { .. } => "quota.changed",
+                MetadataEventKind::IsrChanged { has_joined: false, .. } => "isr.shrunk",
+                MetadataEventKind::IsrChanged { has_joined: true, .. } => "isr.expanded",
+                MetadataEventKind::ReplicasChanged { is_running: true, .. } => "reassignment.started",
+                MetadataEventKind::ReplicasChanged { is_running: false, .. } => "reassignment.finished",
                 MetadataEventKind::LeaderChanged { to: Some(_), .. } => "leader.elected",
                 MetadataEventKind::LeaderChanged { to: None, .. } => "part.offline",
             },
@@ -200,6 +206,7 @@ impl EventKind {
                 | MetadataEventKind::ControllerFound { .. }
                 | MetadataEventKind::VoterRecovered { .. }
                 | MetadataEventKind::MetadataRepaired { .. }
+                | MetadataEventKind::BrokerUnregistered { .. }
                 | MetadataEventKind::BrokerFenced { .. }
                 | MetadataEventKind::BrokerUnfenced { .. },
             )
@@ -353,10 +360,16 @@ impl EventKind {
                 visit("type", Text(stall.kind.name()));
                 visit("reason", Text(&stall.detail));
                 visit("action", Text(stall.kind.action(*has_failover)));
+                if let Some(follower) = stall.follower {
+                    visit("follower", Integer(follower.get().into()));
+                }
             }
             Self::StallEnded { stall, .. } => {
                 visit("type", Text(stall.kind.name()));
                 visit("was", Text(&stall.detail));
+                if let Some(follower) = stall.follower {
+                    visit("follower", Integer(follower.get().into()));
+                }
             }
             Self::ProducerAcked { base_offset, latency_us, is_duplicate, .. } => {
                 visit("base_offset", Integer(base_offset.get()));
@@ -461,6 +474,7 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         MetadataEventKind::RecordCommitted { .. } | MetadataEventKind::SnapshotWritten { .. } => "ctrl".to_string(),
         MetadataEventKind::BrokerRegistered { node, .. }
         | MetadataEventKind::BrokerUnfenced { node }
+        | MetadataEventKind::BrokerUnregistered { node }
         | MetadataEventKind::BrokerFenced { node } => format!("broker:{node}"),
         MetadataEventKind::TopicCreated { topic, .. }
         | MetadataEventKind::TopicNotCreated { topic, .. }
@@ -471,7 +485,7 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         MetadataEventKind::AclCreated(_) | MetadataEventKind::AclDeleted(_) => "cluster".to_string(),
         MetadataEventKind::AclsNotEnforced { node } => format!("broker:{node}"),
         MetadataEventKind::CredentialSet { .. } | MetadataEventKind::CredentialDeleted { .. } => "cluster".to_string(),
-        MetadataEventKind::QuotaChanged { .. } => "cluster".to_string(),
+        MetadataEventKind::QuotaChanged { .. } | MetadataEventKind::FeatureChanged { .. } => "cluster".to_string(),
         MetadataEventKind::ListenersMissing { node, .. } => format!("broker:{node}"),
         MetadataEventKind::ControllerUnreachable { node, .. }
         | MetadataEventKind::ControllerMissing { node, .. }
@@ -488,6 +502,8 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         | MetadataEventKind::UncleanRecovery { topic, partition, .. }
         | MetadataEventKind::RecoveryDisputed { topic, partition, .. }
         | MetadataEventKind::RecoveryWaiting { topic, partition, .. }
+        | MetadataEventKind::IsrChanged { topic, partition, .. }
+        | MetadataEventKind::ReplicasChanged { topic, partition, .. }
         | MetadataEventKind::LeaderChanged { topic, partition, .. } => format!("part:{topic}/{partition}"),
     }
 }
@@ -505,7 +521,13 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
         }
         MetadataEventKind::SnapshotWritten { end_offset } => visit("end_offset", Integer(end_offset.get())),
         MetadataEventKind::BrokerRegistered { epoch, .. } => visit("epoch", Integer(epoch.get())),
-        MetadataEventKind::BrokerUnfenced { .. } | MetadataEventKind::BrokerFenced { .. } => {}
+        MetadataEventKind::BrokerUnfenced { .. }
+        | MetadataEventKind::BrokerFenced { .. }
+        | MetadataEventKind::BrokerUnregistered { .. } => {}
+        MetadataEventKind::FeatureChanged { name, level } => {
+            visit("key", Text(name));
+            visit("new", Integer((*level).into()));
+        }
         MetadataEventKind::TopicCreated { topic, topic_id, partitions, replication_factor } => {
             visit("topic", Text(topic));
             visit("topic_id", Text(&topic_id.to_string()));
@@ -532,7 +554,6 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
             visit("effective", Text(holds));
         }
         MetadataEventKind::AutomaticMove { from, to, reason, .. } => {
-            let list = |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(",");
             visit("from", Text(&list(from)));
             visit("to", Text(&list(to)));
             visit("reason", Text(reason));
@@ -602,12 +623,24 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
                 visit(name, value.map(|value| value.to_string()).as_deref().map_or(Null, Text));
             }
         }
+        MetadataEventKind::IsrChanged { broker, isr, .. } => {
+            visit("broker", Integer(broker.get().into()));
+            visit("isr", Text(&list(isr)));
+        }
+        MetadataEventKind::ReplicasChanged { from, to, .. } => {
+            visit("from", Text(&list(from)));
+            visit("to", Text(&list(to)));
+        }
         MetadataEventKind::LeaderChanged { from, to, epoch, .. } => {
             visit("from", from.map_or(Null, |node| Integer(node.get().into())));
             visit("to", to.map_or(Null, |node| Integer(node.get().into())));
             visit("epoch", Integer(epoch.get().into()));
         }
     }
+}
+
+fn list(nodes: &[NodeId]) -> String {
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(",")
 }
 
 /// Converts a value, saturating at `i64::MAX`. Real values are far below that.

@@ -10,6 +10,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 
 use super::Caller;
+use super::operation::ControllerOperation;
 
 /// The cause of a metadata event.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +23,8 @@ pub enum MetadataCause {
     SessionExpired(NodeId),
     /// The given node's process has died.
     ProcessDied(NodeId),
+    /// An operation of the active controller that no client has requested.
+    Operation(ControllerOperation),
     /// The local node's own lifecycle: startup, election or registration.
     Node,
 }
@@ -73,6 +76,18 @@ pub enum MetadataEventKind {
     BrokerFenced {
         /// The broker.
         node: NodeId,
+    },
+    /// A broker was unregistered (`broker.unregistered`).
+    BrokerUnregistered {
+        /// The broker.
+        node: NodeId,
+    },
+    /// A feature's level was finalized (`feature.changed`).
+    FeatureChanged {
+        /// The feature, such as `metadata.version`.
+        name: String,
+        /// The new level.
+        level: i16,
     },
     /// A topic was created (`topic.created`).
     TopicCreated {
@@ -287,6 +302,32 @@ pub enum MetadataEventKind {
         old: Option<f64>,
         /// The new value, or `None` if the quota was removed.
         new: Option<f64>,
+    },
+    /// A broker left or joined a partition's ISR (`isr.shrunk`, `isr.expanded`).
+    IsrChanged {
+        /// The topic's name.
+        topic: Arc<str>,
+        /// The partition.
+        partition: PartitionId,
+        /// The broker.
+        broker: NodeId,
+        /// Whether it joined.
+        has_joined: bool,
+        /// The new ISR.
+        isr: Vec<NodeId>,
+    },
+    /// A reassignment began, changed or ended (`reassignment.started`, `reassignment.finished`).
+    ReplicasChanged {
+        /// The topic's name.
+        topic: Arc<str>,
+        /// The partition.
+        partition: PartitionId,
+        /// The replicas before.
+        from: Vec<NodeId>,
+        /// The replicas now, including those that are being added or removed.
+        to: Vec<NodeId>,
+        /// Whether replicas are still being added or removed.
+        is_running: bool,
     },
     /// A partition has a new leader or became leaderless (`leader.elected`, `part.offline`).
     LeaderChanged {

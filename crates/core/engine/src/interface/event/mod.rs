@@ -14,6 +14,7 @@ mod loggers;
 pub(crate) mod metadata;
 pub mod modern_group;
 mod moves;
+mod operation;
 mod remote;
 mod share;
 mod stall;
@@ -40,6 +41,7 @@ pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
 pub use level::Level;
 pub use loggers::{LogLevel, Logger, Loggers};
 pub use moves::MoveChange;
+pub use operation::ControllerOperation;
 pub use remote::RemoteChange;
 pub use share::ShareChange;
 pub use stall::{Stall, StallKind};
@@ -86,6 +88,8 @@ pub enum Cause {
     SessionExpired(NodeId),
     /// The given node's process died: its connections closed, and new connections are refused.
     ProcessDied(NodeId),
+    /// An operation of the active controller that no client has requested.
+    Operation(ControllerOperation),
     /// The node's own lifecycle: startup, election or shutdown.
     Node,
 }
@@ -102,6 +106,7 @@ impl fmt::Display for Cause {
             Self::Follower(node) => write!(f, "fetch from follower {node}"),
             Self::SessionExpired(node) => write!(f, "session of broker {node} expired"),
             Self::ProcessDied(node) => write!(f, "process of node {node} died"),
+            Self::Operation(operation) => operation.fmt(f),
             Self::Node => f.write_str("node"),
         }
     }
@@ -235,6 +240,7 @@ impl<'a> Events<'a> {
             MetadataCause::Record(offset) => (Cause::Record(offset), None),
             MetadataCause::SessionExpired(node) => (Cause::SessionExpired(node), None),
             MetadataCause::ProcessDied(node) => (Cause::ProcessDied(node), None),
+            MetadataCause::Operation(operation) => (Cause::Operation(operation), None),
             MetadataCause::Node => (Cause::Node, None),
         };
         self.report_with(cause, caller, || EventKind::Metadata(event.kind));

@@ -2,6 +2,8 @@
 
 use alloc::sync::Arc;
 
+use ottla_protocol::ids::NodeId;
+
 /// What makes no progress, or too little.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StallKind {
@@ -54,6 +56,8 @@ impl StallKind {
 pub struct Stall {
     /// The kind of part.
     pub kind: StallKind,
+    /// The other broker, if the kind is [`StallKind::Follower`].
+    pub follower: Option<NodeId>,
     /// Names the log directory or the brokers, and the symptom.
     pub detail: Arc<str>,
     /// False if the symptom has gone, and the node only waits to see whether it returns.

@@ -27,6 +27,16 @@ impl Endpoint {
     }
 }
 
+/// The feature by which a registration shows that its broker runs Ottla. It is never finalized, and its range includes
+/// level 0, so Apache Kafka's controllers accept it. Its highest level is the broker's [memory](memory_level).
+pub(crate) const OTTLA_BROKER: &str = "ottla.broker";
+const MEMORY_UNIT_BYTES: u64 = 16 << 20;
+
+/// Encodes `ottla.memory.max.bytes` as a level of [`OTTLA_BROKER`], rounded down.
+pub(crate) fn memory_level(bytes: u64) -> i16 {
+    i16::try_from(bytes / MEMORY_UNIT_BYTES).unwrap_or(i16::MAX)
+}
+
 /// A registered broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Broker {
@@ -55,6 +65,18 @@ impl Broker {
     #[must_use]
     pub const fn is_active(&self) -> bool {
         !self.is_fenced && !self.is_in_controlled_shutdown
+    }
+
+    /// Returns whether the broker is Ottla, and not Apache Kafka.
+    #[must_use]
+    pub fn runs_ottla(&self) -> bool {
+        self.features.contains_key(OTTLA_BROKER)
+    }
+
+    /// Returns the broker's memory limit in bytes, or `None` if it has registered none, like Apache Kafka.
+    pub(crate) fn memory_bytes(&self) -> Option<u64> {
+        let &(_, level) = self.features.get(OTTLA_BROKER)?;
+        (level > 0).then(|| u64::from(level.unsigned_abs()) * MEMORY_UNIT_BYTES)
     }
 
     /// Returns the endpoint for inter-broker connections. `listener` is the local `inter.broker.listener.name`.

@@ -24,6 +24,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::RegisterControllerRecord;
 
 pub use broker::{Broker, Endpoint};
+pub(crate) use broker::{OTTLA_BROKER, memory_level};
 pub use configs::{ConfigResource, Configs, ResourceType};
 pub use partition::Partition;
 pub(crate) use partition::{NO_LEADER, node_ids_to_wire};
@@ -80,6 +81,13 @@ impl Image {
     #[must_use]
     pub fn feature_level(&self, name: &str) -> i16 {
         self.features.get(name).copied().unwrap_or(0)
+    }
+
+    /// Returns the lowest memory limit that a broker has registered, in bytes. Fenced brokers count, because they have
+    /// to hold the same state when they return.
+    #[must_use]
+    pub fn smallest_broker_memory(&self) -> Option<u64> {
+        self.brokers.values().filter_map(Broker::memory_bytes).min()
     }
 
     /// Returns whether the broker is registered and unfenced.

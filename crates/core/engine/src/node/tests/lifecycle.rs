@@ -117,7 +117,8 @@ fn config_change_reaches_the_log() {
 fn unsupported_api_closes_the_connection_with_a_reason() {
     let mut m = TestNode::new();
     let id = m.send(3, CreateDelegationTokenRequest::default());
-    let Some(Response::Close(reason)) = m.take_response(id) else { panic!() };
+    let Some(Response::Close(disconnect)) = m.take_response(id) else { panic!() };
+    let reason = disconnect.reason;
     assert!(reason.contains("CreateDelegationToken"), "{reason}");
 }
 

@@ -184,7 +184,7 @@ impl Clients {
                     assert_eq!((response[0].error_code, response[0].base_offset), (0, log[at].0), "{id:?}");
                 }
                 Some(Response::Silent) => assert_eq!(sent.acks, 0),
-                Some(Response::Close(reason)) => panic!("{reason}"),
+                Some(Response::Close(disconnect)) => panic!("{disconnect:?}"),
                 None => assert!(self.disconnected.contains(id), "{id:?} gets a response"),
             }
         }

@@ -71,7 +71,8 @@ fn acks_0_sends_no_response_and_closes_the_connection_on_error() {
     assert!(matches!(m.take_response(id), Some(Response::Silent)));
     assert_eq!(m.log("orders", 0).end(), Offset::new(1));
     let id = m.send(9, produce(0, "nowhere", vec![(0, batch(&["a"], None))]));
-    let Some(Response::Close(reason)) = m.take_response(id) else { panic!() };
+    let Some(Response::Close(disconnect)) = m.take_response(id) else { panic!() };
+    let reason = disconnect.reason;
     assert!(reason.contains("UNKNOWN_TOPIC_OR_PARTITION"), "{reason}");
 }
 

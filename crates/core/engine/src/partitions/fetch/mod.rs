@@ -317,7 +317,8 @@ impl Fetches {
     fn finish(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
         let mut fetch = self.pending.remove(&id).expect("a request is finished only once");
         fetch.trim();
-        if fetch.requester.follower.is_none() && !fetch.requester.is_local() {
+        // The lag monitor reads a whole batch for each timestamp, which would show as bursts of consumer traffic.
+        if fetch.requester.follower.is_none() && !fetch.requester.is_local() && !fetch.reader.is_lag_monitor() {
             fetch.report(id, cx);
         }
         for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {

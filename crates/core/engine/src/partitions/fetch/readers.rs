@@ -27,10 +27,16 @@ pub(super) struct Readers {
     by_log: OrdMap<LogId, Vec<(Reader, Mono)>>,
 }
 
+impl Reader {
+    pub(super) fn is_lag_monitor(&self) -> bool {
+        self.client_id.as_deref() == Some(LAG_CLIENT_ID)
+    }
+}
+
 impl Readers {
     pub(super) fn record(&mut self, log: LogId, reader: &Reader, now: Mono) {
         // Ignore lag monitors: in a large cluster, their fetches would evict the real consumers.
-        if reader.client_id.as_deref() == Some(LAG_CLIENT_ID) {
+        if reader.is_lag_monitor() {
             return;
         }
         let known = self.by_log.entry(log).or_default();

@@ -88,8 +88,8 @@ struct PendingProduce {
     /// For each validation job in the request's `CheckRecords` effect, the index of its partition in `slots`.
     jobs: Vec<usize>,
     open_slots: usize,
-    /// The first error. With `acks=0`, it is logged as the reason for closing the connection.
-    first_error: Option<ErrorCode>,
+    /// Whether any partition has an error. With `acks=0`, the connection is then closed.
+    has_failed: bool,
     response: ProduceResponse,
     stage: Stage,
 }

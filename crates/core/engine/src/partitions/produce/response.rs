@@ -1,7 +1,6 @@
 //! Builds a Produce response, one partition at a time.
 
 use alloc::boxed::Box;
-use alloc::format;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
@@ -59,7 +58,7 @@ impl PendingProduce {
                 push_unique(&mut self.response.node_endpoints, endpoint);
             }
         }
-        self.first_error.get_or_insert(code);
+        self.has_failed = true;
         if let Some(log) = log {
             let topic = cx.image.topics.by_id(log.topic_id).map(|topic| topic.name.clone());
             cx.events.report(Cause::Request(self.id), || EventKind::ProducerFailed {
@@ -121,12 +120,9 @@ impl PendingProduce {
 
     /// Completes the request. With `acks=0` there is no response, so an error closes the connection.
     pub(super) fn finish(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let response = match (self.acks, self.first_error) {
-            (Acks::None, None) => Response::Silent,
-            (Acks::None, Some(code)) => Response::Close(format!(
-                "a produce request with acks=0 failed with {}; closing the connection to notify the producer",
-                code.name()
-            )),
+        let response = match (self.acks, self.has_failed) {
+            (Acks::None, false) => Response::Silent,
+            (Acks::None, true) => Response::failed_without_acks(core::mem::take(&mut self.response).into()),
             (Acks::Leader | Acks::All, _) => {
                 Response::Body(Box::new(ResponseBody::Produce(core::mem::take(&mut self.response))))
             }

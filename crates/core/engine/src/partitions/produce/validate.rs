@@ -50,7 +50,7 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         slots: Vec::with_capacity(partition_count),
         jobs: Vec::with_capacity(partition_count),
         open_slots: 0,
-        first_error: None,
+        has_failed: false,
         response: ProduceResponse { responses: Vec::with_capacity(body.topic_data.len()), ..Default::default() },
         stage: Stage::Checking,
     };

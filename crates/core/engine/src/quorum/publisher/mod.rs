@@ -4,6 +4,7 @@
 //! [`MetadataEvent`]s.
 
 mod bootstrap;
+mod partition_events;
 mod releases;
 mod security_events;
 pub(crate) mod snapshot_changes;
@@ -20,12 +21,13 @@ use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, T
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord};
 
+use self::partition_events::partition_events;
 pub use self::releases::check as check_metadata_version;
 use self::security_events::security_event;
 use self::snapshot_changes::changes_between;
 pub use self::takeover::check_takeover;
 use crate::config::{NodeConfig, broker, unprefixed};
-use crate::metadata::image::{ConfigResource, Image, METADATA_VERSION, ResourceType, Topic, type_name};
+use crate::metadata::image::{ConfigResource, Image, METADATA_VERSION, Partition, ResourceType, Topic, type_name};
 use crate::metadata::{Change, HostedPartition, MetadataCause, MetadataEvent, MetadataEventKind, PartitionChanges};
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::Fatal;
@@ -35,9 +37,7 @@ use crate::quorum::raft::batches::{Batch, Content, Control, Entry};
 #[derive(Default)]
 struct PriorState {
     topic: Option<Arc<Topic>>,
-    leader: Option<NodeId>,
-    isr: Vec<NodeId>,
-    is_hosted: bool,
+    partition: Option<Partition>,
     value: Option<String>,
     /// The audit event of a security record. It needs the prior image to look up a deleted ACL or a quota's old value.
     event: Option<MetadataEventKind>,
@@ -301,12 +301,7 @@ impl Publisher {
             MetadataRecord::PartitionChangeRecord(r) => {
                 let topic = self.image.topics.by_id(r.topic_id);
                 let partition = topic.and_then(|topic| topic.partition(PartitionId::new(r.partition_id)));
-                PriorState {
-                    leader: partition.and_then(|partition| partition.leader),
-                    isr: partition.map(|partition| partition.isr.to_vec()).unwrap_or_default(),
-                    is_hosted: partition.is_some_and(|partition| partition.replicas.contains(&self.node)),
-                    ..PriorState::default()
-                }
+                PriorState { partition: partition.cloned(), ..PriorState::default() }
             }
             MetadataRecord::ConfigRecord(r) => {
                 let resource = resource_of(r);
@@ -337,6 +332,7 @@ impl Publisher {
             }
             MetadataRecord::UnregisterBrokerRecord(r) => {
                 let node = NodeId::new(r.broker_id);
+                self.report(cause, MetadataEventKind::BrokerUnregistered { node });
                 if self.image.kraft_version == 0 && self.image.controllers.contains_key(&node) {
                     self.report(cause, MetadataEventKind::VoterUnregistered { node });
                 }
@@ -345,6 +341,9 @@ impl Publisher {
             MetadataRecord::BrokerRegistrationChangeRecord(r) => {
                 self.on_registration_changed(r, cause);
                 delta.changed.push(Change::BrokerChanged(NodeId::new(r.broker_id)));
+            }
+            MetadataRecord::FeatureLevelRecord(r) => {
+                self.report(cause, MetadataEventKind::FeatureChanged { name: r.name.clone(), level: r.feature_level });
             }
             MetadataRecord::TopicRecord(r) => {
                 delta.created.insert(r.topic_id);
@@ -389,18 +388,13 @@ impl Publisher {
         cause: &MetadataCause,
         delta: &mut BatchDelta,
     ) {
-        let from = before.leader;
-        let was_hosted = before.is_hosted;
+        let before = before.partition.as_ref().expect("the image has accepted the record");
+        let was_hosted = before.replicas.contains(&self.node);
         let topic = self.image.topics.by_id(r.topic_id).cloned().expect("the image has accepted the record");
         let id = PartitionId::new(r.partition_id);
         let partition = topic.partition(id).expect("the image has accepted the record");
-        self.partition_changes.count(self.node, from, &before.isr, partition);
-        if partition.leader != from {
-            let to = partition.leader;
-            let epoch = partition.leader_epoch;
-            let topic = topic.name.clone();
-            self.report(cause, MetadataEventKind::LeaderChanged { topic, partition: id, from, to, epoch });
-        }
+        self.partition_changes.count(self.node, before.leader, &before.isr, partition);
+        partition_events(&topic.name, id, before, partition, |kind| self.report(cause, kind));
         delta.changed.extend(match HostedPartition::of(&topic, id, self.node) {
             Some(hosted) => Some(Change::PartitionChanged(hosted)),
             None => was_hosted.then_some(Change::ReplicaRemoved(LogId { topic_id: topic.id, partition: id })),

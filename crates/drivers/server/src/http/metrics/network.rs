@@ -78,6 +78,17 @@ pub(super) const METRICS: &[Metric] = &[
         "Connections that are not being read because the request memory limit is reached",
         |s, out| out.value(s.net.waiting_for_memory),
     ),
+    gauge("ottla_clients", "Tracked pairs of a user and a client.id that have an open connection", |s, out| {
+        out.value(s.net.clients.connected)
+    }),
+    gauge("ottla_client_tracking_bytes", "Estimated memory under ottla.client.tracking.max.bytes", |s, out| {
+        out.value(s.net.clients.used_bytes)
+    }),
+    counter(
+        "ottla_event_history_dropped_total",
+        "Events that came too fast, or were too large, for the history",
+        |s, out| out.value(s.net.dropped_events),
+    ),
 ];
 
 fn durations(scrape: &Scrape, out: &mut Page) {

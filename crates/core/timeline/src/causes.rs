@@ -1,0 +1,235 @@
+//! Links events to their causes.
+//!
+//! The Kafka protocol carries no causality between nodes. A cause is *known* if the node has named it in the record's
+//! [`Trigger`], or if nothing else can lead to the event. If only the subject and the time fit, it is a *guess*.
+//!
+//! No sequence of rules leads back to an event, so every chain of causes ends.
+
+use std::collections::BTreeMap;
+
+use crate::id::Id;
+use crate::index::{Index, SKEW_MS};
+use crate::record::{Level, Record, RecordKey, Trigger};
+
+/// The longest time that one operation of the controller takes, including an election.
+const OPERATION_MS: i64 = 60_000;
+/// The nodes that a stall affects detect it within this time of each other.
+const STALL_MS: i64 = 15_000;
+/// A broker that has returned gets its leaderships back at the next periodic check, by default within five minutes.
+const RETURN_MS: i64 = 360_000;
+
+/// The index of a cause.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cause {
+    pub(crate) at: usize,
+    pub(crate) is_guess: bool,
+}
+
+fn known(at: Option<usize>) -> Option<Cause> {
+    at.map(|at| Cause { at, is_guess: false })
+}
+
+fn guessed(at: Option<usize>) -> Option<Cause> {
+    at.map(|at| Cause { at, is_guess: true })
+}
+
+/// Inserts the events that triggers imply, but that no node may have recorded: a dead process reports nothing.
+pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
+    let mut all = Vec::with_capacity(records.len());
+    let mut seen_ms = BTreeMap::<(Id, &str), i64>::new();
+    for record in records {
+        let time_ms = record.key.time_ms;
+        if record.kind == "broker.unfenced" {
+            seen_ms.retain(|(on, _), _| *on != record.on);
+        } else if record.kind == "broker.stopping" {
+            seen_ms.insert((record.on.clone(), "broker.stopping"), time_ms);
+        }
+        if let Some((on, kind, level)) = implied_event(&record) {
+            let is_recent = |at_ms: &i64| time_ms.saturating_sub(*at_ms) <= OPERATION_MS;
+            // A process that is shutting down is expected to end.
+            let is_expected = seen_ms.get(&(on.clone(), "broker.stopping")).is_some_and(is_recent);
+            if !seen_ms.insert((on.clone(), kind), time_ms).as_ref().is_some_and(is_recent) {
+                // Nodes count up from 0, so this key is unique too.
+                let key = RecordKey { seq: u64::MAX - record.key.seq, ..record.key };
+                all.push(Record {
+                    level: if is_expected { Level::Notice } else { level },
+                    ..Record::new(key, kind, on)
+                });
+            }
+        }
+        all.push(record);
+    }
+    all
+}
+
+fn implied_event(record: &Record) -> Option<(Id, &'static str, Level)> {
+    let (node, kind, level) = match *record.trigger.as_ref()? {
+        Trigger::ProcessDied(node) => (node, "connection.closed", Level::Alarm),
+        Trigger::SessionExpired(node) => (node, "heartbeat.missed", Level::Alarm),
+        Trigger::Shutdown(node) => (node, "broker.stopping", Level::Notice),
+        Trigger::LeaderRebalance if record.node("from").is_some() => {
+            return Some((Id::Broker(record.node("to")?), "leader.preferred", Level::Notice));
+        }
+        Trigger::LeaderRebalance
+        | Trigger::Request(_)
+        | Trigger::Registration(_)
+        | Trigger::Heartbeat(_)
+        | Trigger::AlterPartition(_)
+        | Trigger::AssignReplicasToDirs(_)
+        | Trigger::SelfHealing => return None,
+    };
+    // The controller's timers share one operation, so it can also contain elections that have other causes.
+    let is_unrelated = record.kind == "leader.elected" && record.node("from") != Some(node);
+    if is_unrelated { None } else { Some((Id::Broker(node), kind, level)) }
+}
+
+impl Index<'_> {
+    pub(crate) fn cause_of(&self, at: usize) -> Option<Cause> {
+        let record = &self.records[at];
+        let own = Id::Broker(record.key.node);
+        let is_local = |it: &Record| it.key.node == record.key.node;
+        match &*record.kind {
+            "broker.fenced" | "ctrl.elected" => self.node_change_cause(at),
+            "leader.elected" | "part.offline" | "isr.shrunk" | "isr.expanded" => self.partition_change_cause(at),
+            "broker.unfenced" => known(self.last_if(at, &record.on, "broker.started", &["broker.unfenced"])),
+            "leader.preferred" => {
+                let returned = self.last(at, &record.on, &["broker.unfenced", "stall.ended"], |_| true);
+                guessed(returned.filter(|it| self.distance_ms(at, *it) <= RETURN_MS))
+            }
+            "reassignment.started" | "reassignment.finished" if record.trigger == Some(Trigger::SelfHealing) => {
+                known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, is_local))
+            }
+            "reassignment.finished" if record.requester().is_none() => known(self.running_reassignment(at)),
+            "isr.insufficient" => known(self.closest(at, &record.on, "isr.shrunk", SKEW_MS, |_| true)),
+            "stall.began" => guessed(self.own_stall(at, record.node("follower")?)),
+            "replica.withdrawn" => guessed(self.replica_failure(at, record.key.node)),
+            "log.repaired" | "log.unrepairable" => known(self.last(at, &record.on, &["log.damaged"], |_| true)),
+            "log.truncated" | "log.cut" | "loss.detected" => {
+                guessed(self.closest(at, &own, "broker.started", OPERATION_MS, |_| true).or_else(|| {
+                    let partition = Id::Partition(record.on.part()?.clone());
+                    self.closest(at, &partition, "leader.elected", OPERATION_MS, |_| true)
+                }))
+            }
+            "member.left" | "member.expired" => {
+                let is_same_member = |it: &Record| it.text("member") == record.text("member");
+                let stalled = self.closest(at, &record.on, "consumer.stalled", i64::MAX, is_same_member)?;
+                // A member of the consumer protocol keeps its id, so it may have left several times.
+                let left = self.closest(stalled, &record.on, &record.kind, i64::MAX, is_same_member);
+                (left == Some(at)).then(|| Cause { at: stalled, is_guess: self.records[stalled].is_guess() })
+            }
+            "rebalance.started" => {
+                let kind = match record.text("reason")? {
+                    "member_joined" => "member.joined",
+                    "member_left" => "member.left",
+                    "session_expired" | "sync_missed" | "rebalance_missed" => "member.expired",
+                    _ => return None,
+                };
+                // The coordinator reports both in one step.
+                known(self.closest(at, &record.on, kind, 0, is_local))
+            }
+            "rebalance.finished" => known(self.last_if(at, &record.on, "rebalance.started", &["rebalance.finished"])),
+            _ => None,
+        }
+    }
+
+    fn node_change_cause(&self, at: usize) -> Option<Cause> {
+        let record = &self.records[at];
+        if record.kind != "ctrl.elected" || record.trigger.is_some() {
+            return known(self.implied(at));
+        }
+        let previous = self.records[..at].iter().rfind(|it| it.kind == "ctrl.elected")?.key.node;
+        let kinds = ["broker.stopping", "connection.closed", "heartbeat.missed"];
+        let outages = kinds.iter().filter_map(|it| self.closest(at, &Id::Broker(previous), it, STALL_MS, |_| true));
+        guessed(outages.min_by_key(|it| self.distance_ms(at, *it)).or_else(|| self.own_stall(at, previous)))
+    }
+
+    fn partition_change_cause(&self, at: usize) -> Option<Cause> {
+        let record = &self.records[at];
+        let in_operation =
+            |node, kind| self.closest(at, &Id::Broker(node), kind, SKEW_MS, |it: &Record| it.trigger == record.trigger);
+        if record.kind == "leader.elected" && record.node("from").is_none() {
+            let is_same_leader = |it: &Record| it.node("leader") == record.node("to");
+            if let Some(recovery) = self.closest(at, &record.on, "recovery.elected", SKEW_MS, is_same_leader) {
+                return known(Some(recovery));
+            }
+        }
+        match *record.trigger.as_ref()? {
+            Trigger::ProcessDied(node) | Trigger::SessionExpired(node) => {
+                let root = self.implied(at)?;
+                known(in_operation(node, "broker.fenced").or(Some(root)))
+            }
+            Trigger::Shutdown(_) | Trigger::LeaderRebalance => known(self.implied(at)),
+            Trigger::Registration(node) => known(in_operation(node, "broker.started")),
+            Trigger::Heartbeat(node) if record.node("to") == Some(node) || record.kind == "isr.expanded" => {
+                known(in_operation(node, "broker.unfenced"))
+            }
+            Trigger::Heartbeat(node) => known(in_operation(node, "broker.fenced")),
+            Trigger::AlterPartition(leader) => self.leader_request_cause(at, leader),
+            Trigger::AssignReplicasToDirs(node) => {
+                let kind = if record.node("to") == Some(node) { "replica.restored" } else { "replica.withdrawn" };
+                let reported = self.closest(at, &record.on, kind, STALL_MS, |it| it.key.node == node);
+                known(reported).or_else(|| guessed(self.replica_failure(at, node)))
+            }
+            Trigger::SelfHealing => known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, |_| true)),
+            Trigger::Request(_) => None,
+        }
+    }
+
+    /// Returns why a leader has asked the controller for a change. The request has no reason.
+    fn leader_request_cause(&self, at: usize, leader: i32) -> Option<Cause> {
+        let record = &self.records[at];
+        let broker = record.node("broker").unwrap_or(leader);
+        if record.kind == "isr.expanded" {
+            let is_added = |it: &usize| !self.records[*it].lists("from", broker);
+            let left = self.last(at, &record.on, &["isr.shrunk"], |it| it.node("broker") == Some(broker));
+            let returned = self.last(at, &Id::Broker(broker), &["broker.unfenced", "stall.ended"], |_| true);
+            let returned = returned.filter(|it| left.map_or(self.distance_ms(at, *it) <= RETURN_MS, |left| left < *it));
+            return known(self.running_reassignment(at).filter(is_added)).or(guessed(returned));
+        }
+        let finished = self.closest(at, &record.on, "reassignment.finished", 0, |it| !it.lists("to", broker));
+        if finished.is_some() || broker == leader {
+            return known(finished);
+        }
+        let reported = self.stall(at, leader, |it| it.node("follower") == Some(broker));
+        guessed(reported.or_else(|| self.replica_failure(at, broker)))
+    }
+
+    /// Returns an event of `node` that can keep its replica of the event's partition from working.
+    fn replica_failure(&self, at: usize, node: i32) -> Option<usize> {
+        let replica = Id::Replica(self.records[at].on.part()?.clone(), node);
+        let damage = self.last_if(at, &replica, "log.damaged", &["log.repaired"]);
+        let full_disk = self.last_if(at, &Id::Broker(node), "logdir.full", &["logdir.writable", "broker.started"]);
+        damage.max(full_disk).max(self.own_stall(at, node))
+    }
+
+    fn own_stall(&self, at: usize, node: i32) -> Option<usize> {
+        self.stall(at, node, |it| it.node("follower").is_none())
+    }
+
+    /// Returns a stall that `node` has at the time of the event, or reports soon afterwards.
+    fn stall(&self, at: usize, node: i32, is_match: impl Fn(&Record) -> bool) -> Option<usize> {
+        let on = Id::Broker(node);
+        let began = self.last(at, &on, &["stall.began"], &is_match);
+        let ended = self.last(at, &on, &["stall.ended"], &is_match);
+        let restarted = self.last(at, &on, &["broker.started"], |_| true);
+        if began > ended.max(restarted) {
+            return began;
+        }
+        self.closest(at, &on, "stall.began", STALL_MS, |it| it.key > self.records[at].key && is_match(it))
+    }
+
+    fn running_reassignment(&self, at: usize) -> Option<usize> {
+        self.last_if(at, &self.records[at].on, "reassignment.started", &["reassignment.finished"])
+    }
+
+    fn implied(&self, at: usize) -> Option<usize> {
+        let (on, kind, _) = implied_event(&self.records[at])?;
+        self.last(at, &on, &[kind], |_| true)
+    }
+
+    /// Returns the last event of `kind` before the one at `at`, unless an event of `ended_by` has followed it.
+    pub(crate) fn last_if(&self, at: usize, on: &Id, kind: &str, ended_by: &[&str]) -> Option<usize> {
+        let last = self.last(at, on, &[kind], |_| true);
+        if last > self.last(at, on, ended_by, |_| true) { last } else { None }
+    }
+}

@@ -1,0 +1,243 @@
+//! Folds related events into incidents.
+//!
+//! An event belongs to the incident of its cause. It also joins the event whose condition it ends or continues, such
+//! as a broker's outage, and the similar events shortly before it. Neither of those is shown as a cause.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::causes::Cause;
+use crate::id::Id;
+use crate::index::Index;
+use crate::record::{Category, Level, Record, Requester, Trigger};
+use crate::sentences::{count, sentence, summary};
+
+/// Similar events are folded if no longer pause lies between them.
+const PAUSE_MS: i64 = 60_000;
+/// The same for a group. It exceeds the default `max.poll.interval.ms`, so that a loop of rebalances is one incident.
+const GROUP_PAUSE_MS: i64 = 360_000;
+/// The steps of a broker's outage.
+const OUTAGE: [&str; 7] = [
+    "connection.closed",
+    "heartbeat.missed",
+    "broker.stopping",
+    "handover.failed",
+    "broker.fenced",
+    "broker.registration.pending",
+    "broker.started",
+];
+const OUTAGE_ENDS: [&str; 2] = ["broker.unfenced", "broker.unregistered"];
+
+/// Events that belong together. Times are in milliseconds since the Unix epoch.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Incident {
+    /// The id of the first event.
+    pub id: String,
+    /// The time of the first event.
+    pub started_at_ms: i64,
+    /// The time of the last event so far.
+    pub ended_at_ms: i64,
+    /// Whether a broker that it has fenced was still fenced at the end of the requested range.
+    pub is_ongoing: bool,
+    /// The highest level of the events.
+    pub level: Level,
+    /// The category of the main event.
+    pub category: Category,
+    /// The headline, without a final period.
+    pub text: String,
+    /// Counts the other events: `12 leader elections, 30 ISR changes`. May be empty.
+    pub summary: String,
+    /// The events, oldest first.
+    pub events: Vec<TimelineEvent>,
+}
+
+/// One event of an incident.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct TimelineEvent {
+    /// Unique in the cluster.
+    pub id: String,
+    /// Milliseconds since the Unix epoch, on the node's clock.
+    pub time_ms: i64,
+    /// The node that reported the event.
+    pub node: i32,
+    /// The event's name, such as `leader.elected`.
+    pub kind: String,
+    /// The event's subject.
+    pub on: Id,
+    /// The event's severity.
+    pub level: Level,
+    /// A short sentence without a final period. To use it after "because", lowercase a leading "The".
+    pub text: String,
+    /// The event's fields.
+    pub d: BTreeMap<String, Value>,
+    /// The client whose request has made the change.
+    pub by: Option<Requester>,
+    /// Absent if no earlier event is known to have caused this one.
+    pub cause: Option<EventCause>,
+}
+
+/// The cause of an event.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct EventCause {
+    /// The id of another event of the same incident.
+    pub id: String,
+    /// Whether the cause is only inferred from the subjects and times of the events.
+    pub is_guess: bool,
+}
+
+/// What makes events without a cause similar.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Similarity<'a> {
+    Request(i32, &'a Requester),
+    Subject(&'a Id),
+    Follower(Option<i32>),
+    SelfHealing,
+    Kind(&'a str, Option<i32>),
+}
+
+/// Returns the incidents that have a wanted event, in no particular order.
+pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Vec<Incident> {
+    let causes: Vec<_> = (0..index.records.len()).map(|at| index.cause_of(at)).collect();
+    let mut sets = DisjointSets((0..causes.len()).collect());
+    let mut last_similar = BTreeMap::new();
+    for (at, record) in index.records.iter().enumerate() {
+        let related = [causes[at].map(|it| it.at), predecessor(index, at)];
+        for other in related.into_iter().flatten() {
+            sets.join(at, other);
+        }
+        let is_group = record.category() == Category::Group;
+        if (is_group || related == [None; 2])
+            && let Some(similarity) = similarity(record)
+            && let Some(previous) = last_similar.insert(similarity, at)
+            && index.distance_ms(at, previous) <= if is_group { GROUP_PAUSE_MS } else { PAUSE_MS }
+        {
+            sets.join(at, previous);
+        }
+    }
+    let mut members = BTreeMap::<usize, Vec<usize>>::new();
+    for at in 0..causes.len() {
+        members.entry(sets.root(at)).or_default().push(at);
+    }
+    let wanted = members.values().filter(|members| members.iter().any(|at| is_wanted(&index.records[*at])));
+    wanted.map(|members| incident(index, &causes, members)).collect()
+}
+
+/// Returns the event whose condition the one at `at` continues or ends.
+fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
+    let record = &index.records[at];
+    let kind = &*record.kind;
+    if OUTAGE.contains(&kind) || kind == "broker.unfenced" {
+        return OUTAGE.iter().filter_map(|step| index.last_if(at, &record.on, step, &OUTAGE_ENDS)).max();
+    }
+    let (beginning, same_fields): (_, &[&str]) = match kind {
+        "isr.expanded" if index.cause_of(at).is_none() => ("isr.shrunk", &["broker"]),
+        "stall.ended" => ("stall.began", &["type", "follower"]),
+        "memory.available" => ("memory.full", &["budget"]),
+        "logdir.writable" => ("logdir.full", &[]),
+        "replica.restored" => ("replica.withdrawn", &[]),
+        "replica.move.completed" | "replica.move.cancelled" | "replica.move.failed" => ("replica.move.started", &[]),
+        "ctrl.found" => ("ctrl.missing", &[]),
+        "voter.recovered" => ("voter.recovering", &[]),
+        "meta.repaired" => ("meta.damaged", &[]),
+        _ => return None,
+    };
+    index.last(at, &record.on, &[beginning], |it| same_fields.iter().all(|name| it.d.get(*name) == record.d.get(*name)))
+}
+
+fn similarity(record: &Record) -> Option<Similarity<'_>> {
+    let kind = &*record.kind;
+    if let Some(requester) = record.requester() {
+        return Some(Similarity::Request(record.key.node, requester));
+    }
+    Some(match kind {
+        _ if OUTAGE.contains(&kind) || kind == "ctrl.elected" => return None,
+        _ if matches!(record.on, Id::Group(_) | Id::Transaction(_)) => Similarity::Subject(&record.on),
+        _ if kind == "balancer.moving" || record.trigger == Some(Trigger::SelfHealing) => Similarity::SelfHealing,
+        "isr.shrunk" | "isr.expanded" => Similarity::Follower(record.node("broker")),
+        "ctrl.missing" => Similarity::Kind(kind, None),
+        _ => Similarity::Kind(kind, Some(record.key.node)),
+    })
+}
+
+fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> Incident {
+    let records = index.records;
+    let id = |at: usize| format!("{}-{}-{}", records[at].key.time_ms, records[at].key.node, records[at].key.seq);
+    let mut events = Vec::with_capacity(members.len());
+    for &at in members {
+        let record = &records[at];
+        events.push(TimelineEvent {
+            id: id(at),
+            time_ms: record.key.time_ms,
+            node: record.key.node,
+            kind: record.kind.clone(),
+            on: record.on.clone(),
+            level: record.level,
+            text: sentence(record),
+            d: record.d.clone(),
+            by: record.requester().cloned(),
+            cause: causes[at].map(|cause| EventCause { id: id(cause.at), is_guess: cause.is_guess }),
+        });
+    }
+    let rank = |at: &usize| {
+        let record = &records[*at];
+        // A topic is reported after the configs that it is created with.
+        let is_topic = record.kind.starts_with("topic.");
+        (causes[*at].is_none(), record.category() == Category::Node, is_topic, Reverse(*at))
+    };
+    let main = members.iter().copied().max_by_key(rank).expect("an incident has an event");
+    let all: Vec<&Record> = members.iter().map(|at| &records[*at]).collect();
+    let (text, summary) = match rebalance_headline(&all) {
+        Some(text) => (text, summary(all.iter().copied())),
+        None => (sentence(&records[main]), summary(members.iter().filter(|at| **at != main).map(|at| &records[*at]))),
+    };
+    Incident {
+        id: id(members[0]),
+        started_at_ms: events[0].time_ms,
+        ended_at_ms: events[events.len() - 1].time_ms,
+        is_ongoing: members.iter().any(|at| is_unresolved(index, *at)),
+        level: events.iter().map(|it| it.level).max().unwrap_or(Level::Notice),
+        category: records[main].category(),
+        text,
+        summary,
+        events,
+    }
+}
+
+fn is_unresolved(index: &Index<'_>, at: usize) -> bool {
+    let record = &index.records[at];
+    record.kind == "broker.fenced" && index.last(index.records.len(), &record.on, &OUTAGE_ENDS, |_| true) < Some(at)
+}
+
+fn rebalance_headline(records: &[&Record]) -> Option<String> {
+    let rebalances = records.iter().filter(|it| it.kind == "rebalance.started");
+    let group = crate::sentences::name(&rebalances.clone().next()?.on);
+    let mut text = format!("The group {group} started {}", count(rebalances.count(), "rebalance"));
+    if let Some(stalled) = records.iter().filter(|it| it.kind == "consumer.stalled").min_by_key(|it| it.is_guess()) {
+        let doubt = if stalled.is_guess() { "probably " } else { "" };
+        text = format!("{text}, and a member {doubt}exceeded max.poll.interval.ms");
+    }
+    Some(text)
+}
+
+/// The parent of each index. A root is its own parent.
+struct DisjointSets(Vec<usize>);
+
+impl DisjointSets {
+    fn root(&mut self, mut at: usize) -> usize {
+        while self.0[at] != at {
+            self.0[at] = self.0[self.0[at]];
+            at = self.0[at];
+        }
+        at
+    }
+
+    fn join(&mut self, one: usize, other: usize) {
+        let one = self.root(one);
+        let other = self.root(other);
+        self.0[one.max(other)] = one.min(other);
+    }
+}

@@ -1,0 +1,25 @@
+//! What has happened in a cluster, and why (ADR 0035).
+//!
+//! Each node keeps the notable events of its engine as [`Record`]s in a bounded [`History`]. A reader collects the
+//! records of all brokers, and [`Timeline::build`] links them to their causes and folds them into incidents.
+//!
+//! The explorer uses the same ids, levels and names of events.
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+mod causes;
+mod history;
+mod id;
+mod incident;
+mod index;
+mod record;
+mod sentences;
+#[cfg(test)]
+mod tests;
+mod timeline;
+
+pub use history::{History, Query};
+pub use id::{Id, Name, Part};
+pub use incident::{EventCause, Incident, TimelineEvent};
+pub use record::{Category, Level, Record, RecordKey, Requester, Trigger};
+pub use timeline::{Gap, Timeline};

@@ -1,0 +1,202 @@
+//! What brokers report about their clients. Times are in milliseconds since the Unix epoch, and rates cover the last
+//! five to ten seconds.
+
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// An address, a library or a group counts as in use until this long before a client's last request. Even an idle
+/// client refreshes its metadata in that time.
+pub(crate) const IDENTITY_WINDOW_MS: i64 = 600_000;
+/// A producer's setting counts as in use until this long before its last write, so that a fix soon shows.
+pub(crate) const SETTINGS_WINDOW_MS: i64 = 60_000;
+/// The maximum number of clients in one broker's report.
+const MAX_REPORTED_CLIENTS: usize = 2_000;
+
+/// Selects clients.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Query {
+    /// Only the clients that write to or read from this topic, or have tried to.
+    pub topic: Option<String>,
+    /// Only the clients with this `client.id`.
+    pub client_id: Option<String>,
+}
+
+/// The clients of one broker.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Report {
+    /// The clients, without findings.
+    pub clients: Vec<Client>,
+    /// The number of further clients that match the query.
+    pub omitted: usize,
+    /// The broker knows nothing about writes and reads before this time.
+    pub tracked_since_ms: i64,
+    /// Whether the broker has recently lacked the memory to track a connected client.
+    pub is_full: bool,
+    /// Whether the user may see only its own clients.
+    pub is_own_only: bool,
+}
+
+/// All connections with the same user and `client.id`. Times are in milliseconds since the Unix epoch.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Client {
+    /// The principal, such as `User:alice`.
+    pub user: String,
+    /// Untrusted text, shortened if it is long. Empty if the client sends none.
+    pub client_id: String,
+    /// The number of open connections, which is 0 if the client has left.
+    pub connections: u32,
+    /// The brokers that it has recently used.
+    pub brokers: BTreeSet<i32>,
+    /// IP addresses.
+    pub addresses: BTreeSet<String>,
+    /// Names and versions, as the client reports them (KIP-511): `librdkafka 2.3.0`.
+    pub libraries: BTreeSet<String>,
+    /// The time of the first request.
+    pub first_seen_ms: i64,
+    /// The time of the last request.
+    pub last_seen_ms: i64,
+    /// Requests of all kinds.
+    pub requests_per_second: f64,
+    /// The number of requests that a quota has delayed.
+    pub throttled_requests: u64,
+    /// The sum of those delays.
+    pub throttle_time_ms: u64,
+    /// The time of the last such request.
+    pub last_throttled_ms: Option<i64>,
+    /// The groups that it is a member of, or commits offsets for.
+    pub groups: BTreeSet<String>,
+    /// The topics that have accepted its records, by name.
+    pub produces: Vec<ProducedTopic>,
+    /// The topics that it has fetched, by name.
+    pub consumes: Vec<ConsumedTopic>,
+    /// The most recent kinds of errors, newest first.
+    pub errors: Vec<ClientError>,
+    /// Its problems and risky settings, most urgent first.
+    pub findings: Vec<ClientFinding>,
+    /// Whether it has more addresses, libraries, groups or topics than are listed.
+    pub is_truncated: bool,
+}
+
+/// A client's accepted writes to one topic. Sizes are those of the batches as they were sent.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ProducedTopic {
+    /// The topic's name.
+    pub topic: String,
+    /// The recent rate of records.
+    pub records_per_second: f64,
+    /// The recent rate of bytes.
+    pub bytes_per_second: f64,
+    /// The total number of records.
+    pub records: u64,
+    /// Their total size.
+    pub bytes: u64,
+    /// The number of their batches.
+    pub batches: u64,
+    /// The time of the last write.
+    pub last_used_ms: i64,
+    /// The recent values of `acks`: `0`, `1` or `all`.
+    pub acks: BTreeSet<String>,
+    /// The codecs of the recent batches.
+    pub compression: BTreeSet<String>,
+    /// Whether all recent batches had a producer id.
+    pub is_idempotent: bool,
+    /// Whether any recent batch was part of a transaction.
+    pub is_transactional: bool,
+}
+
+/// A client's reads from one topic.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ConsumedTopic {
+    /// The topic's name.
+    pub topic: String,
+    /// The recent rate of bytes.
+    pub bytes_per_second: f64,
+    /// The total size of the fetched batches.
+    pub bytes: u64,
+    /// The time of the last response about the topic. A fetch session gets none while the topic is idle (KIP-227).
+    pub last_used_ms: i64,
+    /// Whether the last fetch had `isolation.level=read_committed`. Absent for a share consumer, whose group decides.
+    pub is_read_committed: Option<bool>,
+}
+
+/// An error that a client has received at least once.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ClientError {
+    /// Kafka's name for the error, such as `MESSAGE_TOO_LARGE`.
+    pub error: String,
+    /// The API, such as `Produce`.
+    pub api: String,
+    /// The topic, for an error of a write, a read or a lookup.
+    pub topic: Option<String>,
+    /// The number of occurrences.
+    pub count: u64,
+    /// The time of the last one.
+    pub last_seen_ms: i64,
+}
+
+/// A problem of a client, or a risky setting.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ClientFinding {
+    /// A stable name, such as `acks_1`.
+    pub kind: String,
+    /// A few words.
+    pub title: String,
+    /// The consequence and the remedy.
+    pub text: String,
+    /// The figure of the guide that shows it, relative to the console's URL.
+    pub guide: Option<String>,
+}
+
+impl Query {
+    /// Returns whether the query selects `client`.
+    #[must_use]
+    pub fn matches(&self, client: &Client) -> bool {
+        self.client_id.as_ref().is_none_or(|id| *id == client.client_id)
+            && self.topic.as_ref().is_none_or(|topic| client.uses(topic))
+    }
+}
+
+impl Report {
+    /// Keeps the most relevant clients. A client that does not use the query's topic on this broker may do so on
+    /// another one, so it is kept too if there is room.
+    pub fn limit(&mut self, query: &Query) {
+        self.clients.retain(|it| query.client_id.as_ref().is_none_or(|id| *id == it.client_id));
+        self.clients.sort_by(Client::busiest_first);
+        self.clients.sort_by_cached_key(|it| !query.matches(it));
+        self.omitted = self.clients.iter().skip(MAX_REPORTED_CLIENTS).filter(|it| query.matches(it)).count();
+        self.clients.truncate(MAX_REPORTED_CLIENTS);
+    }
+}
+
+impl Client {
+    /// Returns the rate of its writes to all topics.
+    #[must_use]
+    pub fn produced_bytes_per_second(&self) -> f64 {
+        self.produces.iter().map(|it| it.bytes_per_second).sum()
+    }
+
+    /// Returns the rate of its reads from all topics.
+    #[must_use]
+    pub fn consumed_bytes_per_second(&self) -> f64 {
+        self.consumes.iter().map(|it| it.bytes_per_second).sum()
+    }
+
+    fn uses(&self, topic: &str) -> bool {
+        self.produces.iter().any(|it| it.topic == topic)
+            || self.consumes.iter().any(|it| it.topic == topic)
+            || self.errors.iter().any(|it| it.topic.as_deref() == Some(topic))
+    }
+
+    /// Orders by load. Clients that have left come last, so that a flood of them cannot hide a quiet application.
+    pub(crate) fn busiest_first(&self, other: &Self) -> Ordering {
+        let load = |it: &Self| {
+            let bytes_per_second = it.produced_bytes_per_second() + it.consumed_bytes_per_second();
+            let has_topics = !it.produces.is_empty() || !it.consumes.is_empty();
+            (it.connections > 0, bytes_per_second, has_topics, it.requests_per_second, it.last_seen_ms)
+        };
+        load(other).partial_cmp(&load(self)).unwrap_or(Ordering::Equal)
+    }
+}

@@ -1,0 +1,136 @@
+//! Shows the requests of clients to the [`Tracker`], outside the core lock (ADR 0035).
+
+use std::sync::{Arc, Weak};
+
+use ottla_engine::Mono;
+use ottla_engine::effect::Response;
+use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_usage::{Outcome, Rejection, Report, RequestSummary, Sender, TopicKey, Tracker, TrackerStats, Viewer};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tracing::{Instrument as _, Span};
+
+use crate::driver::{Clock, Driver};
+use crate::line_limit::LineLimit;
+
+/// The clients of this node.
+#[derive(Debug)]
+pub(super) struct Clients {
+    tracker: Mutex<Tracker>,
+    rejection_lines: Mutex<LineLimit>,
+    clock: Clock,
+    /// Weak, because the driver holds the requests in flight.
+    driver: Weak<Driver>,
+    runtime: Handle,
+    span: Span,
+}
+
+/// A request that is counted when its response is ready.
+#[derive(Debug)]
+pub(super) struct TrackedRequest {
+    clients: Arc<Clients>,
+    origin: Arc<Origin>,
+    summary: RequestSummary,
+}
+
+impl Clients {
+    /// Returns `None` if `max_bytes` is 0.
+    pub(super) fn new(max_bytes: u64, clock: Clock, driver: &Arc<Driver>) -> Option<Arc<Self>> {
+        if max_bytes == 0 {
+            return None;
+        }
+        Some(Arc::new(Self {
+            tracker: Mutex::new(Tracker::new(max_bytes.try_into().unwrap_or(usize::MAX))),
+            rejection_lines: Mutex::new(LineLimit::new(1.0, 20.0)),
+            clock,
+            driver: Arc::downgrade(driver),
+            runtime: Handle::current(),
+            span: Span::current(),
+        }))
+    }
+
+    pub(super) fn open(&self, connection: ConnectionId) {
+        self.tracker.lock().open(connection.0);
+    }
+
+    pub(super) fn close(&self, connection: ConnectionId) {
+        self.tracker.lock().close(connection.0);
+    }
+
+    pub(super) fn stats(&self) -> TrackerStats {
+        self.tracker.lock().stats()
+    }
+
+    pub(super) fn begin(self: &Arc<Self>, request: &Request) -> TrackedRequest {
+        let summary = RequestSummary::new(request.client_id.as_deref(), &request.body);
+        TrackedRequest { clients: Arc::clone(self), origin: Arc::clone(&request.origin), summary }
+    }
+
+    /// Describes the clients of one user, or of all. It holds the tracker for only one client at a time.
+    pub(super) fn report(&self, broker: i32, only_user: Option<&str>, viewer: &dyn Viewer) -> Report {
+        let now = self.clock.now();
+        let epoch_ms = now.wall.get() - millis(now.mono);
+        let mut report = self.tracker.lock().empty_report(millis(now.mono), epoch_ms);
+        report.is_own_only = only_user.is_some();
+        let mut before = u64::MAX;
+        loop {
+            let Some((number, client)) = self.tracker.lock().client_before(before) else { return report };
+            before = number;
+            if only_user.is_none_or(|user| user == client.user()) {
+                report.clients.push(client.describe(broker, viewer, millis(self.clock.mono()), epoch_ms));
+            }
+        }
+    }
+}
+
+impl TrackedRequest {
+    pub(super) fn finish(self, response: &Response, throttle_time_ms: u64, now: Mono) {
+        let outcome = match response {
+            Response::Body(body) => Outcome::Response(body),
+            Response::Silent => Outcome::Silent,
+            Response::Close(disconnect) => disconnect.unsent.as_ref().map_or(Outcome::Closed, Outcome::Response),
+        };
+        let Origin { connection, principal, address, .. } = &*self.origin;
+        let sender = Sender { connection: connection.0, user: principal.as_str(), address: *address };
+        let rejection =
+            self.clients.tracker.lock().record(sender, &self.summary, outcome, throttle_time_ms, millis(now));
+        if let Some(rejection) = rejection {
+            self.log(rejection, now);
+        }
+    }
+
+    #[cold]
+    fn log(self, Rejection { topic, error }: Rejection, now: Mono) {
+        let Self { clients, origin, summary } = self;
+        let line = (summary.client_id(), origin.principal.as_str(), &topic, error.code());
+        let Some(suppressed) = clients.rejection_lines.lock().admit(line, now) else { return };
+        let Some(driver) = clients.driver.upgrade() else { return };
+        // Resolving a topic id takes the core lock, which a thread that delivers responses must not wait for.
+        let log = async move {
+            let topic = topic_name(&driver, &topic);
+            let suppressed = (suppressed > 0).then_some(suppressed);
+            tracing::info!(
+                topic,
+                error = error.name(),
+                client_id = summary.client_id(),
+                principal = origin.principal.as_str(),
+                peer = &*origin.peer,
+                suppressed,
+                "rejected a producer's records"
+            );
+        };
+        clients.runtime.spawn(log.instrument(clients.span.clone()));
+    }
+}
+
+/// Returns `None` for the id of a topic that does not exist.
+pub(super) fn topic_name(driver: &Arc<Driver>, topic: &TopicKey) -> Option<String> {
+    match topic {
+        TopicKey::Name(name) => Some(name.clone()),
+        TopicKey::Id(id) => driver.with_image(|image| Some(image.topics.by_id(*id)?.name.to_string())),
+    }
+}
+
+fn millis(time: Mono) -> i64 {
+    (time.as_micros() / 1000).cast_signed()
+}
