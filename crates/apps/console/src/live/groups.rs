@@ -11,7 +11,7 @@ use ottla_protocol::ids::{NodeId, Offset};
 use super::metadata::ShownTopic;
 use super::snapshot::ClusterSnapshot;
 
-/// The maximum number of groups shown, in id order.
+/// The maximum number of groups shown. The groups of requested topics come first, then the others in id order.
 const MAX_GROUPS: usize = 100;
 /// The maximum number of offsets and members shown across all groups.
 const MAX_GROUP_ROWS: usize = 20_000;
@@ -22,7 +22,11 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
     let mut shown = Vec::new();
     let mut omitted = all.len().saturating_sub(MAX_GROUPS);
     let mut rows_left = MAX_GROUP_ROWS;
-    for lag in all.iter().take(MAX_GROUPS) {
+    let requested: BTreeSet<_> =
+        snapshot.metadata.topics.iter().filter(|it| it.is_requested).map(|it| it.topic.id).collect();
+    let mut candidates: Vec<_> = all.iter().collect();
+    candidates.sort_by_cached_key(|lag| !lag.partitions.iter().any(|it| requested.contains(&it.topic_id)));
+    for lag in candidates.into_iter().take(MAX_GROUPS) {
         let subscribed = lag.group.members.iter().flat_map(|member| &member.subscription);
         let consumed: BTreeSet<_> = lag.partitions.iter().map(|it| &it.partition.topic).chain(subscribed).collect();
         let topics: Vec<_> =

@@ -1,6 +1,7 @@
 //! A size-limited copy of the node's metadata image.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
@@ -23,7 +24,7 @@ pub(super) struct Metadata {
     pub(super) brokers: BTreeMap<NodeId, Broker>,
     /// The quorum epoch of the last metadata record.
     pub(super) epoch: i32,
-    /// The first topics in name order, excluding internal topics.
+    /// In name order, without internal topics. Requested topics are the last to be omitted, after unhealthy ones.
     pub(super) topics: Vec<ShownTopic>,
     pub(super) omitted_topics: usize,
     pub(super) omitted_partitions: usize,
@@ -38,6 +39,7 @@ pub(super) struct ShownTopic {
     pub(super) min_isr: u32,
     /// The topic's config overrides.
     pub(super) config: ConfigMap,
+    pub(super) is_requested: bool,
     shown_partitions: usize,
 }
 
@@ -50,20 +52,36 @@ pub(super) struct Health {
 }
 
 impl Metadata {
-    pub(super) async fn read(node: &NodeView) -> Self {
+    pub(super) async fn read(node: &NodeView, requested: &BTreeSet<&str>) -> Self {
         let mut metadata = node.with_image(|image| Self {
             brokers: image.brokers.clone().into_iter().collect(),
             epoch: image.epoch,
             offsets_topic: image.topics.by_name(OFFSETS_TOPIC).cloned(),
             ..Self::default()
         });
+        let mut candidates = Vec::new();
         let mut next = Some(Arc::from(""));
         while let Some(from) = next {
             let topics;
             (topics, next) = node.with_image(|image| topics_from(&from, image, &node.config));
-            topics.into_iter().for_each(|topic| metadata.add(topic));
+            for mut shown in topics {
+                let mut health = Health::default();
+                for (_, partition) in shown.topic.iter() {
+                    health.count(partition, shown.min_isr);
+                    metadata.health.count(partition, shown.min_isr);
+                }
+                shown.is_requested = requested.contains(&*shown.topic.name);
+                let priority =
+                    [shown.is_requested, health.offline > 0, health.under_min_isr > 0, health.under_replicated > 0];
+                candidates.push((priority, shown));
+            }
             tokio::task::yield_now().await;
         }
+        candidates.sort_by_key(|(priority, _)| Reverse(*priority));
+        for (_, shown) in candidates {
+            metadata.add(shown);
+        }
+        metadata.topics.sort_by(|a, b| a.topic.name.cmp(&b.topic.name));
         metadata
     }
 
@@ -83,7 +101,6 @@ impl Metadata {
 
     fn add(&mut self, mut shown: ShownTopic) {
         let Topic { name, partitions, .. } = &*shown.topic;
-        partitions.iter().for_each(|partition| self.health.count(partition, shown.min_isr));
         if INTERNAL_TOPICS.contains(&&**name) {
             return;
         }
@@ -109,7 +126,7 @@ fn topics_from(from: &str, image: &Image, node: &NodeConfig) -> (Vec<ShownTopic>
     let copy = |topic: &Arc<Topic>| {
         let config = image.configs.get(&ConfigResource::topic(&topic.name)).clone();
         let min_isr = layers.election_config(&config).min_insync_replicas;
-        ShownTopic { topic: Arc::clone(topic), min_isr, config, shown_partitions: 0 }
+        ShownTopic { topic: Arc::clone(topic), min_isr, config, is_requested: false, shown_partitions: 0 }
     };
     let mut rest = image.topics.iter_from(from);
     let topics = rest.by_ref().take(TOPICS_PER_LOCK).map(copy).collect();

@@ -7,20 +7,23 @@
 mod groups;
 mod metadata;
 mod offsets;
+mod requested;
 mod snapshot;
 mod state;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use ottla_explorer::contract::Metric;
 use ottla_server::http::NodeView;
+use serde::Deserialize;
 use tokio::sync::Mutex;
 
+use requested::RequestedTopics;
 use snapshot::ClusterSnapshot;
 use state::live_state;
 
@@ -43,13 +46,25 @@ struct Cache {
     valid_until: Option<Instant>,
     snapshot: ClusterSnapshot,
     metrics: Vec<Metric>,
+    requested: RequestedTopics,
+}
+
+#[derive(Debug, Deserialize)]
+struct StateQuery {
+    /// Comma-separated topics to include first, from the next snapshot on, if the cluster has too many to include all.
+    #[serde(default)]
+    topics: String,
 }
 
 /// Handles `GET api/v1/state`.
-pub(crate) async fn serve(State(live): State<Arc<Live>>) -> Response {
+pub(crate) async fn serve(State(live): State<Arc<Live>>, RawQuery(query): RawQuery) -> Response {
+    let query: StateQuery = match serde_urlencoded::from_str(&query.unwrap_or_default()) {
+        Ok(query) => query,
+        Err(error) => return (StatusCode::BAD_REQUEST, format!("Invalid query: {error}.\n")).into_response(),
+    };
     // Run in a task so that a disconnecting client cannot cancel the snapshot. Otherwise a client could bypass the
     // cache and make the node query the brokers at any rate.
-    match tokio::spawn(async move { live.state_json().await }).await {
+    match tokio::spawn(async move { live.state_json(&query.topics).await }).await {
         Ok(json) => {
             ([(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")], json).into_response()
         }
@@ -62,17 +77,20 @@ impl Live {
         Arc::new(Self { node, started_at: Instant::now(), cache: Mutex::default() })
     }
 
-    async fn state_json(&self) -> Bytes {
+    async fn state_json(&self, topics: &str) -> Bytes {
         let arrived = Instant::now();
         let mut cache = self.cache.lock().await;
+        cache.requested.update(topics, arrived);
         if cache.valid_until.is_none_or(|until| arrived > until) {
-            let snapshot = ClusterSnapshot::collect(&self.node, std::mem::take(&mut cache.snapshot)).await;
+            let previous = std::mem::take(&mut cache.snapshot);
+            let snapshot = ClusterSnapshot::collect(&self.node, &cache.requested.names(), previous).await;
             let response = live_state(&self.node, &snapshot, self.started_at.elapsed(), &cache.metrics);
-            let json = serde_json::to_vec(&response).expect("the contract's maps have string keys").into();
+            cache.json = serde_json::to_vec(&response).expect("the contract's maps have string keys").into();
             // Keep the cache valid at least until now, so that the requests that arrived during a slow snapshot reuse
             // it.
-            let valid_until = Some(Instant::now().max(arrived + MAX_AGE));
-            *cache = Cache { json, valid_until, metrics: response.state.metrics, snapshot };
+            cache.valid_until = Some(Instant::now().max(arrived + MAX_AGE));
+            cache.metrics = response.state.metrics;
+            cache.snapshot = snapshot;
         }
         cache.json.clone()
     }

@@ -47,8 +47,8 @@ struct BrokerStatus {
 
 impl ClusterSnapshot {
     /// Queries the cluster. If a leader does not respond, its offsets from `previous` are kept and marked as stale.
-    pub(super) async fn collect(node: &NodeView, previous: Self) -> Self {
-        let metadata = Arc::new(Metadata::read(node).await);
+    pub(super) async fn collect(node: &NodeView, requested: &BTreeSet<&str>, previous: Self) -> Self {
+        let metadata = Arc::new(Metadata::read(node, requested).await);
         let endpoints =
             metadata.brokers.iter().filter_map(|(&id, broker)| Some((id, node.endpoints.for_broker(id, broker)?)));
         let brokers: JoinSet<_> = endpoints

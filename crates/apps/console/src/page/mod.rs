@@ -33,9 +33,11 @@ fn is_route(path: &str) -> bool {
     let names: Vec<&str> = path.strip_suffix('/').unwrap_or(path).split('/').collect();
     match names[..] {
         ["" | "explore" | "learn"] => true,
-        ["topics" | "groups" | "brokers" | "transactions" | "schemas" | "security" | "connect" | "topology", ..] => {
-            true
-        }
+        [
+            "topics" | "groups" | "clients" | "events" | "brokers" | "transactions" | "schemas" | "security"
+            | "connect" | "topology",
+            ..,
+        ] => true,
         ["explore" | "learn", slug] | ["explore", "run" | "challenges", slug] => {
             slug.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
         }

@@ -108,7 +108,7 @@ fn node_reports_remote_partitions_and_tolerates_a_frozen_broker() {
 }
 
 #[test]
-fn topics_beyond_the_limit_are_counted_as_omitted() {
+fn topics_beyond_the_limit_are_omitted_unless_requested() {
     let node = Node::start(&["--ephemeral"]);
     let topic = |index| CreatableTopic {
         name: format!("t{index:03}"),
@@ -121,4 +121,8 @@ fn topics_beyond_the_limit_are_counted_as_omitted() {
     assert!(matches!(Client::connect(node.kafka).request(5, &request.into()), Ok(ResponseBody::CreateTopics(_))));
     let response = wait_for(&node, &json!({ "omitted": { "topics": 3, "partitions": 6, "groups": 0 } }));
     assert_eq!(response["state"]["topics"].as_array().unwrap().len(), 200);
+
+    let response =
+        wait_for_json(&node, "/api/v1/state?topics=t202,unknown", &json!({ "omitted": { "partitions": 5 } }));
+    assert_eq!(response["state"]["topics"][199]["id"], "t202");
 }
