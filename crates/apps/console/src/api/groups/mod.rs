@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::monitor::GroupMonitor;
-use self::timeline::Timeline;
+use self::timeline::RebalanceHistory;
 use self::view::{GroupMember, GroupPartition, GroupRow, LagFinding};
 use crate::api::{ApiError, Code, List, Result, Routes, User};
 
@@ -50,7 +50,7 @@ struct Group {
     members: Vec<GroupMember>,
     /// Up to an hour of samples, oldest first.
     history: Vec<LagSample>,
-    timeline: Timeline,
+    timeline: RebalanceHistory,
     warnings: Vec<String>,
 }
 
@@ -116,7 +116,7 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         history.samples.clear();
         warnings.push("the lag history is hidden, because it includes topics that you may not describe".to_owned());
     }
-    let timeline = Timeline::read(&user, &lag, &history).await;
+    let timeline = RebalanceHistory::read(&user, &lag, &history).await;
     Ok(Group {
         summary: GroupRow::from(&lag),
         time_ms,
