@@ -238,6 +238,15 @@ impl Responder for WithReport {
 }
 
 pub(crate) fn rebalance_to_json(rebalance: &Rebalance) -> Value {
+    let poll_timeout = rebalance.poll_timeout.as_ref().map(|it| {
+        json!({
+            "member_id": it.member_id,
+            "client_id": it.client_id,
+            "host": it.host.to_string(),
+            "max_poll_interval_ms": it.max_poll_interval_ms,
+            "is_guess": it.is_guess,
+        })
+    });
     json!({
         "began_at_ms": rebalance.began_at.get(),
         "trigger": rebalance.trigger,
@@ -246,5 +255,7 @@ pub(crate) fn rebalance_to_json(rebalance: &Rebalance) -> Value {
         "generation": rebalance.generation,
         "moved_partitions": rebalance.moved,
         "members": rebalance.members,
+        "leave_reason": rebalance.leave_reason,
+        "poll_timeout": poll_timeout,
     })
 }

@@ -1,5 +1,6 @@
 //! A group's recent rebalances, each with its trigger, duration and number of moved partitions.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -8,6 +9,8 @@ use alloc::vec::Vec;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{PartitionId, Timestamp};
 
+use crate::interface::event::classic_group::Trigger;
+use crate::interface::event::{PollTimeout, trigger_name};
 use crate::primitives::time::Now;
 
 /// The number of rebalances retained per group.
@@ -33,14 +36,30 @@ pub struct Rebalance {
     pub moved: usize,
     /// The number of members after the rebalance; 0 while it is in progress.
     pub members: usize,
+    /// The reason that the member gave for leaving (KIP-800), truncated if it is long.
+    pub leave_reason: Option<String>,
+    /// A member that exceeded `max.poll.interval.ms`, and so caused this rebalance or left during it.
+    pub poll_timeout: Option<Box<PollTimeout>>,
+}
+
+impl Rebalance {
+    fn held_bytes(&self) -> usize {
+        let mut bytes = size_of::<Self>();
+        bytes += self.member_id.as_ref().map_or(0, String::len);
+        bytes += self.leave_reason.as_ref().map_or(0, String::len);
+        if let Some(timeout) = &self.poll_timeout {
+            bytes += size_of::<PollTimeout>() + timeout.member_id.len() + timeout.client_id.len();
+        }
+        bytes
+    }
 }
 
 /// The rebalances of one group.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     rebalances: VecDeque<Rebalance>,
-    /// The total length of the stored member ids, in bytes.
-    id_bytes: usize,
+    /// The memory use of `rebalances`. It is cached, because every request for the group reads it.
+    held_bytes: usize,
     began: Option<Now>,
     /// The total number of rebalances since the group was created or loaded.
     pub(crate) count: u64,
@@ -54,12 +73,9 @@ impl History {
         }
         self.began = Some(now);
         self.count += 1;
-        let length = |member_id: &Option<String>| member_id.as_ref().map_or(0, String::len);
         if self.rebalances.len() == MAX_REBALANCES {
-            let evicted = self.rebalances.pop_front();
-            self.id_bytes -= evicted.map_or(0, |rebalance| length(&rebalance.member_id));
+            self.rebalances.pop_front();
         }
-        self.id_bytes += length(&member_id);
         self.rebalances.push_back(Rebalance {
             began_at: now.wall,
             trigger,
@@ -68,7 +84,43 @@ impl History {
             generation: 0,
             moved: 0,
             members: 0,
+            leave_reason: None,
+            poll_timeout: None,
         });
+        self.update_held_bytes();
+    }
+
+    /// Records why a member left, if its departure caused the last rebalance.
+    pub(crate) fn set_leave_reason(&mut self, member_id: &str, reason: String) {
+        if let Some(last) = self.rebalances.back_mut()
+            && last.trigger == trigger_name(Trigger::MemberLeft)
+            && last.member_id.as_deref() == Some(member_id)
+        {
+            last.leave_reason = Some(reason);
+            self.update_held_bytes();
+        }
+    }
+
+    /// Returns the start of the rebalance that the removal of a member caused, or else of the last rebalance.
+    pub(crate) fn removal_of(&self, member_id: &str) -> Option<Timestamp> {
+        match self.rebalances.iter().rfind(|it| it.member_id.as_deref() == Some(member_id)) {
+            Some(it) if it.trigger != trigger_name(Trigger::MemberJoined) => Some(it.began_at),
+            Some(_) | None => self.last_began_at(),
+        }
+    }
+
+    /// Adds a poll timeout to the rebalance that started at `began_at`, if that is still retained. Of several timeouts,
+    /// the one that caused the rebalance is kept, or else the first.
+    pub(crate) fn set_poll_timeout(&mut self, began_at: Timestamp, timeout: &PollTimeout) {
+        let Some(rebalance) = self.rebalances.iter_mut().rfind(|it| it.began_at == began_at) else { return };
+        if rebalance.poll_timeout.is_none() || rebalance.member_id.as_ref() == Some(&timeout.member_id) {
+            rebalance.poll_timeout = Some(Box::new(timeout.clone()));
+            self.update_held_bytes();
+        }
+    }
+
+    fn update_held_bytes(&mut self) {
+        self.held_bytes = self.rebalances.iter().map(Rebalance::held_bytes).sum();
     }
 
     /// Adds to the number of partitions moved by the current rebalance.
@@ -95,7 +147,7 @@ impl History {
 
     /// Returns the history's memory use in bytes.
     pub(crate) fn held_bytes(&self) -> usize {
-        self.rebalances.len() * size_of::<Rebalance>() + self.id_bytes
+        self.held_bytes
     }
 
     pub(crate) fn to_vec(&self) -> Vec<Rebalance> {

@@ -184,6 +184,7 @@ impl EventKind {
             | Self::LogDirFull { .. }
             | Self::StallBegan { .. }
             | Self::ReplicaWithdrawn { .. }
+            | Self::Group { change: GroupChange::Stalled { is_alarm: true, .. }, .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::PatternFailed { .. }), .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::InitializationFailed { .. }), .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::ShutdownRequested { .. }), .. }

@@ -1,7 +1,9 @@
 //! The names and fields of group events, as they appear in logs and in the web explorer's JSON API.
 
+use alloc::string::ToString as _;
+
 use super::classic_group::{Change, LeaveReason, Trigger};
-use super::field::FieldValue::{self, Integer, Text};
+use super::field::FieldValue::{self, Boolean, Integer, Text};
 use super::kind::GroupChange;
 use super::modern_group;
 
@@ -10,6 +12,7 @@ pub(super) const fn name(change: &GroupChange) -> &'static str {
     match change {
         GroupChange::Classic(change) => classic_name(change),
         GroupChange::Modern(change) => modern_name(change),
+        GroupChange::Stalled { .. } => "consumer.stalled",
     }
 }
 
@@ -18,6 +21,13 @@ pub(super) fn fields(change: &GroupChange, visit: &mut dyn FnMut(&'static str, F
     match change {
         GroupChange::Classic(change) => classic_fields(change, visit),
         GroupChange::Modern(change) => modern_fields(change, visit),
+        GroupChange::Stalled { timeout, .. } => {
+            visit("member", Text(&timeout.member_id));
+            visit("client_id", Text(&timeout.client_id));
+            visit("host", Text(&timeout.host.to_string()));
+            visit("max_poll_interval_ms", Integer(timeout.max_poll_interval_ms.into()));
+            visit("guess", Boolean(timeout.is_guess));
+        }
     }
 }
 

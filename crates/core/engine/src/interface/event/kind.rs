@@ -1,5 +1,6 @@
 //! The kinds of events.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use core::fmt;
@@ -11,6 +12,7 @@ use ottla_protocol::log::RemovalReason;
 use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
 use super::moves::MoveChange;
+use super::poll_timeout::PollTimeout;
 use super::remote::RemoteChange;
 use super::stall::Stall;
 use super::transaction::TransactionChange;
@@ -33,13 +35,21 @@ impl fmt::Display for PartitionName {
     }
 }
 
-/// A change in a group, by group protocol.
+/// A change in a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GroupChange {
     /// A classic group, in which the group leader computes the assignment.
     Classic(classic_group::Change),
     /// A consumer, share or streams group, in which the coordinator computes the assignment.
     Modern(modern_group::Change),
+    /// A member of either kind of group exceeded `max.poll.interval.ms` (`consumer.stalled`). The event follows the
+    /// member's `member.left` or `member.expired`; a guess is reported only when the client returns.
+    Stalled {
+        /// The member and its limit.
+        timeout: Box<PollTimeout>,
+        /// Whether the event is within the rate limit for alarms.
+        is_alarm: bool,
+    },
 }
 
 impl GroupChange {

@@ -17,6 +17,7 @@ mod groups;
 mod lifecycle;
 mod many_partitions;
 mod model;
+mod poll_timeouts;
 mod producing;
 mod queries;
 mod share_groups;

@@ -27,6 +27,12 @@ impl ClassicGroup {
         self.members.by_id(holder.map_or(member_id, String::as_str)).map(Member::held_bytes)
     }
 
+    /// Returns a member's rebalance timeout, or `None` if the member does not exist.
+    #[must_use]
+    pub fn rebalance_timeout_ms_of(&self, member_id: &str) -> Option<i32> {
+        self.members.by_id(member_id).map(|member| member.rebalance_timeout_ms)
+    }
+
     /// Allocates the key for a new member.
     pub(super) fn next_key(&mut self) -> MemberKey {
         self.next_key += 1;

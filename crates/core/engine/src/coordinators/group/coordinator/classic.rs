@@ -33,6 +33,10 @@ pub(super) fn join(
         return Err(ErrorCode::UnknownMemberId);
     }
     groups.admit_member(&MemberRequest::Join(body), request, cx).map_err(|error| error.code)?;
+    let is_new = !groups.has_member(&body.group_id, &body.member_id);
+    if is_new {
+        groups.before_join(&body.group_id, request, cx);
+    }
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
     group.note_sender(Some(&body.protocol_type), request, cx);
     let mut new_uuid = || groups.shared.new_member_uuid();
@@ -59,6 +63,9 @@ pub(super) fn join(
         groups.apply_modern_outcome(&id, modern_out, cause, cx);
     }
     groups.apply_outcome(&id, out, cause, cx);
+    if is_new {
+        groups.after_join(&body.member_id, request);
+    }
     Ok(())
 }
 
@@ -87,13 +94,25 @@ pub(super) fn leave(
     body: &LeaveGroupRequest,
     cx: &mut Context<'_>,
 ) -> Result<(), ErrorCode> {
+    // A consumer lists only itself. Before version 3, the request has a member id instead of the list.
+    let (member_id, reason) = match &body.members[..] {
+        [member] => (&member.member_id, member.reason.as_deref().unwrap_or_default()),
+        _ => (&body.member_id, ""),
+    };
+    let departure = groups.before_leave(&body.group_id, member_id, request);
     groups.with_group(
         request,
         &body.group_id,
         cx,
         |group, caller, now, out| group.leave(caller, body, now, out),
         |group, caller, group_cx, out| group.classic_leave(caller, body, group_cx, out),
-    )
+    )?;
+    if let Some(departure) = departure
+        && !groups.has_member(&body.group_id, member_id)
+    {
+        groups.after_leave(departure, reason, request, cx);
+    }
+    Ok(())
 }
 
 impl GroupCoordinator {

@@ -101,6 +101,24 @@ impl Members {
         }
     }
 
+    pub(super) fn contains(&self, member_id: &str) -> bool {
+        self.rebalance_timeout_ms_of(member_id).is_some()
+    }
+
+    /// Returns a member's `max.poll.interval.ms`, which consumers and Kafka Streams send as their rebalance timeout.
+    /// Returns `None` for other members, such as Connect workers and share consumers.
+    pub(super) fn max_poll_interval_ms(&self, member_id: &str) -> Option<i32> {
+        let is_consumer = matches!(self.protocol_type(), "consumer" | "streams");
+        if is_consumer { self.rebalance_timeout_ms_of(member_id) } else { None }
+    }
+
+    fn rebalance_timeout_ms_of(&self, member_id: &str) -> Option<i32> {
+        match self {
+            Self::Classic(group) => group.rebalance_timeout_ms_of(member_id),
+            Self::Modern(group) => group.rebalance_timeout_ms_of(member_id),
+        }
+    }
+
     /// Returns the approximate memory used by the members, in bytes.
     pub(super) fn held_bytes(&self) -> usize {
         match self {

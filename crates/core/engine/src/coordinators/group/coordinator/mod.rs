@@ -17,6 +17,7 @@ mod memory;
 mod modern;
 mod offsets;
 mod outcome;
+mod poll_timeouts;
 mod reads;
 mod registries;
 mod replay;
@@ -47,6 +48,7 @@ use crate::interface::input::{Request, RequestId};
 use crate::primitives::random::Random;
 use crate::replica::{MarkerSlot, Replicas};
 
+use poll_timeouts::PollTimeouts;
 use reads::DeferredRead;
 use shard::GroupShard;
 use share_changes::ShareChanges;
@@ -77,6 +79,7 @@ pub(crate) struct Shared {
     topics_to_create: Option<(Arc<str>, Vec<CreatableTopic>)>,
     share_changes: ShareChanges,
     lag: LagQueries,
+    pub(crate) poll_timeouts: PollTimeouts,
 }
 
 impl Shared {
@@ -100,6 +103,7 @@ impl GroupCoordinator {
             topics_to_create: None,
             share_changes: ShareChanges::default(),
             lag: LagQueries::default(),
+            poll_timeouts: PollTimeouts::default(),
         })
     }
 

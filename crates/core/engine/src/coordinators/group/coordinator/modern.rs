@@ -106,6 +106,12 @@ impl Groups<'_> {
         if let Err(error) = self.admit_member(&sent, request, cx) {
             return cx.respond(request.id, body.error_response(request.version, &error).into());
         }
+        let mut departure = None;
+        match header.member_epoch {
+            ..0 => departure = self.before_leave(header.group_id, header.member_id, request),
+            0 => self.before_join(header.group_id, request, cx),
+            1.. => {}
+        }
         let mut environment = Environment::of(cx);
         let access = Access::of(&request.origin, cx.config, cx.image);
         environment.visible_topics = access.map_or(VisibleTopics::All, VisibleTopics::Describable);
@@ -139,7 +145,15 @@ impl Groups<'_> {
                 }
             }
         });
+        let has_changed = !out.changes.is_empty();
         self.apply_modern_outcome(&id, out, Cause::Request(request.id), cx);
+        if header.member_epoch == 0 {
+            self.after_join(header.member_id, request);
+        } else if let Some(departure) = departure
+            && (has_changed || !self.has_member(&id, header.member_id))
+        {
+            self.after_leave(departure, "", request, cx);
+        }
     }
 
     /// Executes the outcome of a modern group's step: queues its records, and sends its responses once the records are

@@ -9,6 +9,7 @@ use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::OffsetCommitRequest;
 
+use super::member::MemberMetadata as _;
 use super::{Context, DurableState, ModernGroup, Outcome, Protocol, State, VisibleTopics};
 use crate::config::NodeConfig;
 use crate::coordinators::group::GroupType;
@@ -84,6 +85,9 @@ pub(in crate::coordinators::group) trait AnyGroup: Any + Debug + Send {
     /// member is looked up by instance id, regardless of `member_id`.
     fn held_bytes_of(&self, member_id: &str, instance_id: Option<&str>) -> Option<usize>;
 
+    /// Returns a member's rebalance timeout, or `None` if the member does not exist.
+    fn rebalance_timeout_ms_of(&self, member_id: &str) -> Option<i32>;
+
     /// Returns whether any member consumes `topic`. Offsets of such topics do not expire.
     fn is_subscribed(&self, topic: &str) -> bool;
 
@@ -145,6 +149,10 @@ impl<P: Protocol> AnyGroup for ModernGroup<P> {
 
     fn held_bytes_of(&self, member_id: &str, instance_id: Option<&str>) -> Option<usize> {
         self.durable.find_member(member_id, instance_id).map(super::Member::held_bytes)
+    }
+
+    fn rebalance_timeout_ms_of(&self, member_id: &str) -> Option<i32> {
+        self.durable.members.get(member_id).map(|member| member.metadata.rebalance_timeout_ms())
     }
 
     fn is_subscribed(&self, topic: &str) -> bool {
