@@ -180,6 +180,18 @@ impl Schema {
         }
     }
 
+    /// Like [`Self::decode`]. If the JSON names the branch of an Avro union, this also returns the JSON without such
+    /// names. There, a field has the same path in every branch, and keeps it when its union gains branches.
+    ///
+    /// # Errors
+    /// See [`Self::decode`].
+    pub fn decode_for_search(&self, indexes: &[u32], payload: &[u8]) -> Result<(String, Option<String>), PayloadError> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.decode_for_search(payload, &mut Budget::for_payloads(payload.len())),
+            Parsed::Protobuf(_) | Parsed::Json(_) => Ok((self.decode(indexes, payload)?, None)),
+        }
+    }
+
     /// Converts JSON to a payload without a prefix. Accepts everything that [`Self::decode`] returns for a valid
     /// payload.
     ///

@@ -1,8 +1,8 @@
 //! Converts a binary payload to plain JSON.
 //!
 //! Records and maps are objects. `bytes` and fixed values are strings of the code points 0 to 255. Non-finite numbers
-//! are `"NaN"`, `"Infinity"` and `"-Infinity"`. A union's value is wrapped as `{"type": value}` only if it would
-//! otherwise encode as another branch.
+//! are `"NaN"`, `"Infinity"` and `"-Infinity"`. A union's value is wrapped as `{"type": value}` if
+//! [`needs_wrapper`] says so.
 
 use super::number::{float_literal, non_finite};
 use super::read::{Builder, Scalar, read};
@@ -16,7 +16,30 @@ use crate::{Budget, PayloadError, TooComplex};
 const MAX_DECODED_BYTES: u64 = 128 << 20;
 
 pub(super) fn decode(tree: &Tree, payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
-    let builder = JsonBuilder { tree, memory: Budget::new(MAX_DECODED_BYTES) };
+    to_text(tree, payload, Some(&mut false), budget)
+}
+
+/// Returns the result of [`decode`] and, if that has wrappers, the same JSON without them.
+pub(super) fn decode_for_search(
+    tree: &Tree,
+    payload: &[u8],
+    budget: &mut Budget,
+) -> Result<(String, Option<String>), PayloadError> {
+    let mut has_wrappers = false;
+    let json = to_text(tree, payload, Some(&mut has_wrappers), budget)?;
+    if !has_wrappers {
+        return Ok((json, None));
+    }
+    Ok((json, Some(to_text(tree, payload, None, &mut Budget::for_payloads(payload.len()))?)))
+}
+
+fn to_text(
+    tree: &Tree,
+    payload: &[u8],
+    has_wrappers: Option<&mut bool>,
+    budget: &mut Budget,
+) -> Result<String, PayloadError> {
+    let builder = JsonBuilder { tree, memory: Budget::new(MAX_DECODED_BYTES), has_wrappers };
     Ok(read(tree, payload, builder, budget)?.to_string())
 }
 
@@ -24,6 +47,8 @@ struct JsonBuilder<'a> {
     tree: &'a Tree,
     /// The memory budget for the decoded value, in bytes.
     memory: Budget,
+    /// Set once a union's value is wrapped. With `None`, no value is wrapped.
+    has_wrappers: Option<&'a mut bool>,
 }
 
 impl JsonBuilder<'_> {
@@ -74,9 +99,11 @@ impl Builder for JsonBuilder<'_> {
     }
 
     fn branch(&mut self, union: &Union, position: usize, value: Json, budget: &mut Budget) -> Result<Json, TooComplex> {
+        let Some(has_wrappers) = self.has_wrappers.as_deref_mut() else { return Ok(value) };
         if !needs_wrapper(self.tree, union, position, &value, budget)? {
             return Ok(value);
         }
+        *has_wrappers = true;
         let name = self.tree[union.branches[position]].branch_name().to_string();
         let wrapper = self.member(&name, value)?;
         self.object(None, vec![wrapper])

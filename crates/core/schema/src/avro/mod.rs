@@ -104,6 +104,14 @@ impl AvroSchema {
         decode::decode(&self.tree, payload, budget)
     }
 
+    pub(crate) fn decode_for_search(
+        &self,
+        payload: &[u8],
+        budget: &mut Budget,
+    ) -> Result<(String, Option<String>), PayloadError> {
+        decode::decode_for_search(&self.tree, payload, budget)
+    }
+
     pub(crate) fn encode(&self, json: &str, budget: &mut Budget) -> Result<Vec<u8>, PayloadError> {
         encode::encode(&self.tree, json, budget)
     }

@@ -201,15 +201,18 @@ fn number_of_reported_incompatibilities_is_capped() {
 
 #[test]
 fn payloads_round_trip() {
-    let cases: [(&str, &[u8], &str); 9] = [
+    let cases: [(&str, &[u8], &str); 12] = [
         ("'bytes'", &[b'a', 0xff], "'aÿ'"),
         ("'long'", &[0x81, 1], "-65"),
         ("'float'", &[0, 0, 0x80, 0xff], "'-Infinity'"),
-        ("['int','float']", &[2, 0, 0, 0x80, 0x3f], "1.0"),
+        ("['int','float']", &[2, 0, 0, 0x80, 0x3f], "{'float':1.0}"),
         ("['null','string']", &[2, 2, b'a'], "'a'"),
+        ("['int','long']", &[0, 2], "{'int':1}"),
+        ("['int','null','long']", &[2], "null"),
+        ("['null',{'type':'map','values':'int'}]", &[2, 2, 6, b'm', b'a', b'p', 2, 0], "{'map':{'map':1}}"),
         ("['int','long']", &[2, 2], "{'long':1}"),
         ("{'type':'array','items':'boolean'}", &[4, 1, 0, 0], "[true,false]"),
-        ("['int',{'type':'map','values':'int'}]", &[2, 2, 2, b'k', 2, 0], "{'k':1}"),
+        ("['int',{'type':'map','values':'int'}]", &[2, 2, 2, b'k', 2, 0], "{'map':{'k':1}}"),
         ("['int',{'type':'map','values':'int'}]", &[2, 2, 6, b'i', b'n', b't', 2, 0], "{'map':{'int':1}}"),
     ];
     for (schema, payload, text) in cases {

@@ -1,11 +1,11 @@
-//! Chooses the branch of a union for a JSON value. The encoder writes that branch. The decoder uses the same rules to
-//! decide whether a value needs a `{"type": value}` wrapper.
+//! Chooses the branch of a union for a JSON value. The encoder writes that branch. Also decides whether the decoder
+//! puts a value in a `{"type": value}` wrapper.
 //!
 //! The choice depends only on the outermost level of the value. Trying each branch in full would take exponential time.
 
 use super::name::Name;
 use super::number::{float_literal, integer};
-use super::tree::{Kind, Primitive, Record, Tree, Union};
+use super::tree::{Kind, Primitive, Record, Tree, TypeId, Union};
 use crate::json::Json;
 use crate::{Budget, TooComplex};
 
@@ -17,7 +17,10 @@ pub(super) enum Origin {
     Default,
 }
 
-/// Returns whether a value of the branch at `position` would be encoded as another branch unless it is wrapped.
+/// Returns whether a value of the branch at `position` is shown as `{"type": value}`.
+///
+/// If a union has several types besides null, all of them are wrapped, so that the shape depends neither on the value
+/// nor on the order of the branches. An optional value is wrapped only if it would otherwise be encoded differently.
 pub(super) fn needs_wrapper(
     tree: &Tree,
     union: &Union,
@@ -25,6 +28,11 @@ pub(super) fn needs_wrapper(
     value: &Json,
     budget: &mut Budget,
 ) -> Result<bool, TooComplex> {
+    let is_null = |id: &TypeId| matches!(tree[*id].kind, Kind::Primitive(Primitive::Null));
+    let is_choice = union.branches.iter().filter(|id| !is_null(id)).nth(1).is_some();
+    if is_choice {
+        return Ok(!is_null(&union.branches[position]));
+    }
     Ok(unwrap_branch(union, value).is_some()
         || plain_branch(tree, union, value, Origin::Input, budget)? != Some(position))
 }

@@ -55,10 +55,22 @@ fn avro_cases() -> Vec<(String, &'static str, &'static [u8])> {
         (named("string", "date"), "'a'", b"\x02a"),
         (format!("['null',{DECIMAL}]"), "0.35", b"\x02\x02#"),
         (format!("['double',{DECIMAL}]"), "{'bytes':0.35}", b"\x02\x02#"),
+    ]
+}
+
+#[test]
+fn a_plain_value_takes_the_first_union_branch_that_holds_it_exactly() {
+    let cases: [(String, &str, &[u8]); 3] = [
         (format!("['float',{DECIMAL},'long']"), "16777217", b"\x04\x82\x80\x80\x10"),
         ("['float','double']".into(), "0.1234567890123", b"\x02\x84\xe9\x46\x37\xdd\x9a\xbf\x3f"),
         (format!("[{MILLIS},'string','null']"), "'soon'", b"\x02\x08soon"),
-    ]
+    ];
+    for (field, value, payload) in cases {
+        let text = json(&format!("{{'f':{value}}}"));
+        let schema = avro_field(&field);
+        assert_eq!(schema.encode(&[], &text).as_deref(), Ok(payload), "{field}");
+        assert_eq!(schema.decode_for_search(&[], payload).unwrap().1, Some(text), "{field}");
+    }
 }
 
 #[test]
