@@ -36,7 +36,7 @@ pub struct DeniedAction {
 }
 
 /// One rebalance of a group.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct Rebalance {
     /// Milliseconds since the Unix epoch.
     pub began_at_ms: i64,
@@ -50,6 +50,25 @@ pub struct Rebalance {
     pub moved_partitions: usize,
     /// The number of members afterwards.
     pub members: usize,
+    /// The reason that the member gave for leaving (KIP-800).
+    pub leave_reason: Option<String>,
+    /// A member that caused the rebalance, or left during it, by not polling in time.
+    pub poll_timeout: Option<PollTimeout>,
+}
+
+/// A member that left its group because it exceeded `max.poll.interval.ms`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PollTimeout {
+    /// The id of the member that left.
+    pub member_id: String,
+    /// Its `client.id`, truncated if it is long.
+    pub client_id: String,
+    /// Its IP address.
+    pub host: String,
+    /// The limit that it exceeded.
+    pub max_poll_interval_ms: i32,
+    /// Whether the coordinator inferred the cause, because the member stated none.
+    pub is_guess: bool,
 }
 
 /// The size of a tiered partition.

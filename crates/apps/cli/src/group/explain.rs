@@ -3,7 +3,10 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use ottla_operations::lag::{Finding, GroupLag, LagClient, explain};
+use ottla_operations::lag::{Explanation, Finding, GroupLag, LagClient, explain};
+use ottla_operations::now_ms;
+use ottla_operations::rebalances::{self, RebalanceFinding};
+use serde::Serialize;
 
 use super::lag::{measure, verdict};
 use crate::context::Context;
@@ -11,7 +14,7 @@ use crate::error::Result;
 use crate::help::examples;
 use crate::outcome::abbreviate;
 use crate::output::{Cell, Report};
-use crate::units::{format_duration, parse_duration, plural};
+use crate::units::{format_duration, format_time, parse_duration, plural};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 
@@ -26,6 +29,13 @@ pub(super) struct ExplainArgs {
     observe: Duration,
 }
 
+#[derive(Serialize)]
+struct Item<'a> {
+    #[serde(flatten)]
+    lag: &'a Explanation,
+    rebalances: Option<&'a RebalanceFinding>,
+}
+
 pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
     let mut lag = measure(cx, &mut client, &args.group).await?;
@@ -38,7 +48,16 @@ pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     }
     drop(progress);
     let explanation = explain(&lag);
-    let report = Report::new("LagExplanation", [&explanation]).text(headline(&lag, explanation.findings.is_empty()));
+    let history = rebalances::list(&cx.admin().await?, &lag).await;
+    let rebalancing = history.as_ref().ok().and_then(|history| rebalances::explain(history, now_ms()));
+    let item = Item { lag: &explanation, rebalances: rebalancing.as_ref() };
+    let mut report = Report::new("LagExplanation", [item])
+        .text(headline(&lag, explanation.findings.is_empty()))
+        .with_warnings(history.err());
+    if let Some(RebalanceFinding { last_at_ms, cause, advice, .. }) = rebalancing {
+        let time = Cell::from(format_time(last_at_ms)).warn();
+        report = report.fields([("Rebalanced", time), ("Cause", cause.into()), ("Try", advice.into())]);
+    }
     cx.print(&explanation.findings.iter().fold(report, |report, finding| report.fields(fields(finding))))
 }
 

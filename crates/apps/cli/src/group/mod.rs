@@ -37,7 +37,7 @@ enum Command {
     Describe(lag::DescribeArgs),
     /// Show how far behind groups are.
     Lag(lag::LagArgs),
-    /// Find out why a group is behind.
+    /// Find out why a group is behind, or keeps rebalancing.
     Explain(explain::ExplainArgs),
     /// Move a group's offsets, to replay or skip records.
     Seek(seek::SeekArgs),

@@ -32,6 +32,12 @@ impl Cell {
         Self::number(format_bytes(bytes), bytes)
     }
 
+    /// A percentage. The raw value is the fraction, from 0 to 1.
+    pub(crate) fn percent(fraction: f64) -> Self {
+        let is_tiny = fraction > 0.0 && fraction < 0.001;
+        Self::number(if is_tiny { "<0.1%".to_owned() } else { format!("{:.1}%", fraction * 100.0) }, fraction)
+    }
+
     /// A duration. The raw value is in milliseconds.
     pub(crate) fn duration(duration: Duration) -> Self {
         Self::number(format_duration(duration), duration.as_micros() as f64 / 1000.0)

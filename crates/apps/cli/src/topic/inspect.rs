@@ -6,6 +6,7 @@ use std::num::NonZeroU32;
 use clap::Args;
 use ottla_operations::partitioning::partitions_of;
 use ottla_operations::problems::Problem;
+use ottla_operations::skew::Skew;
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 
 use crate::config::readable;
@@ -131,7 +132,19 @@ fn details(topic: &TopicDetails) -> Report {
         .table(Table::new(["PARTITION", "REMOTE", "REMOTE-SIZE", "LOCAL"], tiers))
         .table(Table::new(["CONFIG", "VALUE"], configs))
         .text(Vec::from_iter(problems).join("\n"))
+        .text(skew_hint(topic))
         .with_warnings(&topic.warnings)
+}
+
+/// Returns an empty text unless a partition is hot.
+fn skew_hint(topic: &TopicDetails) -> String {
+    let skew = Skew::of(topic.partitions.iter().map(|it| (it.partition, it.offsets)));
+    let Some(Skew { partition, ratio, is_hot: true }) = skew else { return String::new() };
+    format!(
+        "Partition {partition} has {ratio:.1} times the mean number of offsets. See its keys with `ottla topic \
+         analyze {} --from @earliest`.",
+        topic.summary.name
+    )
 }
 
 fn partition_row(partition: &PartitionDetails) -> [Cell; 8] {

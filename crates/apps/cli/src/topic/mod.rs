@@ -1,5 +1,6 @@
 //! `ottla topic`.
 
+mod analyze;
 mod change;
 mod inspect;
 mod trim;
@@ -30,6 +31,8 @@ enum Command {
     Create(change::CreateArgs),
     /// Show a topic's partitions, replicas, offsets and configs.
     Describe(inspect::DescribeArgs),
+    /// Sample a topic, and show its most frequent keys and its record sizes.
+    Analyze(analyze::AnalyzeArgs),
     /// Delete topics and all their records.
     Delete(change::DeleteArgs),
     /// Add partitions to a topic.
@@ -45,6 +48,7 @@ pub(crate) async fn run(args: TopicArgs, cx: &Context) -> Result<()> {
         Command::List(args) => inspect::list(args, cx).await,
         Command::Create(args) => change::create(args, cx).await,
         Command::Describe(args) => inspect::describe(args, cx).await,
+        Command::Analyze(args) => analyze::run(args, cx).await,
         Command::Delete(args) => change::delete(args, cx).await,
         Command::AddPartitions(args) => change::add_partitions(args, cx).await,
         Command::Trim(args) => trim::run(args, cx).await,

@@ -9,6 +9,7 @@ use ottla_client::{Admin, TopicPartition};
 use ottla_operations::Listing;
 use ottla_operations::impact::Impact;
 use ottla_operations::problems::Problem;
+use ottla_operations::skew::Skew;
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,6 +42,8 @@ struct Topic {
     offsets: Option<u64>,
     /// The offsets of the largest partition, divided by the mean. Null for an empty topic.
     skew: Option<f64>,
+    /// The largest partition, if the skew is large enough to report.
+    hot_partition: Option<i32>,
     partitions: Vec<Partition>,
     /// The problems that brokers report about their replicas, each with its next step.
     problems: Vec<String>,
@@ -102,11 +105,12 @@ async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     if summary.offline_partitions > 0 {
         warnings.insert(0, "the offsets of offline partitions are unknown".to_owned());
     }
-    let mean = offsets.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
-    let skew = partitions.iter().filter_map(|it| it.offsets).max().zip(mean).map(|(max, mean)| max as f64 / mean);
+    let largest = Skew::of(partitions.iter().map(|it| (it.partition, it.offsets)));
+    let skew = largest.map(|it| it.ratio);
+    let hot_partition = largest.filter(|it| it.is_hot).map(|it| it.partition);
     let problems = partitions.iter().flat_map(|it| &it.problems).map(Problem::explain).collect();
     let partitions = partitions.into_iter().map(Partition::from).collect();
-    Ok(Topic { row: TopicRow { summary, size_bytes }, offsets, skew, partitions, problems, warnings })
+    Ok(Topic { row: TopicRow { summary, size_bytes }, offsets, skew, hot_partition, partitions, problems, warnings })
 }
 
 /// Returns the client for requests to the controller, unless they would be denied.

@@ -77,8 +77,8 @@ impl RecordDecoder {
         let (Some(data), format) = (record.field(field), self.formats.of(field)) else { return Ok(None) };
         let failure = |why| Error::new(ErrorKind::Other, why);
         if let DataFormat::Subject { name, message } = format {
-            let json = Box::pin(self.schemas.decode_as(name, message.as_deref(), data)).await?;
-            return Ok(Some(Decoding::new(name.subject.clone(), Syntax::Json, json)));
+            let (json, unwrapped) = Box::pin(self.schemas.decode_as(name, message.as_deref(), data)).await?;
+            return Ok(Some(Decoding { unwrapped, ..Decoding::new(name.subject.clone(), Syntax::Json, json) }));
         }
         if let (DataFormat::Auto, Some(internal)) = (format, InternalTopic::named(topic)) {
             let json = internal.decode(record, field).map_err(failure)?;
@@ -94,8 +94,9 @@ impl RecordDecoder {
             return Ok(integer);
         }
         match self.schemas.decode(topic, field, &framed).await {
-            Ok((schema, json)) => {
-                Ok(Some(Decoding::new(format!("{}, {}", schema.name(), framed.key), Syntax::Json, json)))
+            Ok((schema, (json, unwrapped))) => {
+                let label = format!("{}, {}", schema.name(), framed.key);
+                Ok(Some(Decoding { unwrapped, ..Decoding::new(label, Syntax::Json, json) }))
             }
             Err(error) if error.kind == ErrorKind::NotFound && integer.is_some() => Ok(integer),
             Err(error) => Err(error),

@@ -93,6 +93,8 @@ pub struct Decoding {
     pub text: String,
     /// Whether only the look of the bytes suggests the format.
     pub is_guess: bool,
+    /// The JSON without the names of Avro union branches, if `text` has any. Filters see both.
+    pub unwrapped: Option<String>,
 }
 
 /// The kind of text in which data is shown.
@@ -285,7 +287,7 @@ impl Formats {
 
 impl Decoding {
     pub(super) fn new(label: impl Into<Cow<'static, str>>, syntax: Syntax, text: String) -> Self {
-        Self { label: label.into(), syntax, text, is_guess: false }
+        Self { label: label.into(), syntax, text, is_guess: false, unwrapped: None }
     }
 
     /// Shows bytes that have no other format as JSON, as text, or else in hexadecimal. Of binary data, only the first

@@ -9,10 +9,9 @@ use ottla_lag::LogBounds;
 use super::cursor::{BUFFERED_BYTES_MAX, Cursor};
 use super::matcher::Matcher;
 use super::reader::Reader;
-use super::{Filter, Formats, Match, Order, ReadError, RecordDecoder};
+use super::{Match, Order, ReadError};
 use crate::DETAIL_TIMEOUT;
 use crate::offsets::bounds;
-use crate::registry::Decoder;
 
 /// Reads records of any partitions. Ascending offsets that are close to each other share a fetch.
 #[derive(Debug)]
@@ -25,8 +24,7 @@ pub(crate) struct Lookup {
 
 impl Lookup {
     pub(crate) fn new(admin: Admin) -> Self {
-        let decoder = RecordDecoder::new(Formats::default(), Decoder::without_registry());
-        Self { admin, matcher: Matcher::new("".into(), Filter::default(), decoder), partitions: BTreeMap::new() }
+        Self { admin, matcher: Matcher::accepting_all(), partitions: BTreeMap::new() }
     }
 
     /// Returns the record at `offset`, or `None` if the log has none there. That includes records that were appended

@@ -7,8 +7,9 @@ use ottla_protocol::records::Record;
 
 use super::decoder::RecordDecoder;
 use super::filter::Filter;
+use super::format::Formats;
 use super::pacer::Pacer;
-use crate::registry::Field;
+use crate::registry::{Decoder, Field};
 
 /// How long a scan computes before it lets other tasks run, such as another scan or its own timeout.
 const TIME_SLICE: Duration = Duration::from_millis(10);
@@ -27,6 +28,11 @@ pub(super) struct Matcher {
 impl Matcher {
     pub(super) fn new(topic: Arc<str>, filter: Filter, decoder: RecordDecoder) -> Self {
         Self { pacer: Pacer::new(), fields: filter.fields(), filter, decoder, topic, yielded_at: Instant::now() }
+    }
+
+    /// Returns a matcher that accepts every record without decoding it.
+    pub(super) fn accepting_all() -> Self {
+        Self::new("".into(), Filter::default(), RecordDecoder::new(Formats::default(), Decoder::without_registry()))
     }
 
     pub(super) async fn matches(&mut self, record: &Record<'_>) -> bool {

@@ -4,6 +4,7 @@
 //! a [`Filter`] by timestamp. It can stop at any point, and always knows which offsets it has not covered, so that
 //! another scan can continue without gaps or duplicates.
 
+pub mod analysis;
 mod chunk;
 mod cursor;
 mod decoder;
@@ -15,6 +16,7 @@ mod lookup;
 mod matcher;
 mod pacer;
 mod parts;
+mod payload;
 mod reader;
 mod scan;
 
@@ -28,6 +30,7 @@ pub use self::filter::{Case, Column, Doubts, Filter};
 pub use self::format::{DataFormat, Decoding, Formats, HeaderFormats, Syntax};
 pub(crate) use self::lookup::Lookup;
 pub use self::parts::Parts;
+pub use self::payload::Payload;
 pub use self::scan::{Origin, Query, Scan, Step};
 
 /// The direction of a scan. The records of one partition are always in offset order, whatever their timestamps are.

@@ -81,16 +81,23 @@ impl Decoder {
         Self { registry, schemas: HashMap::new(), subjects: Vec::new(), failures: None }
     }
 
-    /// Returns the schema's format and the data as JSON. `topic` and `field` say where the data comes from.
+    /// Returns the schema's format and the data as JSON, in the forms of [`Schema::decode_for_search`]. `topic` and
+    /// `field` say where the data comes from.
     ///
     /// # Errors
     /// Fails if the schema cannot be fetched, or if the data does not match it.
-    pub async fn decode(&mut self, topic: &str, field: Field, framed: &Framed<'_>) -> Result<(Format, String)> {
+    pub async fn decode(
+        &mut self,
+        topic: &str,
+        field: Field,
+        framed: &Framed<'_>,
+    ) -> Result<(Format, (String, Option<String>))> {
         let schema = match self.schemas.get(&framed.key) {
             Some(schema) => schema,
             None => Box::pin(self.look_up(framed.key, (topic.to_owned(), field))).await?,
         };
-        let json = framed.split(schema.format()).and_then(|(indexes, payload)| schema.decode(&indexes, payload));
+        let json =
+            framed.split(schema.format()).and_then(|(indexes, payload)| schema.decode_for_search(&indexes, payload));
         json.map(|json| (schema.format(), json)).map_err(|error| {
             Error::new(ErrorKind::Other, format!("it does not match the schema with {}", framed.key)).why(error)
         })
@@ -101,14 +108,19 @@ impl Decoder {
     ///
     /// # Errors
     /// Fails if the schema cannot be fetched, or if the data does not match it.
-    pub async fn decode_as(&mut self, name: &SubjectVersion, message: Option<&str>, data: &[u8]) -> Result<String> {
+    pub async fn decode_as(
+        &mut self,
+        name: &SubjectVersion,
+        message: Option<&str>,
+        data: &[u8],
+    ) -> Result<(String, Option<String>)> {
         let position = self.subjects.iter().position(|(known, _)| known == name).unwrap_or(self.subjects.len());
         if position == self.subjects.len() {
             let registry = self.registry.as_mut().map_err(|error| error.clone())?;
             self.subjects.push((name.clone(), registry.parse_version(name).await.map(|(_, schema)| schema)));
         }
         let schema = self.subjects[position].1.as_ref().map_err(Error::clone)?;
-        schema.decode(&message_indexes(schema, message)?, data).map_err(|error| {
+        schema.decode_for_search(&message_indexes(schema, message)?, data).map_err(|error| {
             Error::new(ErrorKind::Other, format!("it does not match the schema of \"{}\"", name.subject)).why(error)
         })
     }

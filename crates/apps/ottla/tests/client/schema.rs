@@ -234,3 +234,26 @@ fn broker_names_the_record_and_the_field_of_a_poison_pill() {
     assert!(error.contains("the broker rejected line 2") && error.contains("total"), "{error}");
     assert_eq!(it.run("consume strict -e").success(), format!("{ORDER}\n"));
 }
+
+#[test]
+fn a_filter_finds_a_field_in_every_branch_and_version_of_an_avro_union() {
+    let it = Fixture::new();
+    let record =
+        |name, field, of: Value| json!({ "type": "record", "name": name, "fields": [{ "name": field, "type": of }] });
+    let [created, cancelled] = ["Created", "Cancelled"].map(|name| record(name, "id", json!(["int", "long"])));
+    it.write("old.avsc", &record("E", "event", json!(["null", created])).to_string());
+    it.write("new.avsc", &record("E", "event", json!(["null", created, cancelled])).to_string());
+    it.pipe("produce t --schema ./old.avsc", r#"{"event":{"id":7}}"#).success();
+    let new = [r#"{"event":{"Created":{"id":{"int":7}}}}"#, r#"{"event":{"Cancelled":{"id":{"long":7}}}}"#].join("\n");
+    it.pipe("produce t --schema ./new.avsc", &new).success();
+    assert_eq!(it.run("consume t -e --from 1").success().trim_end(), new);
+    for (filter, offsets) in [
+        ("value.event.id=7", "012"),
+        ("value.event.id>7", ""),
+        ("value.event.id=null", ""),
+        ("value.event.Cancelled.id.long=7", "2"),
+        ("value.event~Cancelled", "2"),
+    ] {
+        assert_eq!(it.run(&format!("consume t -e -f %o --filter {filter}")).success(), offsets, "{filter}");
+    }
+}

@@ -66,7 +66,7 @@ async fn list(user: User, query: GroupsQuery) -> Result<List<GroupRow>> {
 
 /// Measures the groups, or only one of them, and names the brokers that do not respond. Also returns the probed user
 /// and the Unix time of the measurement.
-async fn measure(user: User, only: Option<String>) -> Result<(User, i64, Listing<GroupLag>)> {
+pub(super) async fn measure(user: User, only: Option<String>) -> Result<(User, i64, Listing<GroupLag>)> {
     let monitor = &user.api.groups;
     let probing = user.clone().probed();
     let (groups, user) = if monitor.has_periodic() {

@@ -3,9 +3,10 @@
 //! Only the coordinator knows the trigger and the duration of a rebalance. If it does not report them, the timeline
 //! shows the membership changes between successive lag measurements.
 
-use ottla_client::ErrorCode;
-use ottla_operations::diagnostics::{self, Rebalance};
+use ottla_operations::diagnostics::{PollTimeout, Rebalance};
 use ottla_operations::lag::{GroupHistory, GroupLag, MembershipChange};
+use ottla_operations::now_ms;
+use ottla_operations::rebalances::{self, RebalanceFinding};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -16,6 +17,8 @@ use crate::api::User;
 pub(super) struct RebalanceHistory {
     /// Why the coordinator's report is missing. The entries are then inferred from successive measurements.
     inferred_because: Option<String>,
+    /// Why the group has rebalanced recently, if that is remarkable and known.
+    finding: Option<RebalanceFinding>,
     /// Newest first.
     entries: Vec<TimelineEntry>,
 }
@@ -34,38 +37,43 @@ struct TimelineEntry {
     moved_partitions: Option<usize>,
     /// The number of members afterwards.
     member_count: Option<usize>,
+    /// The reason that the member gave for leaving.
+    leave_reason: Option<String>,
+    /// A member that caused the rebalance, or left during it, by not polling in time.
+    poll_timeout: Option<PollTimeout>,
 }
 
 impl RebalanceHistory {
     /// The caller has checked that `user` may describe the group.
     pub(super) async fn read(user: &User, lag: &GroupLag, history: &GroupHistory) -> Self {
-        match report(user, lag).await {
-            Ok(rebalances) => {
-                Self { inferred_because: None, entries: rebalances.into_iter().rev().map(Into::into).collect() }
-            }
+        match rebalances::list(user.admin(), lag).await {
+            Ok(rebalances) => Self {
+                inferred_because: None,
+                finding: rebalances::explain(&rebalances, now_ms()),
+                entries: rebalances.into_iter().rev().map(Into::into).collect(),
+            },
             Err(why) => Self {
                 inferred_because: Some(why),
+                finding: None,
                 entries: history.membership_changes.iter().rev().map(Into::into).collect(),
             },
         }
     }
 }
 
-async fn report(user: &User, GroupLag { group, coordinator, .. }: &GroupLag) -> Result<Vec<Rebalance>, String> {
-    let coordinator = coordinator.ok_or("the group has no coordinator")?;
-    diagnostics::rebalances(user.admin(), coordinator, &group.id).await.map_err(|error| {
-        if error.code() == Some(ErrorCode::UnsupportedVersion) {
-            format!("the coordinator, broker {coordinator}, does not report rebalances")
-        } else {
-            format!("cannot read the rebalances from broker {coordinator}: {error}")
-        }
-    })
-}
-
 impl From<Rebalance> for TimelineEntry {
-    fn from(Rebalance { began_at_ms, trigger, member_id, duration_ms, moved_partitions, members }: Rebalance) -> Self {
-        let (moved_partitions, member_count) = duration_ms.map(|_| (moved_partitions, members)).unzip();
-        Self { time_ms: began_at_ms, trigger, member_id, duration_ms, moved_partitions, member_count }
+    fn from(rebalance: Rebalance) -> Self {
+        let is_finished = rebalance.duration_ms.is_some();
+        Self {
+            time_ms: rebalance.began_at_ms,
+            trigger: rebalance.trigger,
+            member_id: rebalance.member_id,
+            duration_ms: rebalance.duration_ms,
+            moved_partitions: is_finished.then_some(rebalance.moved_partitions),
+            member_count: is_finished.then_some(rebalance.members),
+            leave_reason: rebalance.leave_reason,
+            poll_timeout: rebalance.poll_timeout,
+        }
     }
 }
 

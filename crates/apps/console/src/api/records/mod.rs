@@ -1,11 +1,13 @@
 //! Searching, reading, exporting and producing records.
 
 mod dead_letters;
+mod keys;
 mod lookup;
 mod pool;
 mod produce;
 mod request;
 mod resend;
+mod status;
 mod stream;
 mod template;
 mod view;
@@ -27,6 +29,8 @@ pub(super) fn routes(routes: &mut Routes) {
         lookup::MEDIA_TYPE,
         lookup::download,
     );
+    routes.get("record/status", "Shows which replicas have a record, and which groups are past it", status::describe);
+    routes.get("topic/keys", "Samples a topic, and returns its most frequent keys and its record sizes", keys::analyze);
     routes.change::<produce::ProduceRecord>("records/produce", "Produces one record");
     routes.get("records/template", "Returns JSON to fill in for a record with a schema", template::template);
     routes.change::<resend::ResendRecords>("records/resend", "Sends the matches of a search again, byte for byte");

@@ -56,13 +56,8 @@ impl ScanPool {
     ) -> Result<ScanTask<T>> {
         let permission = format!("READ on topic {}", query.topic);
         let scan = async move |user: User| {
-            let registry = user.registry().map_err(|error| registry::Error {
-                kind: ErrorKind::Other,
-                message: error.to_string(),
-                why: None,
-            });
             let missing = format!("topic \"{}\" does not exist, or has no such partition", query.topic);
-            match Scan::start(user.admin().clone(), Decoder::new(registry), query).await.map_err(ApiError::from) {
+            match Scan::start(user.admin().clone(), schema_decoder(&user), query).await.map_err(ApiError::from) {
                 Err(error) if error.code == Code::NotFound => Err(ApiError::new(Code::NotFound, missing)),
                 scan => work(scan?).await,
             }
@@ -105,4 +100,14 @@ impl<T: 'static> ScanTask<T> {
             Some(Err(_)) | None => Err(ApiError::new(Code::Failed, "the scan ended unexpectedly")),
         }
     }
+}
+
+/// Returns a decoder that looks up schemas as `user`.
+pub(super) fn schema_decoder(user: &User) -> Decoder {
+    let registry = user.registry().map_err(|error| registry::Error {
+        kind: ErrorKind::Other,
+        message: error.to_string(),
+        why: None,
+    });
+    Decoder::new(registry)
 }

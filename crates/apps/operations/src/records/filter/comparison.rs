@@ -75,6 +75,11 @@ impl Comparison {
         is_ordering && is_quantity && self.number.is_none() && self.moment.is_none()
     }
 
+    /// Returns whether the operator is `<`, `<=`, `>` or `>=`.
+    pub(super) const fn is_ordering(&self) -> bool {
+        !matches!(self.operator, Operator::Equal | Operator::Contains)
+    }
+
     /// Returns whether this is `= null`, which only null and absent data meets.
     pub(super) const fn is_null(&self) -> bool {
         self.is_null

@@ -71,7 +71,8 @@ impl Subject {
                 if comparison.rules_out(data) {
                     return Some(false);
                 }
-                comparison.test_json(path::select(data, path).ok()?.unwrap_or("null"))
+                let shown = path::select(data, path).ok()?;
+                test_forms(comparison, shown, find_unwrapped(view, *field, path))
             }
             Self::Part(column) => {
                 let mut values = column.header_values(view.record).map(|it| header(column.header_key(), it));
@@ -105,7 +106,8 @@ impl Column {
     }
 
     fn find<'a>(&self, field: Field, view: &View<'a, impl Parts>) -> Option<&'a str> {
-        path::select(json_of(view, field).ok()??, &self.path).ok()?
+        find_unwrapped(view, field, &self.path)
+            .or_else(|| path::select(json_of(view, field).ok()??, &self.path).ok()?)
     }
 
     fn header_key(&self) -> &[u8] {
@@ -146,6 +148,22 @@ fn json_of<'a>(view: &View<'a, impl Parts>, field: Field) -> Result<Option<&'a [
     Ok(decoding.as_ref().map(|it| it.text.as_bytes()).or_else(|| view.record.field(field)))
 }
 
+/// Looks up a path that leaves out the names of Avro union branches. Returns `None` if the field has no such names.
+fn find_unwrapped<'a>(view: &View<'a, impl Parts>, field: Field, path: &[String]) -> Option<&'a str> {
+    let decoding = view.decoded.of(field).as_ref().ok()?.as_ref()?;
+    path::select(decoding.unwrapped.as_ref()?.as_bytes(), path).ok()?
+}
+
+/// Tests a part that may exist as it is shown, without the names of union branches, or in both forms.
+fn test_forms(comparison: &Comparison, shown: Option<&str>, unwrapped: Option<&str>) -> Option<bool> {
+    let Some(unwrapped) = unwrapped else { return comparison.test_json(shown.unwrap_or("null")) };
+    // The text of a wrapper can be searched, but its order is meaningless.
+    if !comparison.is_ordering() && shown.is_some_and(|json| comparison.test_json(json) == Some(true)) {
+        return Some(true);
+    }
+    comparison.test_json(unwrapped)
+}
+
 /// Tests all of a key, a value or a header's value.
 fn test_whole(comparison: &Comparison, stored: Option<&[u8]>, decoding: Result<Option<&Decoding>, ()>) -> Option<bool> {
     if comparison.is_null() {
@@ -158,7 +176,9 @@ fn test_whole(comparison: &Comparison, stored: Option<&[u8]>, decoding: Result<O
         return Some(true);
     }
     match decoding {
-        Ok(Some(Decoding { syntax: Syntax::Json, text, .. })) if text != "null" => comparison.test_json(text),
+        Ok(Some(Decoding { syntax: Syntax::Json, text, unwrapped, .. })) if text != "null" => {
+            test_forms(comparison, Some(text), unwrapped.as_deref())
+        }
         Ok(Some(Decoding { text, .. })) => comparison.test_text(text.as_bytes()),
         Ok(None) => comparison.test_text(stored),
         // The stored bytes are shown instead. A match in them counts, but a miss proves nothing.

@@ -56,3 +56,34 @@ async fn trim_deletes_records_by_time_by_count_and_by_offset() {
     assert_eq!(trim("--before 2 -p 0 --yes"), json!([2, 0]));
     assert_eq!(trim("--before @3500 --yes"), json!([3, 1]));
 }
+
+#[test]
+fn analysis_weights_its_sample_and_names_the_key_of_a_hot_partition() {
+    let cluster = Cluster::with_three_brokers();
+    let topic = cluster.create_topic(4);
+    assert_eq!(cluster.run(&format!("topic analyze {topic}")).success(), "No records were found.\n");
+    // The newest records of the hot partition have another key.
+    let runs = [
+        (3000, json!({ "partition": 0, "key": "hot", "value": "a" })),
+        (1000, json!({ "partition": 0, "key": "\u{1b}[2J", "value": null })),
+        (500, json!({ "partition": 1, "value": "a".repeat(100) })),
+        (500, json!({ "partition": 2, "key": "hot", "value": "a" })),
+    ];
+    let input = runs.map(|(count, record)| format!("{record}\n").repeat(count)).concat();
+    cluster.ottla_with_input(&["produce", &topic, "--json"], input).success();
+    assert!(cluster.run(&format!("topic describe {topic}")).success().contains("ottla topic analyze"));
+    for (sample, sampled_records) in [(5000, 5000), (1250, 1500)] {
+        let it = &cluster.items(&format!("topic analyze {topic} --sample {sample}"))[0];
+        assert_eq!(json!([it["sampled_records"], it["is_exact"]]), json!([sampled_records, sample == 5000]));
+        let top = &it["keys"][0];
+        assert_eq!(json!([top["key"]["text"], top["partitions"], top["share"]]), json!(["hot", [0, 2], 0.7]));
+        assert_eq!(json!([it["null_key_share"], it["tombstone_share"]]), json!([0.1, 0.2]));
+        assert_eq!(json!([it["sizes"]["p50_bytes"], it["sizes"]["p99_bytes"]]), json!([4, 100]));
+    }
+    let text = cluster.run(&format!("topic analyze {topic}")).success();
+    assert!(
+        text.starts_with("Partition 0 is hot") && text.contains("75% of its records have the key \"hot\""),
+        "{text}"
+    );
+    assert!(!text.contains('\u{1b}'), "{text:?}");
+}

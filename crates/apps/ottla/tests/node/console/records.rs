@@ -60,6 +60,7 @@ fn record_contents_reach_neither_remote_visitors_nor_the_audit_log() {
         assert!(console.send(path, &[CSRF], body).1.to_string().contains("s3cret"), "{path}");
         assert_eq!(console.send(path, &[CSRF, "X-Forwarded-For: 203.0.113.7"], body).0, 403, "{path}");
     }
+    assert_eq!(console.send("topic/keys?topic=t", &["X-Forwarded-For: 203.0.113.7"], None).0, 403);
     // Make sure that the produce request has been logged: trigger a later log line, and wait for that line.
     console.rejection("topics/create", &json!({ "name": "t" }));
     node.lines.find("console change failed").unwrap();

@@ -176,6 +176,11 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
     let (status, response) = alice.post("records/scan", &json!({ "topic": "orders" }));
     assert!(status == 403 && response.to_string().contains("READ on topic orders"), "{response}");
     assert_eq!((alice.get("groups").1["items"].clone(), alice.get("group?id=billing").0), (json!([]), 403));
+    assert_eq!([&admin, &alice].map(|user| user.get("topic/keys?topic=orders").0), [200, 403]);
+    let record = "record/status?topic=orders&partition=0&offset=0";
+    wait_until(|| admin.get(record).1["groups"][0]["consumption"] == "not_passed");
+    assert_eq!(alice.get(record).1["groups"], json!([]));
+    assert_eq!(alice.get(&record.replace("orders", "secret")).0, 403);
 
     let acl = json!({
         "principal": "User:alice", "host": "*", "permission": "ALLOW", "operation": "DESCRIBE",
