@@ -8,6 +8,7 @@ import { numberColumn } from "../ui/columns";
 import { Name } from "../ui/name";
 import { Problem, WithCommands } from "../ui/status";
 import { Table, type Column } from "../ui/table";
+import { RebalanceCause } from "./rebalances";
 import { Verdict, describeVerdict } from "./verdict";
 
 const nameOf = ({ topic, partition }: GroupPartition) => `${topic}-${partition}`;
@@ -66,6 +67,7 @@ export function Lag({ group }: { group: Group }) {
       <p class="verdict">
         {headline(group)} {!findings[0]?.scenario && findings[0]?.cause}
       </p>
+      <RebalanceCause finding={group.timeline.finding} />
       {findings.map((finding) => finding.scenario && <Finding finding={finding} group={group} />)}
       {samples.length > 0 && (
         <div class="columns">

@@ -1,14 +1,15 @@
 import { ago, dateTime, integer, timeSpan } from "../format";
 import { sentence } from "../api/client";
-import type { Group, TimelineEntry } from "../api/schema";
+import type { Group, RebalanceFinding, TimelineEntry } from "../api/schema";
 import { Name } from "../ui/name";
-import { ScenarioLink } from "../ui/status";
+import { Problem, ScenarioLink } from "../ui/status";
 import { Table, type Column } from "../ui/table";
 
 /** The description of each trigger and, for a failure, the scenario that explains it. */
 const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
   member_joined: ["A member joined"],
   member_left: ["A member left"],
+  poll_timeout: ["Poll timeout", "slow-consumer"],
   member_gone: ["A member left or timed out"],
   session_expired: ["A member's session expired", "consumer-crash"],
   sync_missed: ["A member did not sync in time", "rebalance-storm"],
@@ -31,7 +32,7 @@ const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
 
 const OBSERVED: Column<TimelineEntry>[] = [
   { name: "Time", width: 225, cell: ({ time_ms }) => dateTime(time_ms) },
-  { name: "Cause", width: 250, cell: ({ trigger }) => <Cause trigger={trigger} /> },
+  { name: "Cause", width: 300, cell: (entry) => <Cause {...entry} /> },
   { name: "Member", cell: ({ member_id }) => (member_id ? <Name name={member_id} /> : "—") },
   {
     name: "Members",
@@ -64,6 +65,7 @@ export function Rebalances({ group: { timeline } }: { group: Group }) {
   return (
     <>
       {entries[0] && <p class="verdict">The last rebalance was {ago(entries[0].time_ms)}.</p>}
+      <RebalanceCause finding={timeline.finding} />
       {!inferred_because && <p class="muted">The list starts when the group's current coordinator took over.</p>}
       {inferred_because && (
         <p class="callout">
@@ -82,7 +84,32 @@ export function Rebalances({ group: { timeline } }: { group: Group }) {
   );
 }
 
-function Cause({ trigger }: { trigger: string }) {
+/** Why a group keeps rebalancing. It is shown as a problem only if its trigger is a failure. */
+export function RebalanceCause({ finding }: { finding: RebalanceFinding | null }) {
+  if (!finding) return null;
+  const scenario = TRIGGERS[finding.trigger]?.[1];
+  const text = (
+    <p>
+      <b>Rebalanced {ago(finding.last_at_ms)}.</b> {finding.cause} {finding.advice}
+    </p>
+  );
+  return scenario ? <Problem scenario={scenario}>{text}</Problem> : <div class="callout">{text}</div>;
+}
+
+function Cause({ trigger, member_id, leave_reason, poll_timeout }: TimelineEntry) {
+  // A member can also time out during a rebalance that something else has started.
+  const isTimeout = trigger !== "member_joined" && poll_timeout?.member_id === member_id;
+  return (
+    <span title={leave_reason ?? undefined}>
+      <Trigger trigger={isTimeout ? "poll_timeout" : trigger} />
+      {poll_timeout && !isTimeout && "; poll timeout"}
+      {poll_timeout?.is_guess && " (a guess)"}
+      {!poll_timeout && leave_reason && <span class="muted">: {leave_reason}</span>}
+    </span>
+  );
+}
+
+function Trigger({ trigger }: { trigger: string }) {
   const [text, scenario] = TRIGGERS[trigger] ?? [trigger];
   return scenario ? <ScenarioLink scenario={scenario}>{text}</ScenarioLink> : <>{text}</>;
 }

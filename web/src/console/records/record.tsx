@@ -12,6 +12,7 @@ import { FormatMenu, HeaderFormatMenu, formatsFromUrl } from "./formats";
 import { recordLink } from "./link";
 import { InlinePayload, PayloadSection } from "./payload";
 import { ResendDialog } from "./resend";
+import { ReplicasAndGroups } from "./status";
 
 /** Formats a record's timestamp. A producer can set any 64-bit value, so an out-of-range one is shown as a number. */
 export const timestampOf = ({ timestamp_ms }: RecordView) =>
@@ -59,6 +60,7 @@ export function RecordDetails({
             </a>
           </PayloadSection>
           {record.header_count > 0 && <Headers record={record} />}
+          <ReplicasAndGroups topic={topic} partition={record.partition} offset={record.offset} />
         </div>
       )}
     </Loaded>

@@ -1,16 +1,13 @@
 import { count, number } from "../../text/format";
 import type { Partition, Topic } from "../api/schema";
 import { bytes, integer } from "../format";
+import { url } from "../router";
 import { numberColumn } from "../ui/columns";
 import { Stats } from "../ui/page";
 import { Meter, Problem } from "../ui/status";
 import { type Column, Table } from "../ui/table";
 import { REPLICATION_COLUMNS } from "./replication";
 
-/**
- * A partition is reported as hot only at or above this skew and record count. With fewer records, skew may be random.
- */
-const HOT_PARTITION = { skew: 1.8, records: 1000 };
 const MAX_PROBLEMS = 5;
 
 const TIER_COLUMNS: Column<Partition>[] = [
@@ -33,9 +30,9 @@ const TIER_COLUMNS: Column<Partition>[] = [
 
 /** A topic's partitions: their replicas, offsets and share of the records. */
 export function Partitions({ topic }: { topic: Topic }) {
-  const { partitions, skew } = topic;
+  const { partitions, skew, hot_partition } = topic;
   const most = partitions.reduce((most, { offsets }) => Math.max(most, Number(offsets)), 0);
-  const isSkewed = skew !== null && skew >= HOT_PARTITION.skew && most >= HOT_PARTITION.records;
+  const isSkewed = hot_partition !== null;
   return (
     <>
       <Stats
@@ -68,8 +65,11 @@ export function Partitions({ topic }: { topic: Topic }) {
       )}
       {isSkewed && (
         <Problem scenario="hot-partition">
-          Partition {partitions.find(({ offsets }) => offsets === most)?.partition} has {number(skew)} times the mean
-          number of offsets. A frequent key or recently added partitions can cause this.
+          Partition {hot_partition} has {number(skew)} times the mean number of offsets. A frequent key or recently
+          added partitions can cause this.{" "}
+          <a class="link" href={url`topics/${topic.name}/keys?minutes=0`}>
+            See its keys
+          </a>
         </Problem>
       )}
       <Table<Partition>

@@ -12,8 +12,15 @@ import { Partitions } from "./partitions";
 import { TopicStatus } from "./replication";
 import { TrimTopic } from "./trim";
 
-const TABS = { records: "Records", partitions: "Partitions", consumers: "Consumers", config: "Configuration" };
+const TABS = {
+  records: "Records",
+  keys: "Keys",
+  partitions: "Partitions",
+  consumers: "Consumers",
+  config: "Configuration",
+};
 const Records = lazy(() => import("../records/page"));
+const Keys = lazy(() => import("../records/keys"));
 
 /** One topic. `path` has the segments after the tab. */
 export function TopicPage({ name, tab, path }: { name: string; tab: string; path: string[] }) {
@@ -43,6 +50,7 @@ export function TopicPage({ name, tab, path }: { name: string; tab: string; path
         <>
           <Tabs base={url`topics/${name}`} tabs={TABS} current={tab} />
           {tab === "records" && <Records topic={name} path={path} />}
+          {tab === "keys" && <Keys topic={name} />}
           {tab === "partitions" && <Loaded resource={topic}>{(data) => <Partitions topic={data} />}</Loaded>}
           {tab === "consumers" && <LagTable topic={name} />}
           {tab === "config" && <ConfigTable kind="topic" name={name} />}
