@@ -14,7 +14,7 @@ use crate::record::{Level, Record, RecordKey, Trigger};
 /// The longest time that one operation of the controller takes, including an election.
 const OPERATION_MS: i64 = 60_000;
 /// The nodes that a stall affects detect it within this time of each other.
-const STALL_MS: i64 = 15_000;
+pub(crate) const STALL_MS: i64 = 15_000;
 /// A broker that has returned gets its leaderships back at the next periodic check, by default within five minutes.
 const RETURN_MS: i64 = 360_000;
 
@@ -66,6 +66,7 @@ fn implied_event(record: &Record) -> Option<(Id, &'static str, Level)> {
     let (node, kind, level) = match *record.trigger.as_ref()? {
         Trigger::ProcessDied(node) => (node, "connection.closed", Level::Alarm),
         Trigger::SessionExpired(node) => (node, "heartbeat.missed", Level::Alarm),
+        Trigger::UncleanRestart(node) => (node, "broker.crashed", Level::Alarm),
         Trigger::Shutdown(node) => (node, "broker.stopping", Level::Notice),
         Trigger::LeaderRebalance if record.node("from").is_some() => {
             return Some((Id::Broker(record.node("to")?), "leader.preferred", Level::Notice));
@@ -100,6 +101,11 @@ impl Index<'_> {
                 known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, is_local))
             }
             "reassignment.finished" if record.requester().is_none() => known(self.running_reassignment(at)),
+            "balancer.moving" => {
+                let removed = record.nodes("from").filter(|node| !record.lists("to", *node));
+                let fencing = |node| self.last_if(at, &Id::Broker(node), "broker.fenced", &["broker.unfenced"]);
+                guessed(removed.filter_map(fencing).max())
+            }
             "isr.insufficient" => known(self.closest(at, &record.on, "isr.shrunk", SKEW_MS, |_| true)),
             "stall.began" => guessed(self.own_stall(at, record.node("follower")?)),
             "replica.withdrawn" => guessed(self.replica_failure(at, record.key.node)),
@@ -112,9 +118,9 @@ impl Index<'_> {
             }
             "member.left" | "member.expired" => {
                 let is_same_member = |it: &Record| it.text("member") == record.text("member");
-                let stalled = self.closest(at, &record.on, "consumer.stalled", i64::MAX, is_same_member)?;
+                let stalled = self.next(at, &record.on, "consumer.stalled", is_same_member)?;
                 // A member of the consumer protocol keeps its id, so it may have left several times.
-                let left = self.closest(stalled, &record.on, &record.kind, i64::MAX, is_same_member);
+                let left = self.last(stalled, &record.on, &["member.left", "member.expired"], is_same_member);
                 (left == Some(at)).then(|| Cause { at: stalled, is_guess: self.records[stalled].is_guess() })
             }
             "rebalance.started" => {
@@ -137,10 +143,13 @@ impl Index<'_> {
         if record.kind != "ctrl.elected" || record.trigger.is_some() {
             return known(self.implied(at));
         }
-        let previous = self.records[..at].iter().rfind(|it| it.kind == "ctrl.elected")?.key.node;
-        let kinds = ["broker.stopping", "connection.closed", "heartbeat.missed"];
-        let outages = kinds.iter().filter_map(|it| self.closest(at, &Id::Broker(previous), it, STALL_MS, |_| true));
-        guessed(outages.min_by_key(|it| self.distance_ms(at, *it)).or_else(|| self.own_stall(at, previous)))
+        let previous = self.previous_controller(at)?;
+        let stopped = self.last_if(at, &Id::Broker(previous), "broker.stopping", &["broker.started"]);
+        guessed(stopped.filter(|it| self.distance_ms(at, *it) <= OPERATION_MS).or_else(|| self.own_stall(at, previous)))
+    }
+
+    pub(crate) fn previous_controller(&self, at: usize) -> Option<i32> {
+        Some(self.records[..at].iter().rfind(|it| it.kind == "ctrl.elected")?.key.node)
     }
 
     fn partition_change_cause(&self, at: usize) -> Option<Cause> {
@@ -153,12 +162,15 @@ impl Index<'_> {
                 return known(Some(recovery));
             }
         }
+        if record.kind.starts_with("isr.") && record.trigger.is_none() {
+            return known(self.closest(at, &record.on, "recovery.elected", SKEW_MS, |_| true));
+        }
         match *record.trigger.as_ref()? {
             Trigger::ProcessDied(node) | Trigger::SessionExpired(node) => {
                 let root = self.implied(at)?;
                 known(in_operation(node, "broker.fenced").or(Some(root)))
             }
-            Trigger::Shutdown(_) | Trigger::LeaderRebalance => known(self.implied(at)),
+            Trigger::Shutdown(_) | Trigger::UncleanRestart(_) | Trigger::LeaderRebalance => known(self.implied(at)),
             Trigger::Registration(node) => known(in_operation(node, "broker.started")),
             Trigger::Heartbeat(node) if record.node("to") == Some(node) || record.kind == "isr.expanded" => {
                 known(in_operation(node, "broker.unfenced"))
@@ -215,7 +227,7 @@ impl Index<'_> {
         if began > ended.max(restarted) {
             return began;
         }
-        self.closest(at, &on, "stall.began", STALL_MS, |it| it.key > self.records[at].key && is_match(it))
+        self.next(at, &on, "stall.began", is_match).filter(|it| self.distance_ms(at, *it) <= STALL_MS)
     }
 
     fn running_reassignment(&self, at: usize) -> Option<usize> {

@@ -10,10 +10,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::causes::Cause;
+use crate::causes::{Cause, STALL_MS};
 use crate::id::Id;
 use crate::index::Index;
-use crate::record::{Category, Level, Record, Requester, Trigger};
+use crate::record::{Category, Level, Record, Requester};
 use crate::sentences::{count, sentence, summary};
 
 /// Similar events are folded if no longer pause lies between them.
@@ -21,16 +21,19 @@ const PAUSE_MS: i64 = 60_000;
 /// The same for a group. It exceeds the default `max.poll.interval.ms`, so that a loop of rebalances is one incident.
 const GROUP_PAUSE_MS: i64 = 360_000;
 /// The steps of a broker's outage.
-const OUTAGE: [&str; 7] = [
+const OUTAGE: [&str; 8] = [
     "connection.closed",
     "heartbeat.missed",
     "broker.stopping",
     "handover.failed",
     "broker.fenced",
     "broker.registration.pending",
+    "broker.crashed",
     "broker.started",
 ];
 const OUTAGE_ENDS: [&str; 2] = ["broker.unfenced", "broker.unregistered"];
+/// These can come first in an incident, but say little about it.
+const SYMPTOMS: [&str; 2] = ["broker.registration.pending", "ctrl.elected"];
 
 /// Events that belong together. Times are in milliseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -41,7 +44,7 @@ pub struct Incident {
     pub started_at_ms: i64,
     /// The time of the last event so far.
     pub ended_at_ms: i64,
-    /// Whether a broker that it has fenced was still fenced at the end of the requested range.
+    /// Whether a broker was still fenced or stalled at the end of the requested range.
     pub is_ongoing: bool,
     /// The highest level of the events.
     pub level: Level,
@@ -94,8 +97,8 @@ pub struct EventCause {
 enum Similarity<'a> {
     Request(i32, &'a Requester),
     Subject(&'a Id),
-    Follower(Option<i32>),
-    SelfHealing,
+    Lagging(Option<i32>),
+    Reason(Option<&'a str>),
     Kind(&'a str, Option<i32>),
 }
 
@@ -133,7 +136,15 @@ fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
     if OUTAGE.contains(&kind) || kind == "broker.unfenced" {
         return OUTAGE.iter().filter_map(|step| index.last_if(at, &record.on, step, &OUTAGE_ENDS)).max();
     }
+    let timed_out = |node| index.closest(at, &Id::Broker(node), "heartbeat.missed", STALL_MS, |_| true);
     let (beginning, same_fields): (_, &[&str]) = match kind {
+        // The session of a node that has frozen times out only after the others have reacted.
+        "stall.began" => return timed_out(record.node("follower")?),
+        "ctrl.elected" => {
+            let missing = index.last_if(at, &record.on, "ctrl.missing", &["ctrl.found", "ctrl.elected"]);
+            return missing.or_else(|| timed_out(index.previous_controller(at)?));
+        }
+        "recovery.elected" | "recovery.waiting" | "recovery.disputed" => ("part.offline", &[]),
         "isr.expanded" if index.cause_of(at).is_none() => ("isr.shrunk", &["broker"]),
         "stall.ended" => ("stall.began", &["type", "follower"]),
         "memory.available" => ("memory.full", &["budget"]),
@@ -156,8 +167,9 @@ fn similarity(record: &Record) -> Option<Similarity<'_>> {
     Some(match kind {
         _ if OUTAGE.contains(&kind) || kind == "ctrl.elected" => return None,
         _ if matches!(record.on, Id::Group(_) | Id::Transaction(_)) => Similarity::Subject(&record.on),
-        _ if kind == "balancer.moving" || record.trigger == Some(Trigger::SelfHealing) => Similarity::SelfHealing,
-        "isr.shrunk" | "isr.expanded" => Similarity::Follower(record.node("broker")),
+        "balancer.moving" => Similarity::Reason(record.text("reason")),
+        "isr.shrunk" | "isr.expanded" => Similarity::Lagging(record.node("broker")),
+        "stall.began" => Similarity::Lagging(record.node("follower").or(Some(record.key.node))),
         "ctrl.missing" => Similarity::Kind(kind, None),
         _ => Similarity::Kind(kind, Some(record.key.node)),
     })
@@ -182,11 +194,14 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
             cause: causes[at].map(|cause| EventCause { id: id(cause.at), is_guess: cause.is_guess }),
         });
     }
+    // The controller fences a broker last in the batch that also has the effects.
+    events.sort_by_key(|it| (it.time_ms, Category::of(&it.kind) != Category::Node));
     let rank = |at: &usize| {
         let record = &records[*at];
         // A topic is reported after the configs that it is created with.
         let is_topic = record.kind.starts_with("topic.");
-        (causes[*at].is_none(), record.category() == Category::Node, is_topic, Reverse(*at))
+        let is_symptom = record.node("follower").is_some() || SYMPTOMS.contains(&&*record.kind);
+        (causes[*at].is_none(), record.category() == Category::Node, !is_symptom, is_topic, Reverse(*at))
     };
     let main = members.iter().copied().max_by_key(rank).expect("an incident has an event");
     let all: Vec<&Record> = members.iter().map(|at| &records[*at]).collect();
@@ -195,7 +210,7 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
         None => (sentence(&records[main]), summary(members.iter().filter(|at| **at != main).map(|at| &records[*at]))),
     };
     Incident {
-        id: id(members[0]),
+        id: events[0].id.clone(),
         started_at_ms: events[0].time_ms,
         ended_at_ms: events[events.len() - 1].time_ms,
         is_ongoing: members.iter().any(|at| is_unresolved(index, *at)),
@@ -209,7 +224,16 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
 
 fn is_unresolved(index: &Index<'_>, at: usize) -> bool {
     let record = &index.records[at];
-    record.kind == "broker.fenced" && index.last(index.records.len(), &record.on, &OUTAGE_ENDS, |_| true) < Some(at)
+    let is_followed_by = |kind: &&str| index.next(at, &record.on, kind, |_| true).is_some();
+    match &*record.kind {
+        "broker.fenced" => !OUTAGE_ENDS.iter().any(is_followed_by),
+        "stall.began" if record.node("follower").is_none() => {
+            let ended = index.next(at, &record.on, "stall.ended", |it| it.text("type") == record.text("type"));
+            let restarted = index.next(at, &Id::Controller(record.key.node), "ctrl.started", |_| true);
+            ended.or(restarted).is_none() && !["broker.started", "broker.unregistered"].iter().any(is_followed_by)
+        }
+        _ => false,
+    }
 }
 
 fn rebalance_headline(records: &[&Record]) -> Option<String> {

@@ -30,6 +30,11 @@ impl<'a> Index<'a> {
         kinds.iter().filter_map(|kind| self.neighbours(at, on, kind, &is_match)[0]).max()
     }
 
+    /// Returns the first matching record after the one at `at`.
+    pub(crate) fn next(&self, at: usize, on: &Id, kind: &str, is_match: impl Fn(&Record) -> bool) -> Option<usize> {
+        self.neighbours(at, on, kind, &is_match)[1]
+    }
+
     /// Returns the matching record that is closest in time to the one at `at`, at most `within_ms` before or after it.
     pub(crate) fn closest(
         &self,

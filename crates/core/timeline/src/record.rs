@@ -55,6 +55,8 @@ pub enum Trigger {
     SessionExpired(i32),
     /// The broker has registered.
     Registration(i32),
+    /// The same, after an unclean shutdown.
+    UncleanRestart(i32),
     /// A heartbeat of the broker.
     Heartbeat(i32),
     /// The broker's controlled shutdown.
@@ -201,9 +203,13 @@ impl Record {
         self.d.get(name)?.as_i64()?.try_into().ok()
     }
 
-    /// Returns whether a field is a list of node ids, such as `1,2`, that contains `node`.
+    /// Returns the node ids in a field such as `1,2`.
+    pub(crate) fn nodes(&self, name: &str) -> impl Iterator<Item = i32> {
+        self.text(name).unwrap_or_default().split(',').filter_map(|id| id.parse().ok())
+    }
+
     pub(crate) fn lists(&self, name: &str, node: i32) -> bool {
-        self.text(name).is_some_and(|list| list.split(',').any(|id| id.parse() == Ok(node)))
+        self.nodes(name).any(|id| id == node)
     }
 
     /// Returns whether the node has only inferred the event.

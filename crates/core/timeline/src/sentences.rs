@@ -6,11 +6,12 @@ use crate::id::Id;
 use crate::record::{Record, Requester, Trigger};
 
 /// The events that a summary counts, and its noun for them.
-const COUNTED: [(&[&str], &str); 16] = [
+const COUNTED: [(&[&str], &str); 17] = [
     (&["ctrl.elected"], "controller election"),
     (&["leader.elected"], "leader election"),
     (&["part.offline"], "offline partition"),
     (&["isr.shrunk", "isr.expanded"], "ISR change"),
+    (&["isr.insufficient"], "insufficient ISR"),
     (&["replica.withdrawn"], "handover"),
     (&["reassignment.finished"], "finished reassignment"),
     (&["log.truncated", "log.cut"], "truncation"),
@@ -31,6 +32,10 @@ pub(crate) fn sentence(record: &Record) -> String {
     let described = described.or_else(|| words.group_event()).or_else(|| words.change());
     let text = described.unwrap_or_else(|| words.any_event());
     match record.requester() {
+        // These requests create a topic that is missing.
+        Some(requester) if ["Metadata", "FindCoordinator"].contains(&&*requester.api) => {
+            format!("{text} automatically, for {}", describe_requester(requester))
+        }
         Some(requester) => format!("{text} by {}", describe_requester(requester)),
         None if record.trigger == Some(Trigger::SelfHealing) => format!("{text} by self-healing"),
         None => text,
@@ -83,7 +88,8 @@ impl Words<'_> {
             "connection.closed" => format!("The process of {} ended", subject.replace("Broker", "node")),
             "heartbeat.missed" => format!("The session of {subject} timed out"),
             "broker.stopping" => format!("{subject} began a graceful shutdown"),
-            "broker.started" => format!("{subject} started"),
+            "broker.crashed" => format!("{subject} had not shut down cleanly"),
+            "broker.started" | "ctrl.started" => format!("{subject} started"),
             "broker.fenced" => format!("The controller fenced {subject}"),
             "broker.unfenced" => format!("The controller unfenced {subject}"),
             "broker.removed" => format!("{subject} stopped after its removal from the cluster"),
@@ -144,6 +150,7 @@ impl Words<'_> {
     fn group_event(&self) -> Option<String> {
         let subject = name(&self.0.on);
         let member = self.value("member");
+        let client = format!("The consumer {} at {}", self.value("client_id"), self.value("host"));
         let reason = self.message("reason").replace('_', " ");
         Some(match &*self.0.kind {
             "member.joined" => format!("{member} joined {subject}"),
@@ -151,8 +158,8 @@ impl Words<'_> {
             "member.expired" | "member.fenced" => {
                 format!("The group coordinator removed {member} from {subject}: {reason}")
             }
-            "consumer.stalled" if self.0.is_guess() => format!("{member} seems to have exceeded max.poll.interval.ms"),
-            "consumer.stalled" => format!("{member} exceeded max.poll.interval.ms"),
+            "consumer.stalled" if self.0.is_guess() => format!("{client} seems to have exceeded max.poll.interval.ms"),
+            "consumer.stalled" => format!("{client} exceeded max.poll.interval.ms"),
             "rebalance.started" => format!("{subject} started a rebalance ({reason})"),
             "rebalance.finished" => format!("{subject} finished its rebalance"),
             "txn.timeout" => format!("The transaction of {subject} timed out"),
@@ -166,7 +173,7 @@ impl Words<'_> {
         let subject = name(&self.0.on);
         Some(match &*self.0.kind {
             "topic.created" => format!("The topic {subject} was created"),
-            "topic.failed" => format!("The topic {subject} could not be created ({}) when used", self.value("code")),
+            "topic.failed" => format!("The topic {subject} could not be created ({})", self.value("code")),
             "topic.deleted" => format!("The topic {subject} was deleted"),
             "topic.resized" => format!("The topic {subject} was expanded to {} partitions", self.value("new")),
             "config.changed" if self.0.d.contains_key("resource") => self.setting(&self.value("resource")),
@@ -175,8 +182,10 @@ impl Words<'_> {
             "feature.changed" => format!("The feature {} was set to level {}", self.value("key"), self.value("new")),
             "acl.created" => format!("The ACL {} was created", self.value("acl")),
             "acl.deleted" => format!("The ACL {} was deleted", self.value("acl")),
-            "credential.set" => format!("The password of {} was set", self.value("user")),
-            "credential.deleted" => format!("The password of {} was deleted", self.value("user")),
+            "credential.set" => format!("The {} password of {} was set", self.value("mechanism"), self.value("user")),
+            "credential.deleted" => {
+                format!("The {} password of {} was deleted", self.value("mechanism"), self.value("user"))
+            }
             "broker.unregistered" => format!("{subject} was unregistered"),
             "voter.added" => format!("{subject} was added to the voters"),
             "voter.removed" => format!("{subject} was removed from the voters"),

@@ -124,6 +124,31 @@ fn a_hung_disk_is_guessed_across_nodes_in_any_order_but_not_once_it_has_recovere
 }
 
 #[test]
+fn stalls_are_folded_by_the_node_that_they_are_about() {
+    let mut cluster = Cluster::default();
+    for node in [2, 3] {
+        cluster.add(node, &format!("stall.began broker:{node}"), json!({"follower": 1}), None);
+    }
+    cluster.now_ms += 4_000;
+    cluster.add(2, "broker.fenced broker:1", json!({}), Trigger::SessionExpired(1));
+    cluster.now_ms += 20_000;
+    cluster.add(3, "stall.began broker:3", json!({"type": "hung_disk", "reason": "a flush hangs"}), None);
+    let incidents = cluster.incidents();
+    let expected = [("Broker 3 detected a stall: a flush hangs", true), ("The session of Broker 1 timed out", true)];
+    assert_eq!(Vec::from_iter(incidents.iter().map(|it| (&*it.text, it.is_ongoing))), expected);
+}
+
+#[test]
+fn a_later_shutdown_is_no_cause_of_an_election() {
+    let mut cluster = Cluster::default();
+    for event in ["ctrl.elected ctrl:1", "ctrl.elected ctrl:1", "broker.stopping broker:1"] {
+        cluster.now_ms += 1_000;
+        cluster.add(1, event, json!({}), None);
+    }
+    assert_eq!(cluster.incidents().len(), 3);
+}
+
+#[test]
 fn a_loop_of_rebalances_is_one_incident_that_marks_its_guess() {
     let mut cluster = Cluster::default();
     for _ in 0..3 {

@@ -85,7 +85,7 @@ impl Findings {
             let text = "Acknowledged records are lost if the leader fails before they are replicated. Set acks=all.";
             self.add("acks_1", "acks=1", text, Some(LEADER_CRASH));
         }
-        if recent().any(|it| !it.is_idempotent && it.acks.contains("all")) {
+        if recent().any(|it| !it.is_idempotent && it.acks.iter().all(|acks| acks == "all")) {
             let text = "A retry can duplicate or reorder its records. Set enable.idempotence=true.";
             self.add("not_idempotent", "Not idempotent", text, Some(LOST_ACK));
         }

@@ -14,6 +14,7 @@ use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::StorageError;
 use ottla_storage::{LogManager, StartError};
+use ottla_timeline::{Id, Record, RecordKey};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
@@ -200,6 +201,11 @@ impl BoundNode {
         let stop_timeout = if is_standalone { STOP_TIMEOUT } else { STOP_TIMEOUT + CONTROLLED_SHUTDOWN_TIMEOUT };
         let counters = Arc::new(Counters::default());
         let events = EventLog::new(&config);
+        if !config.is_broker {
+            // A broker's start is known from its registration.
+            events
+                .add(Record::new(RecordKey::default(), "ctrl.started", Id::Controller(addresses.node_id)), clock.now());
+        }
         let setup = NodeSetup { config: config.clone(), incarnation_id: random::id(), seed: random::id().as_u128() };
         let driver = Driver::new(
             Box::new(Node::new(setup)),

@@ -79,7 +79,10 @@ async fn report(cx: &Context, query: &EventQuery, with_causes: bool) -> Result<R
     }
     let gaps = timeline.gaps.iter().map(|gap| {
         let time = format_time(gap.before_ms);
-        format!("some {} events up to {time} may be missing; a narrower query may find more", gap.category.name())
+        format!(
+            "some {} events up to {time} may be missing: displaced, dropped, damaged, or too many to list",
+            gap.category.name()
+        )
     });
     let report =
         Report::new("Incident", &timeline.incidents).table(Table::new(["TIME", "LASTED", "EVENTS", "WHAT"], rows));

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::cluster::{create_topic, join, start_first_node, wait_for_isr};
+use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_isr, wait_for_voters};
 use crate::testkit::{
     Client, Node, PRODUCE_VERSION, TempDir, batch, eventually, exit, poll_until, produce_request, run_json, wait_until,
 };
@@ -79,6 +79,20 @@ fn events_are_readable_without_the_controller_and_survive_a_restart_with_a_damag
     let first = start_first_node(&dir);
     assert_eq!(incident(&first, CHANGE), change);
     first.lines.expect("are lost");
+    incident(&first, "Broker 1 had not shut down cleanly");
+}
+
+#[test]
+fn a_change_that_commits_after_its_controller_has_resigned_keeps_its_cause() {
+    let dir = TempDir::new("events-without-quorum");
+    let first = start_first_node(&dir);
+    let second = join_as(&["--controller-port", "0"], &first, &dir, "2");
+    wait_for_voters(&mut Client::connect(first.kafka), 2);
+    // The controller fences the broker, but cannot commit that without it.
+    second.kill();
+    wait_until(|| first.metrics()["ottla_brokers_active"] == 0.0);
+    let _second = join_as(&["--controller-port", "0"], &first, &dir, "2");
+    incident(&first, "The process of node 2 ended");
 }
 
 #[test]

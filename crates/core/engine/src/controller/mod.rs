@@ -10,6 +10,7 @@ mod activation;
 mod alter_partition;
 mod auto_replication;
 mod balancer;
+mod causes;
 mod configs;
 mod credentials;
 mod directories;
@@ -61,6 +62,7 @@ use crate::quorum::raft::Raft;
 use crate::quorum::raft::batches::VersionedRecord;
 
 pub(crate) use balancer::SurveyRequest;
+pub(crate) use causes::UncommittedCauses;
 pub(crate) use configs::{BrokerUpdate, broker_updates};
 pub(crate) use recovery::LogRequest;
 pub(crate) use requests::{ControllerRequest, ControllerResponse, Forwarded, Requester};

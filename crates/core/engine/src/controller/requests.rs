@@ -94,11 +94,11 @@ pub(super) enum Batches {
 #[derive(Debug)]
 pub(super) struct Pending {
     /// The offset of the operation's first record.
-    base_offset: Offset,
+    pub(super) base_offset: Offset,
     /// The offset after the last record that the response depends on.
-    end_offset: Offset,
+    pub(super) end_offset: Offset,
     /// The request and its response, or the cause of an operation that had no request.
-    reply: Result<(ControllerRequest, ResponseBody), MetadataCause>,
+    pub(super) reply: Result<(ControllerRequest, ResponseBody), MetadataCause>,
 }
 
 impl Pending {
@@ -291,18 +291,6 @@ impl Controller {
             | ControllerBody::AddRaftVoter(_)
             | ControllerBody::RemoveRaftVoter(_)
             | ControllerBody::UpdateRaftVoter(_) => unreachable!("`handle` passes these requests to the quorum"),
-        }
-    }
-
-    /// Returns the cause of the operation that appended the record at `offset`.
-    pub(crate) fn cause_of(&self, offset: Offset) -> MetadataCause {
-        let contains_offset = |pending: &&Pending| (pending.base_offset..pending.end_offset).contains(&offset);
-        match self.pending.iter().find(contains_offset).map(|pending| &pending.reply) {
-            Some(Ok((request, _))) => {
-                ControllerOperation::of(&request.body).map_or_else(|| request.cause.clone(), MetadataCause::Operation)
-            }
-            Some(Err(cause)) => cause.clone(),
-            None => MetadataCause::Node,
         }
     }
 

@@ -48,7 +48,7 @@ use crate::broker::Broker;
 use crate::budget::Budgets;
 use crate::config::NodeConfig;
 use crate::context::{Context, Requests, Tickets, Timers};
-use crate::controller::Controller;
+use crate::controller::{Controller, UncommittedCauses};
 use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::interface::effect::{Effect, Effects, Response};
 use crate::interface::event::{self, Events, Observer};
@@ -104,6 +104,8 @@ pub struct Node {
     metadata: Publisher,
     /// Present only while this node leads the quorum.
     controller: Option<Controller>,
+    /// What this node's last controller has left behind.
+    uncommitted_causes: UncommittedCauses,
     /// Forwards controller requests while another node leads the quorum.
     remote_controller: RemoteController,
     broker_connections: BrokerConnections,
@@ -149,6 +151,7 @@ impl Node {
             raft: Raft::new(RaftSetup::of(&config, seed)),
             metadata: Publisher::for_node(&config),
             controller: None,
+            uncommitted_causes: UncommittedCauses::default(),
             remote_controller: RemoteController::default(),
             broker_connections: BrokerConnections::default(),
             leaderless: Leaderless::default(),

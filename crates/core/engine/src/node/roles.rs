@@ -238,6 +238,9 @@ impl Node {
             }
             RaftEvent::Elected { epoch } => self.become_controller(epoch, io)?,
             RaftEvent::LeadershipLost => {
+                if let Some(controller) = &self.controller {
+                    self.uncommitted_causes = controller.uncommitted_causes(self.metadata.image());
+                }
                 let pending = self.controller.take().into_iter().flat_map(Controller::into_pending_requests);
                 for request in pending {
                     self.send_to_controller(request, io);
@@ -289,8 +292,8 @@ impl Node {
     fn on_committed(&mut self, batch: Batch, io: &mut Io<'_>) -> Result<(), Fatal> {
         let record = batch.base_offset;
         let cause = match &self.controller {
-            Some(controller) => controller.cause_of(record),
-            None => MetadataCause::Record(record),
+            Some(controller) => controller.cause_of(record, self.metadata.image()),
+            None => self.uncommitted_causes.get(batch.epoch, record).unwrap_or(MetadataCause::Record(record)),
         };
         let end_offset = batch.end_offset;
         self.metadata.apply(batch, &cause)?;

@@ -15,12 +15,15 @@ const MAX_SUBJECT_BYTES: usize = 2 * MAX_NAME_BYTES;
 #[expect(clippy::wildcard_enum_match_arm, reason = "the level decides for all other events")]
 pub(super) fn is_notable(event: &Event) -> bool {
     match &event.kind {
-        // Every node applies a metadata record, but only the active controller knows its cause and its time.
+        // Every node applies a metadata record, but only the controller that wrote it knows its cause.
         EventKind::Metadata(_) if matches!(event.cause, Cause::Record(_)) => false,
-        // Without a caller, these come from loading a snapshot, or from formatting the cluster.
-        EventKind::Metadata(MetadataEventKind::TopicDeleted { .. } | MetadataEventKind::FeatureChanged { .. }) => {
-            event.caller.is_some()
-        }
+        // Without a caller, these come from loading a snapshot, from formatting the cluster, or from the controller's
+        // bookkeeping.
+        EventKind::Metadata(
+            MetadataEventKind::TopicDeleted { .. }
+            | MetadataEventKind::FeatureChanged { .. }
+            | MetadataEventKind::ConfigChanged { .. },
+        ) => event.caller.is_some(),
         EventKind::Metadata(MetadataEventKind::RecordCommitted { .. } | MetadataEventKind::SnapshotWritten { .. })
         | EventKind::LogTruncated { bytes: 0, .. } => false,
         EventKind::Metadata(_) | EventKind::BrokerStopping { .. } => true,
@@ -101,12 +104,14 @@ fn trigger(event: &Event) -> Option<Trigger> {
         Cause::SessionExpired(node) => Trigger::SessionExpired(node.get()),
         Cause::Operation(operation) => match operation {
             ControllerOperation::Registration(node) => Trigger::Registration(node.get()),
+            ControllerOperation::UncleanRestart(node) => Trigger::UncleanRestart(node.get()),
             ControllerOperation::Heartbeat(node) => Trigger::Heartbeat(node.get()),
             ControllerOperation::Shutdown(node) => Trigger::Shutdown(node.get()),
             ControllerOperation::AlterPartition(node) => Trigger::AlterPartition(node.get()),
             ControllerOperation::AssignReplicasToDirs(node) => Trigger::AssignReplicasToDirs(node.get()),
             ControllerOperation::LeaderRebalance => Trigger::LeaderRebalance,
             ControllerOperation::SelfHealing => Trigger::SelfHealing,
+            ControllerOperation::Other => return None,
         },
         Cause::Event(_)
         | Cause::Timer

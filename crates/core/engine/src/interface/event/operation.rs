@@ -3,13 +3,14 @@
 use core::fmt;
 
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::RequestBody;
 
 /// Why the active controller has changed the metadata, if not for a client or a failed broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ControllerOperation {
     /// The broker has registered.
     Registration(NodeId),
+    /// The same, but its previous incarnation did not shut down cleanly (KIP-966).
+    UncleanRestart(NodeId),
     /// The broker has sent a heartbeat.
     Heartbeat(NodeId),
     /// The broker has requested a controlled shutdown.
@@ -22,33 +23,22 @@ pub enum ControllerOperation {
     LeaderRebalance,
     /// The balancer has started or finished moves (ADR 0034).
     SelfHealing,
-}
-
-impl ControllerOperation {
-    /// Returns the operation for a broker's request, or `None` for any other request.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "other requests are described by their sender")]
-    pub(crate) const fn of(request: &RequestBody) -> Option<Self> {
-        Some(match request {
-            RequestBody::BrokerRegistration(it) => Self::Registration(NodeId::new(it.broker_id)),
-            RequestBody::BrokerHeartbeat(it) if it.want_shut_down => Self::Shutdown(NodeId::new(it.broker_id)),
-            RequestBody::BrokerHeartbeat(it) => Self::Heartbeat(NodeId::new(it.broker_id)),
-            RequestBody::AlterPartition(it) => Self::AlterPartition(NodeId::new(it.broker_id)),
-            RequestBody::AssignReplicasToDirs(it) => Self::AssignReplicasToDirs(NodeId::new(it.broker_id)),
-            _ => return None,
-        })
-    }
+    /// Anything else, such as unclean recovery or the creation of an internal topic.
+    Other,
 }
 
 impl fmt::Display for ControllerOperation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Registration(node) => write!(f, "registration of broker {node}"),
+            Self::UncleanRestart(node) => write!(f, "registration of broker {node} after an unclean shutdown"),
             Self::Heartbeat(node) => write!(f, "heartbeat of broker {node}"),
             Self::Shutdown(node) => write!(f, "controlled shutdown of broker {node}"),
             Self::AlterPartition(node) => write!(f, "AlterPartition from broker {node}"),
             Self::AssignReplicasToDirs(node) => write!(f, "AssignReplicasToDirs from broker {node}"),
             Self::LeaderRebalance => f.write_str("leader rebalance"),
             Self::SelfHealing => f.write_str("self-healing"),
+            Self::Other => f.write_str("controller"),
         }
     }
 }
