@@ -99,6 +99,7 @@ export function Figure(props: FigureProps) {
   return (
     <figure
       class={`figure ${appearance ?? ""}`}
+      id={slugOf(name)}
       ref={ref}
       data-embedded={
         IS_EMBEDDED && new URLSearchParams(location.search).get("figure") === slugOf(name) ? "" : undefined

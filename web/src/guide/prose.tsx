@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
 import { Bar } from "../shell/bar";
 import { useTitle } from "../shell/route";
 import { SCENARIO_STEPS, stepLink } from "./scenario-steps";
@@ -18,6 +19,8 @@ interface ArticleProps extends Words {
  */
 export function Article({ title, contents, children }: ArticleProps) {
   useTitle(title);
+  // Scroll to the URL fragment now. The browser's own attempt happened before the page had rendered.
+  useEffect(() => void document.getElementById(location.hash.slice(1))?.scrollIntoView(), []);
   const links = () => (
     <ol>
       {contents.map(({ href, title, isCurrent }) => (

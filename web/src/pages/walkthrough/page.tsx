@@ -98,8 +98,6 @@ function Sandbox() {
 function useCurrentSection() {
   const [current, setCurrent] = useState<string | null>(null);
   useEffect(() => {
-    // Scroll to the URL fragment now. The browser's own attempt happened before the page had rendered.
-    document.getElementById(location.hash.slice(1))?.scrollIntoView();
     const observer = new IntersectionObserver(
       (entries) => entries.forEach(({ isIntersecting, target }) => isIntersecting && setCurrent(target.id)),
       { rootMargin: "-33% 0px -66%" },
