@@ -129,6 +129,9 @@ export const isGroupApi = ({ api }: Message) => /Group|Heartbeat|OffsetCommit|Of
 /** Returns whether a transactional producer's message is for the transaction coordinator. */
 export const isTransactionApi = ({ api }: Message) => /InitProducerId|ToTxn|EndTxn/.test(api);
 
+/** The `state` of an entry that is no group, but lists the live cluster's consumers that read a topic without one. */
+export const NO_GROUP = "No group";
+
 export function lagCaption({ lag, commit, offsets }: Group): string {
   // In a real cluster (where `commit` is `null`), committed offsets are the only evidence of progress. If the group has
   // none, say so instead of showing a lag of 0 or an unknown lag.

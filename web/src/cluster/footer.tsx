@@ -16,6 +16,7 @@ import {
   groupNotes,
   hostCaption,
   lookUp,
+  NO_GROUP,
   registryCaption,
   registryProblem,
   TRANSACTION_STATES,
@@ -138,7 +139,7 @@ const isDown = ({ brokers }: State, broker: number | null) => !brokers.find(({ i
 function groupCoordinator(layer: Layer): Role[] {
   const { layout, state, highlight } = layer;
   const commit = trackedCommit(layer);
-  const all = layout.groups.map(({ group }) => group);
+  const all = layout.groups.map(({ group }) => group).filter(({ state }) => state !== NO_GROUP);
   const subject = all.find(({ id }) => id === commit?.group || highlight === `coordinator:${id}`);
   const failed = (subject ? [subject] : all).find(({ coordinator }) => isDown(state, coordinator));
   const group = subject ?? failed ?? all[0];
@@ -288,10 +289,12 @@ function heartbeatLines({ rows, groups, ringX }: ClusterLayout, controller: Poin
       return `M${x} ${bottom}${next ? `V${Math.max(bottom, next.top)}` : `V${controller.y - 15}H${footerX}v8`}`;
     });
   const ring = ({ y }: { y: number }) => ({ top: y - 6, bottom: y + 6 });
-  const ofGroups = groups.flatMap(({ group, x, y, members }) => [
-    { top: y + 2, bottom: y + GROUP_TITLE_HEIGHT + groupNotes(group).length * LINE_HEIGHT },
-    ...members.filter((member) => member.x === x).map(ring),
-  ]);
+  const ofGroups = groups
+    .filter(({ group }) => group.state !== NO_GROUP)
+    .flatMap(({ group, x, y, members }) => [
+      { top: y + 2, bottom: y + GROUP_TITLE_HEIGHT + groupNotes(group).length * LINE_HEIGHT },
+      ...members.filter((member) => member.x === x).map(ring),
+    ]);
   return [
     ...(isActive ? through(ringX ?? 0, rows.map(ring), controller.x) : []),
     ...through((groups[0]?.x ?? 0) + RING_INSET, ofGroups.slice(1)),

@@ -7,7 +7,7 @@ import { Ring, sessionLeft } from "../marks/shapes";
 import { count, list, number } from "../text/format";
 import { GROUP_TITLE_HEIGHT, HEADING_HEIGHT, LINE_HEIGHT, type GroupLayout, type MemberLayout } from "./client-layout";
 import { MEMBER_BUTTONS_WIDTH, MemberButtons } from "./controls";
-import { GROUP_ROLES, groupNotes, lagCaption, memberCaption, memberId, memberStatus } from "./entities";
+import { GROUP_ROLES, groupNotes, lagCaption, memberCaption, memberId, memberStatus, NO_GROUP } from "./entities";
 import { AreaHeading } from "./headings";
 import { withHighlight, type Layer } from "./layer";
 import { columnOf } from "./layout";
@@ -39,7 +39,9 @@ export function Groups(layer: Layer) {
 }
 
 const groupLabel = (group: Group) =>
-  `${group.role ? GROUP_ROLES[group.role] : "Group"} ${group.id}, ${lagCaption(group)}`;
+  group.state === NO_GROUP
+    ? `Consumers of ${group.topic} without a group`
+    : `${group.role ? GROUP_ROLES[group.role] : "Group"} ${group.id}, ${lagCaption(group)}`;
 const lagCaptions = ({ layout }: Layer, group: Group) =>
   layout.hide.includes("lag") ? "" : [lagCaption(group), number(group.lag)];
 const isBroken = ({ faults, state, error }: Member) => faults.length > 0 || state === "dead" || Boolean(error);
@@ -51,6 +53,7 @@ function memberAppearance({ highlight, journey }: Layer, group: Group, member: M
 }
 
 function memberLabel(group: Group, member: Member): string {
+  if (group.state === NO_GROUP) return `${member.id} reads ${group.topic} without a group`;
   const isReading = member.state === "active" && !isBroken(member);
   return `${group.id} ${member.id}${isReading ? ` reads ${list(member.assigned.map((id) => `P${id}`))}` : `, ${memberCaption(member)}`}`;
 }
@@ -130,7 +133,7 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
 
 function Consumer({ group, place, ...layer }: Layer & { group: Group; place: MemberLayout }) {
   const { member, x, y, width, height } = place;
-  const name = fitMemberId(member.id, Math.max(28, width / 2 - 4));
+  const name = fitMemberId(member.id, group.state === NO_GROUP ? width - 26 : Math.max(28, width / 2 - 4));
   const indent = 20 + Math.max(22, textWidth(name, "label") + 6);
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
   return (
@@ -139,11 +142,13 @@ function Consumer({ group, place, ...layer }: Layer & { group: Group; place: Mem
       label={memberLabel(group, member)}
       box={{ x: x - 4, y: y - height / 2, width: width + 4, height }}
     >
-      <Ring
-        x={x + RING_INSET}
-        y={y}
-        left={isOut ? 0 : sessionLeft(layer.t_us, member.last_heartbeat_us, group.session_us)}
-      />
+      {group.state !== NO_GROUP && (
+        <Ring
+          x={x + RING_INSET}
+          y={y}
+          left={isOut ? 0 : sessionLeft(layer.t_us, member.last_heartbeat_us, group.session_us)}
+        />
+      )}
       <text class={memberAppearance(layer, group, member)} data-word="Consumer" x={x + 20} y={y + 4.5}>
         {name}
       </text>
@@ -158,7 +163,8 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
   const { layout } = layer;
   const buttonsWidth = useButtonsWidth(group);
   const others = group.members.filter((member) => isBroken(member) || member.assigned.length === 0);
-  const rest = others.map((member) => `${member.id} ${memberStatus(member)}`).join(", ");
+  const rest = others.map((member) => `${member.id} ${memberStatus(member)}`.trim()).join(", ");
+  const restCount = count(others.length, "consumer") + (group.state === NO_GROUP ? "" : " not reading");
   return (
     <>
       <Selectable
@@ -211,7 +217,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
       })}
       {rest && (
         <text class={others.some(isBroken) ? "bad" : ""} x={layout.headWidth} y={y + 35}>
-          {fit([rest, `${count(others.length, "consumer")} not reading`], width - layout.headWidth - buttonsWidth)}
+          {fit([rest, restCount], width - layout.headWidth - buttonsWidth)}
         </text>
       )}
     </>

@@ -149,7 +149,7 @@ function PartitionHeading({ layout, highlight, column }: Layer & { column: Colum
   const { x, part, topic, partition } = column;
   const { lost, leader } = partition;
   const [id, name, y] = [`part:${part}`, `P${partition.id}`, layout.headingsY + PARTITION_Y];
-  const records = count(partition.records, "record");
+  const records = !layout.hide.includes("records") && count(partition.records, "record");
   const loss = lost.length > 0 && `${lost.length}${lost.length === MAX_LOST ? "+" : ""} lost`;
   const label = [`${name} of ${topic.id}`, records, leader === null && "offline", loss].filter(Boolean).join(", ");
   const indent = textWidth(name, "strong") + 5;
@@ -163,7 +163,7 @@ function PartitionHeading({ layout, highlight, column }: Layer & { column: Colum
       </text>
       {loss && <LostCell x={x + indent} y={y - 10} width={11} height={11} />}
       <text class={loss ? "bad strong" : ""} x={x + indent + (loss ? 15 : 0)} y={y}>
-        {loss ? fit([loss, "lost", ""], room - 15) : form !== undefined && amountsOf(column)[form]}
+        {loss ? fit([loss, "lost", ""], room - 15) : records && form !== undefined && amountsOf(column)[form]}
       </text>
     </Selectable>
   );

@@ -18,8 +18,8 @@ import {
 } from "./client-layout";
 import { partitionsOf, roleNote, type TopicPartition } from "./entities";
 
-/** `controlRoles` are the controllers, the coordinators and the Schema Registry. */
-export type HiddenPart = "producers" | "groups" | "controlRoles" | "acks" | "lag" | Fact;
+/** `controlRoles` are the controllers, the coordinators and the Schema Registry. `records` are the logs' contents. */
+export type HiddenPart = "records" | "producers" | "groups" | "controlRoles" | "acks" | "lag" | Fact;
 
 /** A line below the partition headings, with one value per partition. */
 export type Fact = "key" | "isr" | "hw" | "leo";
@@ -70,8 +70,8 @@ export interface ClusterLayout {
 
 const STACKED_BELOW = 800;
 const RINGS_FROM = 480;
-/** Groups are wider in the live cluster, which has longer group and member ids and needs no space for producers. */
-const GROUP_WIDTH = { sim: 156, live: 260 };
+/** Groups are wider in the live cluster, which has longer group and member ids. */
+const GROUP_WIDTH = { sim: 156, live: 184 };
 const NARROWEST_COLUMN = 34;
 /** In columns at least this wide, each replica's caption includes its log end offset. */
 export const WIDE_COLUMN = 124;

@@ -166,21 +166,30 @@ function ReplicaStrip({
       box={{ x: x - inset, y: top, width: cells * pitch + 2 * inset - 2, height: y + captionDrop + 5 - top }}
     >
       <g class={!broker.is_running ? "unavailable" : isLanding ? "lands" : ""} data-word="Replica">
-        <Strip
-          x={x}
-          y={y}
-          pitch={pitch}
-          height={height}
-          first={from}
-          start={Math.min(replica.start, leo)}
-          end={leo}
-          isLeader={isLeader}
-          hw={partition.hw}
-          highlight={highlightedOffsets}
-          isGap={compactedOn(replica)}
-          cells={cellsOn(replica)}
-          isNumbered={isLeader && layout.isNumbered}
-        />
+        {layout.hide.includes("records") ? (
+          <rect
+            class={isLeader ? "record" : role === "follower" ? "thread" : "late"}
+            {...boxOf(from)}
+            width={cells * pitch - 2}
+            rx={3}
+          />
+        ) : (
+          <Strip
+            x={x}
+            y={y}
+            pitch={pitch}
+            height={height}
+            first={from}
+            start={Math.min(replica.start, leo)}
+            end={leo}
+            isLeader={isLeader}
+            hw={partition.hw}
+            highlight={highlightedOffsets}
+            isGap={compactedOn(replica)}
+            cells={cellsOn(replica)}
+            isNumbered={isLeader && layout.isNumbered}
+          />
+        )}
       </g>
       {lost.map(({ offset }) => (
         <LostCell {...boxOf(offset)} />

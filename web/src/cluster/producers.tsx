@@ -67,7 +67,7 @@ function ProducerLabel({ place, ...layer }: Layer & { place: ProducerLayout }) {
   const [id, caption] = [`prod:${producer.id}`, producerCaption(producer)];
   const batch = heldBatch(producer, layer);
   const hasSlider = useCommands("rate") && sliderOf(layer.layout, place);
-  const status = statusOf(producer, layer) ?? (hasSlider ? null : rateOf(producer));
+  const status = statusOf(producer, layer) ?? (hasSlider ? null : rateOf(producer, layer));
   const notes: Caption[] = [
     ...(producer.source
       ? [{ alternatives: ["Kafka Connect source"] }, { alternatives: ["connector (stand-in)"] }]
@@ -140,8 +140,8 @@ function statusOf(producer: Producer, layer: Layer): Caption | null {
   return null;
 }
 
-const rateOf = ({ rate }: Producer): Caption | null =>
-  rate >= BUSY_RATE ? { alternatives: [`${number(rate)} records/s`] } : null;
+const rateOf = ({ rate }: Producer, { state }: Layer): Caption | null =>
+  rate >= BUSY_RATE || state.src === "live" ? { alternatives: [`${number(rate)} records/s`] } : null;
 
 const waiting = (us: number) => [`no ack after ${duration(us)}`, "no ack yet"];
 

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import type { Event, State } from "../contract";
 import { Drawing, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
@@ -13,7 +14,7 @@ import { routeIn } from "./message-routes";
 import { fetchOf, flightOf, TrackedRecordOverlay } from "./tracked-record";
 import { journeyOf } from "./journey";
 import { Brokers, Replicas } from "./matrix";
-import { layoutCluster, type HiddenPart } from "./layout";
+import { layoutCluster, type ClusterLayout, type HiddenPart } from "./layout";
 
 export interface ClusterStageProps {
   state: State;
@@ -25,10 +26,12 @@ export interface ClusterStageProps {
   /** The events since the previous frame, which drive the animations. */
   passed?: Passed;
   hide?: HiddenPart[];
+  /** Replaces the lines between clients and brokers. The live cluster has measured rates instead of events. */
+  traffic?(layout: ClusterLayout): ComponentChildren;
 }
 
 /** Draws a whole cluster, simulated or live. */
-export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hide = [] }: ClusterStageProps) {
+export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hide = [], traffic }: ClusterStageProps) {
   const rec =
     highlight === undefined
       ? tracked[0]?.recs[0]
@@ -59,7 +62,7 @@ export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hid
         return (
           <Drawing width={layout.width} height={footer.bottom} label="The cluster">
             <g class={passed && !passed.isJump ? "moving" : ""}>
-              {!layout.isStacked && <ConnectionLines {...layer} />}
+              {traffic ? traffic(layout) : !layout.isStacked && <ConnectionLines {...layer} />}
               <Producers {...layer} />
               <Headings {...layer} />
               <Brokers {...layer} />

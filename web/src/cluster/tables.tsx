@@ -21,8 +21,11 @@ import {
   TRANSACTION_STATES,
 } from "./entities";
 
-/** Text mode: shows the same rows, columns and captions as the drawing, as tables. */
-export function ClusterTables({ state }: { state: State }) {
+/**
+ * Text mode: shows the same rows, columns and captions as the drawing, as tables. `onlyReplicas` leaves out the offsets,
+ * the epochs and the controller.
+ */
+export function ClusterTables({ state, onlyReplicas = false }: { state: State; onlyReplicas?: boolean }) {
   const producers = state.producers.map((producer) => [
     <Name id={`prod:${producer.id}`} />,
     producer.source ? `${SOURCE_ROLE} (stand-in)` : "Producer",
@@ -34,7 +37,7 @@ export function ClusterTables({ state }: { state: State }) {
   return (
     <div class="tables">
       {state.topics.map((topic) => (
-        <TopicTable state={state} topic={topic} />
+        <TopicTable state={state} topic={topic} onlyReplicas={onlyReplicas} />
       ))}
       {state.topics.length === 0 && (
         <Table
@@ -70,14 +73,17 @@ export function ClusterTables({ state }: { state: State }) {
           <Name id="registry" />: {registryCaption(state.registry)}.
         </p>
       )}
-      <p>
-        <Name id="ctrl:active" />: {controllerCaption(state)}.
-      </p>
+      {!onlyReplicas && (
+        <p>
+          <Name id="ctrl:active" />: {controllerCaption(state)}.
+        </p>
+      )}
     </div>
   );
 }
 
-function TopicTable({ state, topic: { id, rf, partitions } }: { state: State; topic: Topic }) {
+function TopicTable({ state, topic, onlyReplicas }: { state: State; topic: Topic; onlyReplicas: boolean }) {
+  const { id, rf, partitions } = topic;
   const brokers = state.brokers.map((broker) => [
     <>
       <Name id={`broker:${broker.id}`} /> <span class="bad">{brokerProblem(broker)}</span>
@@ -86,14 +92,21 @@ function TopicTable({ state, topic: { id, rf, partitions } }: { state: State; to
       const replica = partition.replicas.find(({ id }) => id === broker.id);
       return replica ? (
         <>
-          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={roleOf(partition, replica)} />, LEO{" "}
-          {number(replica.leo)}
+          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={roleOf(partition, replica)} />
+          {!onlyReplicas && `, LEO ${number(replica.leo)}`}
         </>
       ) : (
         "—"
       );
     }),
   ]);
+  const positions = [
+    ["High watermark", ...partitions.map(({ hw }) => number(hw))],
+    ...(state.transactions.length > 0
+      ? [["Last stable offset (LSO)", ...partitions.map(({ lso }) => number(lso))]]
+      : []),
+    ["Leader epoch", ...partitions.map(({ epoch }) => epoch)],
+  ];
   return (
     <Table
       caption={
@@ -105,11 +118,7 @@ function TopicTable({ state, topic: { id, rf, partitions } }: { state: State; to
       rows={[
         ...brokers,
         ["ISR", ...partitions.map(({ isr }) => isr.toSorted((a, b) => a - b).join(", ") || "none")],
-        ["High watermark", ...partitions.map(({ hw }) => number(hw))],
-        ...(state.transactions.length > 0
-          ? [["Last stable offset (LSO)", ...partitions.map(({ lso }) => number(lso))]]
-          : []),
-        ["Leader epoch", ...partitions.map(({ epoch }) => epoch)],
+        ...(onlyReplicas ? [] : positions),
       ]}
     />
   );
@@ -165,7 +174,7 @@ function keptCommits({ commits }: Group, partition: number): string {
   );
 }
 
-function Table({
+export function Table({
   caption,
   head,
   rows,

@@ -56,7 +56,8 @@ export function Flights({ view, route }: { view: Passed; route: (event: Event) =
 const keysOf = ({ keys = [null] }: Event, { appearance, key = keys[0] ?? null }: Flight) =>
   appearance === "highlight" ? [key] : keys;
 
-function launch(layer: SVGGElement, flight: Flight, keys: (string | null)[], slowdown: number) {
+/** Animates one square per key in `layer`, unless the layer is full. */
+export function launch(layer: SVGGElement, flight: Flight, keys: (string | null)[], slowdown = 1) {
   const { path, appearance = "record", delay_ms = 0 } = flight;
   if (appearance === "highlight" || appearance === "response") layer.querySelector(".tracked, .response")?.remove();
   else if (layer.childElementCount >= MAX_UNTRACKED_FLIGHTS || isMotionReduced.value) return;

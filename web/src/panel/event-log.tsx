@@ -7,7 +7,7 @@ import { seconds } from "../text/format";
 import type { Player } from "../simulation/player";
 import { latestEvents } from "../simulation/run-reader";
 import type { View } from "../simulation/view";
-import { wrappable } from "./facts";
+import { EventLines } from "./event-lines";
 
 const SHOWN = 20;
 /** The maximum number of events per `events` request. */
@@ -33,6 +33,7 @@ export function EventLog({ player, view }: { player: Player; view: View }) {
     requestedChain && [requestedChain, ...requestedChain.chain].some(({ seq }) => seq === view.seq)
       ? requestedChain
       : null;
+  const chain = causeChain?.chain ?? [];
   const events = causeChain?.events ?? ((player.isPlaying.value && hovered) || (found ?? view.recent).slice(0, SHOWN));
   useLayoutEffect(() => setRequestedChain(null), [player.setup, text]);
   useLayoutEffect(() => {
@@ -68,45 +69,21 @@ export function EventLog({ player, view }: { player: Player; view: View }) {
       {text !== null && <SearchField text={text} onChange={setText} />}
       {events.length === 0 && <p>{found ? "No recent event matches." : "No events yet."}</p>}
       <ol class="log" onPointerEnter={() => setHovered(events)} onPointerLeave={() => setHovered(null)}>
-        {events.flatMap((event) => {
-          const line = (event: Event, words: string, appearance: string, button?: [string, () => unknown]) => (
-            <li key={event.seq} class={appearance} aria-current={appearance === "because" && event.seq === view.seq}>
-              <time>{seconds(event.t_us)}</time>
-              <button class="line" onClick={() => player.seek(event.t_us, event.seq)}>
-                {wrappable(words)}
-              </button>
-              {button && <button onClick={button[1]}>{button[0]}</button>}
-            </li>
-          );
-          const chain = causeChain?.chain ?? [];
-          if (chain[0]?.seq === event.seq)
-            return chain.map((link, index) =>
-              line(
-                link,
-                clause(chain, index),
-                "because",
-                index === 0 ? ["Hide", () => setRequestedChain(null)] : undefined,
-              ),
-            );
-          if (chain.some(({ seq }) => seq === event.seq)) return [];
-          return line(
-            event,
-            `${event.text}.`,
-            event.level === "alarm" ? "bad" : "",
-            event.cause.length > 0 && event.seq <= view.seq ? ["Why?", () => why(event)] : undefined,
-          );
-        })}
+        <EventLines<Event>
+          events={events.filter((event) => !chain.slice(1).some(({ seq }) => seq === event.seq))}
+          chain={chain}
+          lineOf={({ seq, t_us, cause }) => ({
+            key: seq,
+            time: seconds(t_us),
+            hasCause: cause.length > 0 && seq <= view.seq,
+            isCurrent: seq === view.seq,
+          })}
+          onSelect={(event) => player.seek(event.t_us, event.seq)}
+          onWhy={why}
+          onHide={() => setRequestedChain(null)}
+        />
       </ol>
     </section>
-  );
-}
-
-/** Formats one link of a cause chain, so that the whole chain reads as one sentence. */
-function clause(chain: Event[], index: number): string {
-  const text = chain[index]?.text ?? "";
-  return (
-    (index === 0 ? text : `because ${text.replace(/^(The|You)\b/, (word) => word.toLowerCase())}`) +
-    (index === chain.length - 1 ? "." : ",")
   );
 }
 

@@ -12,7 +12,7 @@ import type { Player } from "../simulation/player";
 import type { RunReader } from "../simulation/run-reader";
 import { actionsFor, compatibilityMenu } from "./actions";
 import { describe } from "./describe";
-import { Facts } from "./facts";
+import { Facts, type Description } from "./facts";
 import { MessageDetails } from "./message";
 import { LogRecords, RecordDetails } from "./record";
 
@@ -26,10 +26,13 @@ interface SelectionDetailsProps {
   run?: RunReader;
   /** Says which run this is, if the page shows two. */
   note?: string;
+  /** Describes a selected entity that `state` does not contain. */
+  description?: Description;
 }
 
 /** Shows the selected entity at the top of the panel. */
-export function SelectionDetails({ state, t_us, selected, player, run = player, note }: SelectionDetailsProps) {
+export function SelectionDetails(props: SelectionDetailsProps) {
+  const { state, t_us, selected, player, run = player, note } = props;
   const id = selected.value;
   const header = useRef<HTMLElement>(null);
   // Scroll the details into view: the panel may be scrolled, or positioned below the stage.
@@ -64,7 +67,7 @@ export function SelectionDetails({ state, t_us, selected, player, run = player, 
       </section>
     );
   const log = replicaLogOf(state, id);
-  const description = describe(id, state, t_us);
+  const description = props.description ?? describe(id, state, t_us);
   const actions = description && player ? actionsFor(id, state, player) : [];
   return (
     <section aria-label="Selection">
