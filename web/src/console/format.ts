@@ -76,3 +76,6 @@ export function parseDateTime(text: string): number | null {
 
 /** Formats a fraction as a percentage: `42%`. */
 export const percent = (fraction: Measured) => (fraction == null ? UNKNOWN : `${Math.round(fraction * 100)}%`);
+
+/** Formats a rate: `1.5 MiB/s`. */
+export const byteRate = (value: Measured) => (value == null ? UNKNOWN : `${bytes(Math.ceil(value))}/s`);

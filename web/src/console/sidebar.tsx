@@ -10,7 +10,9 @@ const NAMES: Record<SectionName, string> = {
   overview: "Overview",
   topics: "Topics",
   groups: "Consumer groups",
+  clients: "Clients",
   brokers: "Brokers",
+  events: "Events",
   transactions: "Transactions",
   schemas: "Schemas",
   security: "Users and ACLs",
@@ -33,7 +35,7 @@ export function Sidebar({ current, hasTopology, children }: SidebarProps) {
       {sections.map((section) => (
         <a href={section === "overview" ? "./" : section} aria-current={section === current ? "page" : undefined}>
           <Icon name={section} />
-          {NAMES[section]}
+          <span>{NAMES[section]}</span>
         </a>
       ))}
       {children}

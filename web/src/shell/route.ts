@@ -2,7 +2,17 @@ import { useEffect } from "preact/hooks";
 import { IS_SITE } from "./site";
 
 /** The first path segments of the console's pages, apart from its overview at the root. */
-const CONSOLE_SECTIONS = ["topics", "groups", "brokers", "transactions", "schemas", "security", "connect"] as const;
+const CONSOLE_SECTIONS = [
+  "topics",
+  "groups",
+  "clients",
+  "brokers",
+  "events",
+  "transactions",
+  "schemas",
+  "security",
+  "connect",
+] as const;
 export type ConsoleSection = (typeof CONSOLE_SECTIONS)[number];
 
 export interface PageProps {

@@ -2,9 +2,12 @@ import { count } from "../../text/format";
 import type { List } from "../api/client";
 import type { BrokerSummary, Maintenance } from "../api/schema";
 import { useApi } from "../api/use-api";
+import { ClientList } from "../clients/client-list";
 import { ConfigTable } from "../configs/config-table";
+import { EventSearch } from "../events/search";
+import { url } from "../router";
 import { Loaded } from "../ui/loaded";
-import { Page } from "../ui/page";
+import { NotFound, Page, Tabs } from "../ui/page";
 import { Problem } from "../ui/status";
 import { BalanceButton, ElectButton } from "./balancing";
 import { BrokerTable } from "./broker-table";
@@ -13,8 +16,10 @@ import { MaintenanceButton, MaintenanceState, RemoveButton } from "./lifecycle";
 import { Quorum } from "./quorum";
 import { ReassignmentProgress } from "./reassignments";
 
-/** Serves `brokers`, and `brokers/<id>` with that broker's configuration. */
-export default function BrokersPage({ path: [id] }: { path: string[] }) {
+const TABS = { "": "Configuration", clients: "Clients", events: "Events" };
+
+/** Serves `brokers`, and `brokers/<id>/<tab>`. */
+export default function BrokersPage({ path: [id, tab = ""] }: { path: string[] }) {
   return id === undefined ? (
     <Page
       title="Brokers"
@@ -31,7 +36,7 @@ export default function BrokersPage({ path: [id] }: { path: string[] }) {
       <ReassignmentProgress />
     </Page>
   ) : (
-    <Broker id={id} />
+    <Broker id={id} tab={tab} />
   );
 }
 
@@ -51,7 +56,7 @@ function Brokers() {
 }
 
 /** Only a running broker reports its configuration, so a broker that is not up shows its state instead. */
-function Broker({ id }: { id: string }) {
+function Broker({ id, tab }: { id: string; tab: string }) {
   const broker = useApi<List<BrokerSummary>>("brokers").data?.items.find((broker) => String(broker.id) === id);
   const actions = broker && (
     <>
@@ -64,7 +69,11 @@ function Broker({ id }: { id: string }) {
       {broker && <BrokerProblem {...broker} />}
       {broker?.restriction === "maintenance" && <ReadinessToStop id={id} />}
       {broker && <BrokerTable brokers={[broker]} />}
-      {(broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+      <Tabs base={url`brokers/${id}`} tabs={TABS} current={tab} />
+      {tab === "" && (broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+      {tab === "clients" && <ClientList includes={({ brokers }) => brokers.includes(Number(id))} />}
+      {tab === "events" && <EventSearch about={`broker:${id}`} />}
+      {!Object.hasOwn(TABS, tab) && <NotFound />}
     </Page>
   );
 }

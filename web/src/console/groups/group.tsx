@@ -1,6 +1,8 @@
 import type { FunctionComponent } from "preact";
 import type { Group } from "../api/schema";
 import { useApi } from "../api/use-api";
+import { ClientList } from "../clients/client-list";
+import { EventSearch } from "../events/search";
 import { url } from "../router";
 import { ChangeButton } from "../ui/change";
 import { Loaded } from "../ui/loaded";
@@ -14,12 +16,14 @@ import { Rebalances } from "./rebalances";
 import { ResetButtons } from "./reset";
 import { GroupVerdict } from "./verdict";
 
-const TABS = { "": "Lag", members: "Members", rebalances: "Rebalances" };
+const TABS = { "": "Lag", members: "Members", rebalances: "Rebalances", clients: "Clients", events: "Events" };
 const SHARE_TABS = { ...TABS, "in-flight": "In flight", "dead-letters": "Dead letters" };
 const VIEWS = new Map<string, FunctionComponent<{ group: Group }>>([
   ["", Lag],
   ["members", Members],
   ["rebalances", Rebalances],
+  ["clients", ({ group }) => <ClientList includes={({ groups }) => groups.includes(group.id)} />],
+  ["events", ({ group }) => <EventSearch about={`group:${group.id}`} />],
   ["in-flight", InFlight],
   ["dead-letters", DeadLetters],
 ]);

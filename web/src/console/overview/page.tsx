@@ -12,6 +12,7 @@ import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
 import { Page, Section, Stats } from "../ui/page";
 import { Table } from "../ui/table";
+import { RecentEvents } from "./events";
 import { Backup } from "./backup";
 import { Findings, HealthStatus } from "./health";
 import { TrafficCharts } from "./traffic";
@@ -42,6 +43,7 @@ export default function OverviewPage() {
                 <Groups groups={groups} />
               </>
             )}
+            <RecentEvents />
             <Section title="Brokers and disk use">
               <BrokerTable brokers={data.brokers} />
             </Section>

@@ -8,6 +8,7 @@ import { ChangeButton } from "../ui/change";
 import { nameColumn, numberColumn } from "../ui/columns";
 import { QueryCheckbox, Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
+import { Name } from "../ui/name";
 import { Page } from "../ui/page";
 import { Table } from "../ui/table";
 import { CreateTopic } from "./dialogs";
@@ -72,6 +73,11 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
           numberColumn("Replicas", 96, (topic) => topic.replication_factor),
           numberColumn("Records/s", 104, ({ name, is_internal }) => (is_internal ? null : rateOf(name)), compact),
           numberColumn("Size", 110, (topic) => topic.size_bytes, bytes),
+          {
+            name: "Used by",
+            width: 96,
+            cell: ({ name }) => <Name name="Clients" href={url`topics/${name}/clients`} />,
+          },
         ]}
       />
     </>

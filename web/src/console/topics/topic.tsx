@@ -1,6 +1,8 @@
 import type { Topic } from "../api/schema";
 import { useApi } from "../api/use-api";
+import { TopicClients } from "../clients/topic-clients";
 import { ConfigTable } from "../configs/config-table";
+import { EventSearch } from "../events/search";
 import { LagTable } from "../groups/lag-table";
 import { url } from "../router";
 import { ChangeButton } from "../ui/change";
@@ -17,6 +19,8 @@ const TABS = {
   keys: "Keys",
   partitions: "Partitions",
   consumers: "Consumers",
+  clients: "Clients",
+  events: "Events",
   config: "Configuration",
 };
 const Records = lazy(() => import("../records/page"));
@@ -53,6 +57,8 @@ export function TopicPage({ name, tab, path }: { name: string; tab: string; path
           {tab === "keys" && <Keys topic={name} />}
           {tab === "partitions" && <Loaded resource={topic}>{(data) => <Partitions topic={data} />}</Loaded>}
           {tab === "consumers" && <LagTable topic={name} />}
+          {tab === "clients" && <TopicClients topic={name} />}
+          {tab === "events" && <EventSearch about={`topic:${name}`} />}
           {tab === "config" && <ConfigTable kind="topic" name={name} />}
           {!Object.hasOwn(TABS, tab) && <NotFound />}
         </>

@@ -10,6 +10,8 @@ const PATHS = {
   topics: "M1.5 2.5h13v4h-13zM6 2.5v4M10 2.5v4M1.5 9.5H10v4H1.5zM6 9.5v4",
   groups:
     "M6 2.5a2.3 2.3 0 1 0 0 4.6 2.3 2.3 0 0 0 0-4.6zM1.5 13.5c0-5 9-5 9 0M10.8 2.7c2.2.6 2.2 3.6 0 4.2M13 10l1.5 3.5",
+  clients: "M3 3h10v7.5H3zM1.5 13h13",
+  events: "M2 3.5h1M6 3.5h8M2 8h1M6 8h8M2 12.5h1M6 12.5h8",
   brokers: "M3 1.5h10v13H3zM3 6h10M3 10h10M5.5 3.8h1M5.5 8h1M5.5 12.2h1",
   transactions: "M2 5h12l-3-3M14 11H2l3 3",
   schemas: "M6 2C2 2 6 8 2 8c4 0 0 6 4 6M10 2c4 0 0 6 4 6-4 0 0 6-4 6",

@@ -19,12 +19,7 @@ export function Loaded<T extends object>(props: { resource: Resource<T>; childre
         <Waiting fallback={NO_RESPONSE} />
       </div>
     );
-  if (error?.isUnsupported)
-    return (
-      <Empty title="Not available on this cluster">
-        <p>{error.message}</p>
-      </Empty>
-    );
+  if (error?.isUnsupported) return <Unavailable>{error.message}</Unavailable>;
   return (
     <div class={`loaded ${error ? "outdated" : ""} ${error?.status === 0 ? "disconnected" : ""}`}>
       {error && (
@@ -38,6 +33,15 @@ export function Loaded<T extends object>(props: { resource: Resource<T>; childre
       {data && "warnings" in data && Array.isArray(data.warnings) && <Missing reasons={data.warnings} />}
       {data && props.children?.(data)}
     </div>
+  );
+}
+
+/** Replaces a feature that the cluster lacks. `children` say why. */
+export function Unavailable({ children }: { children: ComponentChildren }) {
+  return (
+    <Empty title="Not available on this cluster">
+      <p>{children}</p>
+    </Empty>
   );
 }
 

@@ -5,12 +5,20 @@ import { TextField } from "./fields";
  * A field for a time, written as the console shows times. The browser's own picker has no time zone, and follows the
  * locale's 12-hour clock. Read the text with `parseDateTime`.
  */
-export function TimeField({ value, onChange }: { value: string; onChange(text: string): void }) {
+export function TimeField({
+  label = "Time",
+  value,
+  onChange,
+}: {
+  label?: string;
+  value: string;
+  onChange(text: string): void;
+}) {
   const example = dateTime(new Date().setSeconds(0, 0));
   const hint = value !== "" && parseDateTime(value) === null && `Write it as ${example}`;
   return (
     <div class="time-field">
-      <TextField label="Time" required placeholder={example} {...{ value, hint, onChange }} />
+      <TextField required placeholder={example} {...{ label, value, hint, onChange }} />
     </div>
   );
 }

@@ -1,0 +1,86 @@
+import { count, number } from "../../text/format";
+import type { Client, ClientListing } from "../api/schema";
+import { ago, byteRate, compact } from "../format";
+import { queryParam } from "../router";
+import { numberColumn, textColumn } from "../ui/columns";
+import { QueryCheckbox, Search, searched } from "../ui/fields";
+import { Table, type Column } from "../ui/table";
+import { CLIENT_COLUMNS } from "./columns";
+import { coverage, Listing } from "./listing";
+import { clientHref, clientName, isProblem, isThrottled, libraryNames, severity, topicsOf, totalRate } from "./model";
+
+const COLUMNS: Column<{ client: Client }>[] = [
+  ...CLIENT_COLUMNS,
+  textColumn("Library", 136, ({ client }) => libraryNames(client)),
+  textColumn("Topics", 120, ({ client }) => topicsOf(client).join(", ") || null),
+  numberColumn("Produces", 96, ({ client }) => totalRate(client.produces), byteRate),
+  numberColumn("Fetches", 96, ({ client }) => totalRate(client.consumes), byteRate),
+  numberColumn("Req./s", 72, ({ client }) => client.requests_per_second, compact),
+  {
+    name: "Notes",
+    width: 224,
+    cell: ({ client }) => <Notes client={client} />,
+    sortBy: ({ client }) => -severity(client),
+  },
+];
+
+/** The clients for which `includes` is true, busiest first. */
+export function ClientList({ includes = () => true }: { includes?(client: Client): boolean }) {
+  return <Listing>{(listing) => <ClientTable {...listing} items={listing.items.filter(includes)} />}</Listing>;
+}
+
+function ClientTable(listing: ClientListing) {
+  const { items } = listing;
+  let clients = searched(items, searchText);
+  if (queryParam("problems")) clients = clients.filter((it) => isThrottled(it) || it.errors.some(isProblem));
+  if (queryParam("connected")) clients = clients.filter(({ connections }) => connections > 0);
+  return (
+    <>
+      <div class="toolbar">
+        <Search label="Search ids, users, topics, libraries" />
+        <QueryCheckbox label="Only rejected or throttled" param="problems" />
+        <QueryCheckbox label="Only connected" param="connected" />
+        <span class="actions">
+          {clients.length < items.length && `${number(clients.length)} of `}
+          {count(items.length, "client")}, with rates across all brokers
+        </span>
+      </div>
+      <Table
+        name="Clients"
+        rows={clients.map((client) => ({ client }))}
+        rowKey={({ client }) => clientHref(client)}
+        columns={COLUMNS}
+        sortParam="sort"
+        empty={items.length > 0 ? "No client matches the filters." : `No clients. ${coverage(listing)}`}
+      />
+    </>
+  );
+}
+
+function searchText(client: Client): string {
+  const { user, libraries, addresses, groups } = client;
+  const notes = notesOf(client).map(({ text }) => text);
+  return [clientName(client), user, libraries, addresses, groups, topicsOf(client), notes].flat().join(" ");
+}
+
+/** Returns what is notable about a client, most important first. */
+function notesOf(client: Client): { text: string; isBad?: boolean }[] {
+  const problems = new Set(client.errors.filter(isProblem).map(({ error }) => error));
+  if (isThrottled(client)) problems.add("Throttled");
+  return [
+    ...[...problems].map((text) => ({ text, isBad: true })),
+    ...(client.connections === 0 ? [{ text: `Left ${ago(client.last_seen_ms)}` }] : []),
+    ...client.findings.filter(({ title }) => !problems.has(title)).map(({ title }) => ({ text: title })),
+  ];
+}
+
+function Notes({ client }: { client: Client }) {
+  const notes = notesOf(client);
+  if (!notes[0]) return null;
+  return (
+    <span title={notes.map(({ text }) => text).join("\n")}>
+      <span class={notes[0].isBad ? "tag bad" : "tag"}>{notes[0].text}</span>
+      {notes.length > 1 && <span class="tag">+{notes.length - 1}</span>}
+    </span>
+  );
+}

@@ -1,0 +1,48 @@
+// The columns that the list of clients, a client's page and a topic's tab share.
+
+import type { Client, ClientError, ConsumedTopic, ProducedTopic } from "../api/schema";
+import { ago, byteRate, bytes, compact } from "../format";
+import { numberColumn, textColumn } from "../ui/columns";
+import { Name } from "../ui/name";
+import type { Column } from "../ui/table";
+import { clientHref, clientName, isProblem, userName } from "./model";
+
+export const CLIENT_COLUMNS: Column<{ client: Client }>[] = [
+  {
+    name: "Client id",
+    cell: ({ client }) => <Name name={clientName(client)} href={clientHref(client)} />,
+    sortBy: ({ client }) => client.client_id,
+  },
+  textColumn("User", 112, ({ client }) => userName(client)),
+];
+
+export const PRODUCE_COLUMNS: Column<ProducedTopic>[] = [
+  numberColumn("Records/s", 92, (it) => it.records_per_second, compact),
+  numberColumn("Rate", 100, (it) => it.bytes_per_second, byteRate),
+  numberColumn("Mean batch", 100, (it) => (it.batches > 0 ? Math.round(it.bytes / it.batches) : null), bytes),
+  textColumn("acks", 76, (it) => it.acks.join(", ") || null),
+  textColumn("Idempotence", 110, idempotenceOf),
+  textColumn("Compression", 110, (it) => it.compression.join(", ") || null),
+  numberColumn("Last write", 104, (it) => (it.batches > 0 ? it.last_used_ms : null), ago),
+];
+
+export const CONSUME_COLUMNS: Column<ConsumedTopic>[] = [
+  numberColumn("Rate", 100, (it) => it.bytes_per_second, byteRate),
+  numberColumn("Total", 100, (it) => it.bytes, bytes),
+  textColumn("Isolation level", 164, (it) => (it.is_read_committed ? "read_committed" : "read_uncommitted")),
+  numberColumn("Last fetch", 104, (it) => it.last_used_ms, ago),
+];
+
+export const ERROR_COLUMNS: Column<ClientError>[] = [
+  { name: "Error", cell: (it) => <span class={isProblem(it) ? "bad" : ""}>{it.error}</span>, sortBy: (it) => it.error },
+  textColumn("Request", 180, (it) => it.api),
+  numberColumn("Count", 90, (it) => it.count),
+  numberColumn("Last seen", 104, (it) => it.last_seen_ms, ago),
+];
+
+/** Only an accepted batch shows whether its producer is idempotent. */
+function idempotenceOf({ batches, is_idempotent, is_transactional }: ProducedTopic): string | null {
+  if (batches === 0) return null;
+  if (is_transactional) return "transactional";
+  return is_idempotent ? "on" : "off";
+}

@@ -1,0 +1,11 @@
+import { Page } from "../ui/page";
+import { EventSearch } from "./search";
+
+/** Serves `events`. */
+export default function EventsPage() {
+  return (
+    <Page title="Events">
+      <EventSearch />
+    </Page>
+  );
+}
