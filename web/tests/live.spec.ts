@@ -144,7 +144,7 @@ test.describe.serial("three nodes with a real client", () => {
       timeout: 60_000,
     });
     await leave();
-    await choose(page, /^Topics/, "views from P8");
+    await choose(page, /^Topics/, "views from P12");
     await expect(entity(page, /^P13 of views/)).toBeVisible();
     await page.getByRole("button", { name: "Simulate a copy" }).click();
     await expect(page.getByRole("alert")).toContainText("It has 12 of the 14 partitions of views.");

@@ -99,7 +99,7 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", |it| web::test(it, "checks"))
-            .needs(&[CC, CHROMIUM, NODE]),
+            .needs(&[CC, CHROMIUM, KCAT, NODE]),
         Step::new("console", "the web console with 5,000 topics and 1,000 groups", |it| web::test(it, "scale"))
             .needs(&[CC, CHROMIUM, NODE]),
         Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, NODE, XZ]),

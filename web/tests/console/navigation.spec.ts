@@ -82,7 +82,7 @@ test("the pages are accessible, and work under a proxy prefix", async ({ page, c
 test("the pages fit a phone", async ({ page }) => {
   await page.setViewportSize({ width: 390, height: 844 });
   await page.goto("./");
-  for (const name of ["Overview", ...TOUR, "Transactions", "Users and ACLs", "ACLs", "Connect"]) {
+  for (const name of ["Overview", ...TOUR, "Clients", "Events", "Transactions", "Users and ACLs", "ACLs", "Connect"]) {
     await follow(page, name);
     await expectLoaded(page);
   }

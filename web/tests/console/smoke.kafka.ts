@@ -48,6 +48,10 @@ test("the console works with an Apache Kafka cluster", async ({ page }) => {
     await expectLoaded(page);
   }
   await expect(rowOf(page, "Active controller")).toBeVisible();
+  for (const path of ["clients", "events"]) {
+    await page.goto(path);
+    await expect(page.getByText("Not available on this cluster")).toBeVisible();
+  }
 
   ottla("group", "delete", group, "--yes");
   await page.goto(`topics/${topic}`);

@@ -8,12 +8,12 @@ type DeepPartial<T> = { [Key in keyof T]?: DeepPartial<T[Key]> };
 export const partial = <T>(fields: DeepPartial<T>) => fields as T;
 
 export function topic(id: string, partitions = 1, replicas = [1, 2, 3], leader: number | null = 1): Topic {
-  const partition = { leader, replicas: replicas.map((id) => ({ id })) };
+  const partition = { leader, isr: replicas, adding: [], replicas: replicas.map((id) => ({ id })) };
   return partial<Topic>({
     id,
     rf: replicas.length,
     min_isr: 2,
-    partitions: Array.from({ length: partitions }, () => partition),
+    partitions: Array.from({ length: partitions }, (_, id) => ({ ...partition, id })),
   });
 }
 

@@ -1,91 +1,95 @@
 import { useSignal } from "@preact/signals";
-import { useState } from "preact/hooks";
+import { partitionsOf } from "../../cluster/entities";
 import { ClusterStage } from "../../cluster/stage";
 import { ClusterTables } from "../../cluster/tables";
-import { lagCaption, partitionsOf } from "../../cluster/entities";
+import { sentence } from "../../console/api/client";
+import { PERIODS } from "../../console/events/model";
+import { bytes, dateTime, timeOfDay, timeSpan } from "../../console/format";
+import { printable } from "../../console/printable";
+import { url } from "../../console/router";
 import { Sidebar } from "../../console/sidebar";
-import type { Id, Live, State } from "../../contract";
+import type { Id, Live } from "../../contract";
 import { Setting } from "../../controls/setting";
 import { Layout } from "../../frame/layout";
-import { type Fact, Facts, Section } from "../../panel/facts";
+import { SelectionContext } from "../../marks/drawing";
 import { Metrics } from "../../panel/metrics";
 import { SelectionDetails } from "../../panel/selection";
 import { isTextMode } from "../../shell/preferences";
-import { count, duration, list, number } from "../../text/format";
-import { excerptsOf, shows } from "./excerpts";
+import { duration, list, type NarrationText } from "../../text/format";
+import { ClientTable, describeClient } from "./client-details";
+import type { Excerpt } from "./excerpts";
 import { ExploreCopy } from "./explore-copy";
-import type { FeedError } from "./feed";
-import { FeedLost, NodeLinks } from "./node";
-import { unhealthyPartitions, type HealthSummary } from "./health";
+import type { Feed, FeedError } from "./feed";
+import { squareBytes } from "./flows";
+import type { HealthSummary } from "./health";
+import type { Past } from "./history";
+import { FeedLost } from "./node";
+import { NOT_RECORDED } from "./rewind";
+import { PastGroups, ProblemList, Summary } from "./summary";
+import { LiveEvents, LiveTimeline } from "./timeline";
+import { Traffic } from "./traffic";
+import { useLiveView, type LiveView } from "./view";
 
-const MAX_LISTED = 8;
+const UNREACHABLE: NarrationText = ["Your cluster is unreachable.", "This is its last known state."];
 
 /** Shows the live cluster, read-only, with the same drawing as the simulated scenes. */
-export function LiveCluster({ live, health, loss }: { live: Live; health: HealthSummary; loss: FeedError | null }) {
+export function LiveCluster({ live, health, feed }: { live: Live; health: HealthSummary; feed: Feed }) {
   const { state, t_us } = live;
+  const loss = feed.loss.value;
   const selected = useSignal<Id | null>(null);
-  const excerpts = excerptsOf(state);
-  const nameOfExcerptWith = (id = "") => excerpts.find((excerpt) => shows(excerpt, id))?.name;
-  const [chosen, choose] = useState(() => nameOfExcerptWith(unhealthyPartitions(state)[0]?.id ?? health.highlight));
-  const shown = excerpts.find(({ name }) => name === chosen) ?? excerpts[0] ?? { name: "", state };
+  const view = useLiveView(state, feed);
+  const { history, goTo } = view;
+  const { past } = history;
   const reveal = (id: Id, place = id) => {
     selected.value = id;
-    choose(nameOfExcerptWith(place));
+    goTo(view.at_ms, place);
   };
   return (
     <div class={loss ? "live stale" : "live"}>
       <Layout
         title="Topology"
-        text={loss ? ["Your cluster is unreachable.", "This is its last known state."] : health.text}
+        text={past ? narratePast(past) : loss ? UNREACHABLE : health.text}
         selected={selected}
+        isBusy={view.at_ms !== null && !history.timeline && !history.error}
         sidebar={<Sidebar current="topology" hasTopology />}
         notice={loss && <FeedLost loss={loss} />}
         stage={
-          isTextMode.value ? (
-            <ClusterTables state={shown.state} />
+          past ? (
+            <PastStage {...view.excerpt} />
           ) : (
-            <ClusterStage
-              state={shown.state}
-              t_us={t_us}
-              highlight={loss ? null : health.highlight}
-              hide={["producers"]}
-            />
+            <LiveStage view={view} t_us={t_us} loss={loss} highlight={health.highlight} />
           )
         }
         settings={
-          excerpts.length > 1 && (
-            <>
-              Showing{" "}
-              <Setting<string>
-                name="Topics"
-                value={shown.name}
-                choices={excerpts.map(({ name }) => name)}
-                onChange={choose}
-              />
-              .
-            </>
-          )
+          <>
+            <TopicChoice {...view} /> {past ? <PastNotes {...past} /> : <LiveNotes {...view} />}
+          </>
         }
         time={
-          <div class="keys">
-            <span class="clock" data-testid="clock">
-              {loss ? `updated ${duration(loss.age_us)} ago` : "live"}
-            </span>
-            <button class="aside" onClick={isTextMode.toggle}>
-              {isTextMode.value ? "Show the drawing" : "Show as text"}
-            </button>
-            <a class="aside push" href="#invitations">
-              Guide and scenarios
-            </a>
-            <ExploreCopy live={live} />
-          </div>
+          <>
+            <LiveTimeline history={history} goTo={goTo} />
+            <Keys view={view} live={{ ...live, state: view.state }} loss={loss} />
+          </>
         }
         panel={
           <>
-            <SelectionDetails state={state} t_us={t_us} selected={selected} />
-            <ProblemList state={state} reveal={reveal} />
-            <Metrics state={state} t_us={t_us} />
-            <Summary {...live} />
+            {!past && (
+              <SelectionDetails
+                state={state}
+                t_us={t_us}
+                selected={selected}
+                description={describeClient(selected.value, view.picture.clients)}
+              />
+            )}
+            <LiveEvents history={history} goTo={goTo} />
+            {past && <PastGroups {...past} />}
+            {!past && (
+              <>
+                <ProblemList state={view.state} reveal={reveal} />
+                <Metrics state={state} t_us={t_us} />
+                <Summary {...live} />
+              </>
+            )}
           </>
         }
       />
@@ -93,72 +97,126 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
   );
 }
 
-/**
- * Lists the unhealthy partitions, then the groups sorted by lag. Each list has at most `MAX_LISTED` entries. Clicking a
- * name selects and shows that entity.
- */
-function ProblemList({ state, reveal }: { state: State; reveal(id: Id, place?: Id): void }) {
-  const partitions = unhealthyPartitions(state).map(({ id, topic, partition, condition }): Fact => ({
-    name: (
-      <button onClick={() => reveal(id)}>
-        P{partition.id} of {topic.id}
-      </button>
-    ),
-    value: condition.word,
-    appearance: "bad",
-  }));
-  const groups = state.groups
-    .toSorted((a, b) => (b.lag ?? Number.MAX_VALUE) - (a.lag ?? Number.MAX_VALUE))
-    .map((group) => ({
-      name: (
-        <button onClick={() => reveal(`group:${group.id}`, `topic:${group.topic}`)}>
-          {group.id} on {group.topic}
-        </button>
-      ),
-      value: lagCaption(group),
-    }));
+function narratePast({ at_ms, incident }: Past): NarrationText {
+  const when = `This was your cluster at ${dateTime(at_ms)}.`;
+  if (!incident) return [when, ""];
+  const age_ms = at_ms - incident.started_at_ms;
+  return [when, `${age_ms >= 1000 ? `${timeSpan(age_ms)} earlier: ` : ""}${printable(incident.text)}.`];
+}
+
+function LiveStage({
+  view,
+  t_us,
+  loss,
+  highlight,
+}: {
+  view: LiveView;
+  t_us: number;
+  loss: FeedError | null;
+  highlight?: Id;
+}) {
+  const { excerpt, clients, picture, flows, listing } = view;
+  if (isTextMode.value)
+    return (
+      <>
+        <ClusterTables state={excerpt.state} />
+        <ClientTable state={excerpt.state} clients={clients} />
+      </>
+    );
+  return (
+    <ClusterStage
+      state={picture.state}
+      t_us={t_us}
+      highlight={loss ? null : highlight}
+      traffic={(layout) => <Traffic layout={layout} flows={flows} isMoving={!loss && !listing.error} />}
+    />
+  );
+}
+
+/** Nothing can be selected in the past, because the details of an entity are not recorded. */
+function PastStage({ state }: Excerpt) {
+  return (
+    <SelectionContext.Provider value={null}>
+      {isTextMode.value ? (
+        <ClusterTables state={state} onlyReplicas />
+      ) : (
+        <ClusterStage state={state} t_us={0} hide={NOT_RECORDED} />
+      )}
+    </SelectionContext.Provider>
+  );
+}
+
+function TopicChoice({ excerpts, excerpt, at_ms, goTo }: LiveView) {
+  if (excerpts.length <= 1) return null;
+  const idOf = ({ state }: Excerpt) => `part:${partitionsOf(state)[0]?.part}`;
+  const choices = excerpts.map((it) => ({ value: idOf(it), label: it.name }));
   return (
     <>
-      <WorstFirst title="Unhealthy partitions" rows={partitions} />
-      <WorstFirst title="Consumer groups" rows={groups} />
+      Showing <Setting<Id> name="Topics" value={idOf(excerpt)} choices={choices} onChange={(id) => goTo(at_ms, id)} />.
     </>
   );
 }
 
-function WorstFirst({ title, rows }: { title: string; rows: Fact[] }) {
-  if (rows.length === 0) return null;
+function LiveNotes({ flows, picture: { omitted, state }, listing: { data, error } }: LiveView) {
+  const problem = error?.message ?? data?.warnings[0];
+  const hasSquares = flows.some(({ bytes_per_second }) => bytes_per_second > 0);
   return (
-    <Section title={title}>
-      <Facts rows={rows.slice(0, MAX_LISTED)} />
-      {rows.length > MAX_LISTED && <p>And {number(rows.length - MAX_LISTED)} more.</p>}
-    </Section>
+    <span class="aside">
+      {!isTextMode.value && hasSquares && `A moving square is ${bytes(squareBytes(flows))}. `}
+      {!isTextMode.value && omitted.length > 0 && (
+        <>
+          Not drawn: {list(omitted)}. See all clients of{" "}
+          {state.topics.map(({ id }, index) => [
+            index > 0 && " or ",
+            <a class="link" href={url`topics/${id}/clients`}>
+              {id}
+            </a>,
+          ])}
+          .{" "}
+        </>
+      )}
+      {problem && `Clients may be missing. ${sentence(problem)}`}
+    </span>
   );
 }
 
-function Summary({ cluster, state, omitted }: Live) {
-  const partitions = partitionsOf(state);
-  const rates = partitions.flatMap(({ partition }) => partition.rate ?? []);
-  const omittedCounts = (["topic", "partition", "group"] as const)
-    .filter((kind) => omitted[`${kind}s`] > 0)
-    .map((kind) => count(omitted[`${kind}s`], kind));
+function PastNotes({ doubts }: Past) {
   return (
-    <Section title="This cluster">
-      <Facts
-        rows={[
-          { name: "Bootstrap servers", value: cluster.bootstrap },
-          { name: "Records per second", value: rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) : null },
-          { name: "Topics", value: state.topics.length + omitted.topics },
-          { name: "Partitions", value: partitions.length + omitted.partitions },
-          { name: "Reported by", value: `node ${cluster.node}, Ottla ${cluster.version}` },
-        ]}
-      />
-      <p>
-        Cluster ID <code>{cluster.id}</code>
-      </p>
-      {omittedCounts.length > 0 && <p>The drawing, rate and lag omit {list(omittedCounts)}.</p>}
-      <p>
-        <NodeLinks />
-      </p>
-    </Section>
+    <span class="aside">
+      Rebuilt from events, which do not record offsets, clients or assignments.{" "}
+      {doubts.length > 0 && (
+        <span class="bad" role="status">
+          The drawing may be inaccurate. {doubts.join(" ")}
+        </span>
+      )}
+    </span>
+  );
+}
+
+function Keys({ view: { history, goTo }, live, loss }: { view: LiveView; live: Live; loss: FeedError | null }) {
+  const { past, length_ms, setLength } = history;
+  const periods = PERIODS.map(({ length_ms, label }) => ({ value: length_ms, label }));
+  return (
+    <div class="keys">
+      <span class="clock" data-testid="clock">
+        {past ? timeOfDay(past.at_ms) : loss ? `updated ${duration(loss.age_us)} ago` : "live"}
+      </span>
+      <span class="period">
+        Events of the last <Setting<number> name="Period" value={length_ms} choices={periods} onChange={setLength} />
+      </span>
+      <button class="aside" onClick={isTextMode.toggle}>
+        {isTextMode.value ? "Show the drawing" : "Show as text"}
+      </button>
+      <button class="aside push" onClick={() => document.getElementById("invitations")?.scrollIntoView()}>
+        Guide and scenarios
+      </button>
+      {past ? (
+        <button class="button first" onClick={() => goTo(null)}>
+          Back to live
+        </button>
+      ) : (
+        <ExploreCopy live={live} />
+      )}
+    </div>
   );
 }

@@ -1,9 +1,12 @@
 import { lookUp } from "../../cluster/entities";
+import { isInternal } from "../../console/events/model";
 import type { Id, State, Topic } from "../../contract";
 import { range } from "../../marks/geometry";
 
 /** The maximum number of partition columns whose labels still fit. */
-const COLUMNS = 8;
+const COLUMNS = 6;
+/** A topic counts as at least this many columns, so that its name and its clients fit. */
+const MIN_TOPIC_COLUMNS = 3;
 
 /** The part of a cluster that fits in one drawing: some partitions and the groups that consume their topics. */
 export interface Excerpt {
@@ -23,7 +26,7 @@ export function excerptsOf(state: State): Excerpt[] {
   const packs: { name: string; topic: Topic }[][] = [];
   for (const piece of pieces) {
     const last = packs.at(-1);
-    if (last && [...last, piece].flatMap(({ topic }) => topic.partitions).length <= COLUMNS) last.push(piece);
+    if (last && fitTogether([...last, piece].map(({ topic }) => topic))) last.push(piece);
     else packs.push([piece]);
   }
   return packs.map((pack) => {
@@ -31,6 +34,11 @@ export function excerptsOf(state: State): Excerpt[] {
     const groups = state.groups.filter((group) => topics.some(({ id }) => id === group.topic));
     return { name: pack.map(({ name }) => name).join(", "), state: { ...state, topics, groups } };
   });
+}
+
+function fitTogether(topics: Topic[]): boolean {
+  const columns = topics.reduce((sum, { partitions }) => sum + Math.max(partitions.length, MIN_TOPIC_COLUMNS), 0);
+  return columns <= COLUMNS && !topics.some(({ id }) => isInternal(id));
 }
 
 /** Returns whether an excerpt contains the topic, partition or group `id`. */

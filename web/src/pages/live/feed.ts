@@ -19,6 +19,8 @@ export class Feed {
   /** The last successful response. It is kept when a request fails. */
   readonly live = signal<Live | null>(null);
   readonly loss = signal<FeedError | null>(null);
+  /** The topics that the response should include, if the cluster has too many to include all. */
+  topics: string[] = [];
   private seen_ms = Date.now();
 
   /** Polls for the lifetime of the page. Requests never overlap. */
@@ -32,7 +34,7 @@ export class Feed {
   }
 
   private async poll() {
-    const result = await fetchState(TIMEOUT_MS[this.loss.value ? "lost" : "live"]).catch(
+    const result = await fetchState(TIMEOUT_MS[this.loss.value ? "lost" : "live"], this.topics).catch(
       () => "The node is not responding.",
     );
     if (typeof result === "string") {
@@ -46,8 +48,10 @@ export class Feed {
 }
 
 /** Returns the live state, or an error message. */
-export async function fetchState(timeout_ms = TIMEOUT_MS.lost): Promise<Live | string> {
-  const response = await fetch(new URL("api/v1/state", document.baseURI), {
+export async function fetchState(timeout_ms = TIMEOUT_MS.lost, topics: string[] = []): Promise<Live | string> {
+  const target = new URL("api/v1/state", document.baseURI);
+  if (topics.length > 0) target.searchParams.set("topics", topics.join());
+  const response = await fetch(target, {
     cache: "no-store",
     signal: AbortSignal.timeout(timeout_ms),
   });

@@ -41,6 +41,10 @@ export function unhealthyPartitions({ topics }: State) {
   return found.sort((a, b) => CONDITIONS.indexOf(a.condition) - CONDITIONS.indexOf(b.condition));
 }
 
+/** Returns 0 for a healthy topic, and a higher number the worse its worst partition is. */
+export const severityOf = (topic: Topic) =>
+  CONDITIONS.toReversed().findLastIndex(({ fits }) => topic.partitions.some((it) => fits(it, topic))) + 1;
+
 /** Summarizes the cluster's most severe problem and its impact on clients. */
 export function assessHealth({ state, omitted }: Live): HealthSummary {
   if (state.controller.active === null)

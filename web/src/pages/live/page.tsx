@@ -2,6 +2,7 @@ import { Sidebar } from "../../console/sidebar";
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
 import { IS_SITE } from "../../shell/site";
+import { withPrintableNames } from "./clients";
 import { LiveCluster } from "./cluster";
 import { Feed } from "./feed";
 import { Landing } from "./landing";
@@ -16,12 +17,13 @@ if (!IS_SITE) void feed.run();
 /** Shows the landing section. If the live cluster has topics or problems, shows the cluster above that section. */
 export default function Page() {
   useTitle("Topology");
-  const [live, loss] = [feed.live.value, feed.loss.value];
+  const [reported, loss] = [feed.live.value, feed.loss.value];
+  const live = reported && { ...reported, state: withPrintableNames(reported.state) };
   const health = live && assessHealth(live);
   if (live && health && (live.state.topics.length > 0 || !health.isHealthy)) {
     return (
       <>
-        <LiveCluster live={live} health={health} loss={loss} />
+        <LiveCluster live={live} health={health} feed={feed} />
         <aside id="invitations" aria-label="Guide and scenarios">
           <Landing heading="h2" />
         </aside>

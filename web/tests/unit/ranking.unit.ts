@@ -1,0 +1,15 @@
+import { expect, test } from "@playwright/test";
+import { TopicRanking } from "../../src/pages/live/ranking";
+import { topic } from "./states";
+
+test("troubled topics come first and then the busiest, whose order ignores small changes", () => {
+  const ranking = new TopicRanking();
+  const topics = [topic("_schemas"), topic("idle"), topic("a"), topic("b"), topic("offline", 1, [1], null)];
+  const orderAt = (rates: Record<string, number>) => {
+    ranking.observe(Object.entries(rates).map(([topic, records_per_second]) => ({ topic, records_per_second })));
+    return ranking.sorted(topics).map(({ id }) => id);
+  };
+  expect(orderAt({ a: 10, b: 11 })).toEqual(["offline", "b", "a", "idle", "_schemas"]);
+  expect(orderAt({ a: 12, b: 9 })[1]).toBe("b");
+  expect(orderAt({ a: 50, b: 9 })[1]).toBe("a");
+});
