@@ -2,7 +2,7 @@ import type { Group, Member } from "../contract";
 import { useCommands } from "../controls/commands";
 import { Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
-import { fit, textWidth } from "../marks/measure";
+import { fit, fitName, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
 import { count, list, number } from "../text/format";
 import { GROUP_TITLE_HEIGHT, HEADING_HEIGHT, LINE_HEIGHT, type GroupLayout, type MemberLayout } from "./client-layout";
@@ -92,7 +92,7 @@ function Notes({ group, x, y, width }: { group: Group; x: number; y: number; wid
 
 function GroupBeside({ place: { group, members, x, y, width, height }, ...layer }: Layer & { place: GroupLayout }) {
   const buttonsWidth = useButtonsWidth(group);
-  const name = fit(group.id, width - Math.max(50, buttonsWidth + 24), "name");
+  const name = fitName(group.id, width - Math.max(50, buttonsWidth + 24), "name");
   const titleHeight = GROUP_TITLE_HEIGHT + groupNotes(group).length * LINE_HEIGHT;
   return (
     <>
@@ -224,9 +224,8 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
   );
 }
 
-/** Shortens a member id, but keeps the number at the end of its client id, which is often all that distinguishes it. */
+/** Shortens a member id, first to its client id. */
 function fitMemberId(id: string, width: number): string {
   const client = id.replace(/-[0-9a-f]{8}-[0-9a-f-]{27}$/, "");
-  const [, stem = client, suffix = ""] = /^(.+-)(\d{1,3})$/.exec(client) ?? [];
-  return fit([id, client, fit(stem, width - textWidth(suffix, "label"), "label") + suffix], width, "label");
+  return fit([id, fitName(client, width, "label")], width, "label");
 }

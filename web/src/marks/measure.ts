@@ -52,3 +52,9 @@ export function fit(alternatives: string | string[], availableWidth: number, fon
   while (letters.length > 0 && textWidth(`${letters.join("")}…`, font) > availableWidth) letters.pop();
   return letters.length > 0 ? `${letters.join("")}…` : "";
 }
+
+/** Shortens a name, but keeps a number at its end, which is often all that distinguishes it. */
+export function fitName(name: string, availableWidth: number, font: Font): string {
+  const [, stem = name, suffix = ""] = /^(.+-)(\d{1,3})$/.exec(name) ?? [];
+  return fit([name, fit(stem, availableWidth - textWidth(suffix, font), font) + suffix], availableWidth, font);
+}

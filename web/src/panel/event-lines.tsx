@@ -9,8 +9,6 @@ interface Line {
   isGuess?: boolean;
   /** Whether the page shows the moment of this event. */
   isCurrent?: boolean;
-  /** Follows the text, except in a chain. */
-  note?: string;
 }
 
 interface EventLinesProps<E> {
@@ -26,16 +24,14 @@ interface EventLinesProps<E> {
 /** The items of an `<ol class="log">`: events of a simulation or of the live cluster, each with its "Why?". */
 export function EventLines<E extends Pick<Event, "text" | "level">>(props: EventLinesProps<E>) {
   const { events, chain, lineOf, onSelect, onWhy, onHide } = props;
-  const words = (event: E, text: string, note?: string) => {
-    const content = [wrappable(text), note && <small> {note}</small>];
-    return onSelect ? (
+  const words = (event: E, text: string) =>
+    onSelect ? (
       <button class="line" onClick={() => onSelect(event)}>
-        {content}
+        {wrappable(text)}
       </button>
     ) : (
-      <span class="line">{content}</span>
+      <span class="line">{wrappable(text)}</span>
     );
-  };
   const links = chain.map((event, index) => {
     const { key, time, isCurrent } = lineOf(event);
     const effect = chain[index - 1];
@@ -51,12 +47,12 @@ export function EventLines<E extends Pick<Event, "text" | "level">>(props: Event
   return (
     <>
       {events.flatMap((event) => {
-        const { key, time, hasCause, note } = lineOf(event);
+        const { key, time, hasCause } = lineOf(event);
         if (chain[0] && lineOf(chain[0]).key === key) return links;
         return (
           <li key={key} class={event.level === "alarm" ? "bad" : ""}>
             <time>{time}</time>
-            {words(event, `${event.text}.`, note)}
+            {words(event, `${event.text}.`)}
             {hasCause && <button onClick={() => onWhy(event)}>Why?</button>}
           </li>
         );

@@ -127,7 +127,7 @@ test("who changed this config?", async ({ page, staged }) => {
   await follow(page, "Events");
   const change = incident(page, /segment\.ms/);
   await change.click();
-  await expect(change).toContainText(/IncrementalAlterConfigs by ANONYMOUS from .*, client deploy-job/);
+  await expect(change).toContainText(/by User:ANONYMOUS \(deploy-job at /);
   await expectAccessibleInBothThemes(page);
 
   await page.getByLabel("Search events").fill("deploy-job");
@@ -147,7 +147,8 @@ test("Topology starts with the busiest topic, its clients and their traffic", as
   await entity(page, "Producer checkout, acks=all, idempotent").click();
   await expect(page.getByRole("region", { name: "Selection" })).toContainText(/Writes orders.*KiB\/s/);
   await expectCleanLayout(page);
-  expect(await findViewportProblems(page)).toEqual([]);
+  // The links to the guide follow below the window.
+  expect(await findViewportProblems(page)).toEqual(["The page scrolls"]);
   await expectAccessibleInBothThemes(page);
 });
 
@@ -160,7 +161,7 @@ test("what happened when a node was killed, why, and what did the cluster look l
   const before_ms = Date.now();
   await staged.nodes[2]?.stop();
   await follow(page, "Overview");
-  const failure = incident(page, /Broker 3.*leader election/i);
+  const failure = incident(page, /node 3.*leader election/);
   await failure.click();
   const election = failure.getByRole("listitem").filter({ hasText: "orders" }).filter({ hasText: /lead/ });
   await election.getByRole("button", { name: "Why?" }).click();
@@ -168,7 +169,7 @@ test("what happened when a node was killed, why, and what did the cluster look l
 
   await failure.getByRole("link", { name: "Show in Topology" }).click();
   const drawn = (name: string) => page.getByRole("img", { name });
-  await expect(narration(page)).toContainText(/This was your cluster at.*Broker 3/i);
+  await expect(narration(page)).toContainText(/This was your cluster at.*node 3/);
   await expect(drawn("Broker 3, fenced")).toBeVisible();
   await expect(drawn("P2 on Broker 1, leader, topic orders")).toBeVisible();
   await page.getByRole("slider", { name: "Time" }).press("Home");

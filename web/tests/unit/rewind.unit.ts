@@ -3,7 +3,8 @@ import type { TimelineEvent } from "../../src/console/api/schema";
 import { rewind, rewindMembers } from "../../src/pages/live/rewind";
 import { brokers, group, partial, state, topic } from "./states";
 
-const event = (kind: string, d: TimelineEvent["d"] = {}, on = "part:a/0") => partial<TimelineEvent>({ kind, on, d });
+const event = (kind: string, d: Record<string, string | number | null> = {}, on = "part:a/0") =>
+  partial<TimelineEvent>({ kind, on, d });
 const NOW = state({ topics: [topic("a", 2), topic("b")], groups: [group("billing", "a")] });
 const partitionBefore = (...events: TimelineEvent[]) => rewind(NOW, events).topics[0]?.partitions[0];
 
@@ -18,6 +19,12 @@ test("a broker's failure and its return are undone", () => {
   expect(partitionBefore(...recovery)).toMatchObject({ leader: 1, isr: [1, 3] });
   expect(rewind(NOW, [...failure, ...recovery]).brokers[1]?.is_fenced).toBe(false);
   expect(partitionBefore(...failure, ...recovery)).toMatchObject({ leader: 2, isr: [1, 3, 2] });
+});
+
+test("a broker that restarted without being fenced was not fenced before", () => {
+  const restart = [event("broker.started", {}, "broker:1"), event("broker.unfenced", {}, "broker:1")];
+  expect(rewind(NOW, restart).brokers[0]?.is_fenced).toBe(false);
+  expect(rewind(state({ topics: [topic("a", 1, [1], null)] }), restart).brokers[0]?.is_fenced).toBe(true);
 });
 
 test("a partition without a leader is restored, and the failure of one replica is ignored", () => {

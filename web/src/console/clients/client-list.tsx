@@ -2,8 +2,9 @@ import { count, number } from "../../text/format";
 import type { Client, ClientListing } from "../api/schema";
 import { ago, byteRate, compact } from "../format";
 import { queryParam } from "../router";
-import { numberColumn, textColumn } from "../ui/columns";
+import { numberColumn } from "../ui/columns";
 import { QueryCheckbox, Search, searched } from "../ui/fields";
+import { Name } from "../ui/name";
 import { Table, type Column } from "../ui/table";
 import { CLIENT_COLUMNS } from "./columns";
 import { coverage, Listing } from "./listing";
@@ -11,14 +12,14 @@ import { clientHref, clientName, isProblem, isThrottled, libraryNames, severity,
 
 const COLUMNS: Column<{ client: Client }>[] = [
   ...CLIENT_COLUMNS,
-  textColumn("Library", 136, ({ client }) => libraryNames(client)),
-  textColumn("Topics", 120, ({ client }) => topicsOf(client).join(", ") || null),
+  listColumn("Library", 144, libraryNames),
+  listColumn("Topics", 132, (client) => topicsOf(client).join(", ") || null),
   numberColumn("Produces", 96, ({ client }) => totalRate(client.produces), byteRate),
   numberColumn("Fetches", 96, ({ client }) => totalRate(client.consumes), byteRate),
   numberColumn("Req./s", 72, ({ client }) => client.requests_per_second, compact),
   {
     name: "Notes",
-    width: 224,
+    width: 200,
     cell: ({ client }) => <Notes client={client} />,
     sortBy: ({ client }) => -severity(client),
   },
@@ -55,6 +56,20 @@ function ClientTable(listing: ClientListing) {
       />
     </>
   );
+}
+
+/** A narrow column that keeps the end of its text, such as a library's version. */
+function listColumn(
+  name: string,
+  width: number,
+  textOf: (client: Client) => string | null,
+): Column<{ client: Client }> {
+  return {
+    name,
+    width,
+    cell: ({ client }) => <Name name={textOf(client) ?? "—"} suffixLength={6} />,
+    sortBy: ({ client }) => textOf(client),
+  };
 }
 
 function searchText(client: Client): string {

@@ -10,7 +10,7 @@ import { clientHref, clientName, isProblem, userName } from "./model";
 export const CLIENT_COLUMNS: Column<{ client: Client }>[] = [
   {
     name: "Client id",
-    cell: ({ client }) => <Name name={clientName(client)} href={clientHref(client)} />,
+    cell: ({ client }) => <Name name={clientName(client)} href={clientHref(client)} suffixLength={6} />,
     sortBy: ({ client }) => client.client_id,
   },
   textColumn("User", 112, ({ client }) => userName(client)),
@@ -29,7 +29,7 @@ export const PRODUCE_COLUMNS: Column<ProducedTopic>[] = [
 export const CONSUME_COLUMNS: Column<ConsumedTopic>[] = [
   numberColumn("Rate", 100, (it) => it.bytes_per_second, byteRate),
   numberColumn("Total", 100, (it) => it.bytes, bytes),
-  textColumn("Isolation level", 164, (it) => (it.is_read_committed ? "read_committed" : "read_uncommitted")),
+  textColumn("Isolation level", 164, isolationOf),
   numberColumn("Last fetch", 104, (it) => it.last_used_ms, ago),
 ];
 
@@ -39,6 +39,11 @@ export const ERROR_COLUMNS: Column<ClientError>[] = [
   numberColumn("Count", 90, (it) => it.count),
   numberColumn("Last seen", 104, (it) => it.last_seen_ms, ago),
 ];
+
+function isolationOf({ is_read_committed }: ConsumedTopic): string | null {
+  if (is_read_committed === null) return null;
+  return is_read_committed ? "read_committed" : "read_uncommitted";
+}
 
 /** Only an accepted batch shows whether its producer is idempotent. */
 function idempotenceOf({ batches, is_idempotent, is_transactional }: ProducedTopic): string | null {

@@ -1,3 +1,4 @@
+import { count } from "../../text/format";
 import type { Client, ClientListing } from "../api/schema";
 import { useSession } from "../api/session";
 import { ago } from "../format";
@@ -8,6 +9,7 @@ import { Section } from "../ui/page";
 import { Table, type Column } from "../ui/table";
 import { CLIENT_COLUMNS, CONSUME_COLUMNS, ERROR_COLUMNS, PRODUCE_COLUMNS } from "./columns";
 import { coverage, Listing } from "./listing";
+import { isRoutine } from "./model";
 
 const GROUPS_COLUMN = textColumn<{ client: Client }>(
   "Groups",
@@ -28,7 +30,7 @@ function Usage({ topic, listing }: { topic: string; listing: ClientListing }) {
     );
   const producers = rowsOf(({ produces }) => produces);
   const consumers = rowsOf(({ consumes }) => consumes);
-  const errors = rowsOf(({ errors }) => errors);
+  const errors = rowsOf(({ errors }) => errors.filter((error) => !isRoutine(error)));
   const writers = producers.filter(({ batches }) => batches > 0);
   return (
     <>
@@ -45,9 +47,9 @@ function Usage({ topic, listing }: { topic: string; listing: ClientListing }) {
           )}
         </span>
       </div>
+      {errors.length > 0 && <ByClient title="Recent errors" rows={errors} columns={ERROR_COLUMNS} sort="-Last seen" />}
       <ByClient title="Producers" rows={producers} columns={PRODUCE_COLUMNS} sort="-Rate" />
       <ByClient title="Consumers" rows={consumers} columns={[GROUPS_COLUMN, ...CONSUME_COLUMNS]} sort="-Rate" />
-      {errors.length > 0 && <ByClient title="Recent errors" rows={errors} columns={ERROR_COLUMNS} sort="-Last seen" />}
     </>
   );
 }
@@ -65,7 +67,7 @@ function ByClient<Row extends { client: Client }>(props: {
 }) {
   const { title, rows, columns, sort } = props;
   return (
-    <Section title={title}>
+    <Section title={title} aside={count(new Set(rows.map(({ client }) => client)).size, "client")}>
       <Table<Row>
         name={title}
         rows={rows}

@@ -2,12 +2,11 @@ import { useState } from "preact/hooks";
 import { EventLines } from "../../panel/event-lines";
 import { count, number } from "../../text/format";
 import type { Incident, Timeline, TimelineEvent } from "../api/schema";
-import { clientName, userName } from "../clients/model";
 import { dateTime, timeOfDay } from "../format";
 import { printable } from "../printable";
 import { withQuery } from "../router";
 import { Icon } from "../ui/icon";
-import { CATEGORIES, causeChain, isInternal, subjectOf, topicOf } from "./model";
+import { CATEGORIES, causeChain, isInternal, momentOf, subjectOf, topicOf } from "./model";
 import "./events.css";
 
 /** The number of incidents or events that a list starts with, and grows by. */
@@ -63,7 +62,7 @@ function Entry({ incident, ...options }: Options & { incident: Incident }) {
             {isAlarm && <Icon name="bad" />}
             {printable(incident.text)}
           </b>{" "}
-          <small>{incident.summary}</small>
+          <small>{[incident.is_ongoing && "Ongoing", incident.summary].filter(Boolean).join(" · ")}</small>
         </span>
       </summary>
       {isOpen && <Events incident={incident} {...options} />}
@@ -101,7 +100,7 @@ function Events({ incident, relevant = withoutInternal, hasTopology, onSelect }:
           </button>
         )}
         {hasTopology && (
-          <a class="link" href={withQuery("topology", { at: incident.ended_at_ms, show: subjectOf(incident) })}>
+          <a class="link" href={withQuery("topology", { at: momentOf(incident), show: subjectOf(incident) })}>
             Show in Topology
           </a>
         )}
@@ -110,12 +109,11 @@ function Events({ incident, relevant = withoutInternal, hasTopology, onSelect }:
   );
 }
 
-function lineOf({ id, time_ms, cause, by }: TimelineEvent) {
+function lineOf({ id, time_ms, cause }: TimelineEvent) {
   return {
     key: id,
     time: timeOfDay(time_ms).replace(/ .*/, ""),
     hasCause: cause !== null,
     isGuess: cause?.is_guess,
-    note: by ? `${by.api} by ${userName(by)} from ${by.address}, client ${clientName(by)}` : undefined,
   };
 }

@@ -4,6 +4,8 @@ import type { Id } from "../../contract";
 import type { Incident, TimelineEvent } from "../api/schema";
 
 export const EVENTS_POLL_MS = 5000;
+/** Events that are further apart than this belong to different phases of an incident. */
+const PHASE_GAP_MS = 1000;
 export const HOUR_MS = 3_600_000;
 /** The periods that end now, by their name in the URL. */
 export const PERIODS = [
@@ -35,6 +37,17 @@ export function causeChain(events: TimelineEvent[], id: string | null): Timeline
     next = events.find((event) => event.id === cause?.id);
   }
   return chain;
+}
+
+/**
+ * Returns the time that best shows an incident: the end of the first phase that changes the drawing, or else of its
+ * first phase. By the end of the whole incident, the cluster has usually recovered.
+ */
+export function momentOf({ events, started_at_ms }: Incident): number {
+  const change = events.find(({ kind }) => /^(broker\.fenced|leader\.|part\.offline|isr\.|reassignment\.)/.test(kind));
+  let moment_ms = change?.time_ms ?? started_at_ms;
+  for (const { time_ms } of events) if (time_ms > moment_ms && time_ms - moment_ms <= PHASE_GAP_MS) moment_ms = time_ms;
+  return moment_ms;
 }
 
 /** Returns the topic, partition or replica to draw for an incident that affects only one topic. */

@@ -1,9 +1,14 @@
-const SUFFIX_LENGTH = 14;
+interface NameProps {
+  name: string;
+  href?: string;
+  /** How many characters at the end stay visible. */
+  suffixLength?: number;
+}
 
 /** A name on one line. A long name is shortened in the middle, because related names usually differ at the end. */
-export function Name({ name, href }: { name: string; href?: string }) {
+export function Name({ name, href, suffixLength = 14 }: NameProps) {
   const characters = [...name];
-  const suffix = characters.length > 2 * SUFFIX_LENGTH ? characters.splice(-SUFFIX_LENGTH).join("") : "";
+  const suffix = characters.length > 2 * suffixLength ? characters.splice(-suffixLength).join("") : "";
   const parts = (
     <>
       <span>{characters.join("")}</span>

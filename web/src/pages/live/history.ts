@@ -64,6 +64,7 @@ function doubtsAbout(timeline: Timeline, undone: TimelineEvent[], at_ms: number)
   if (undone.some(({ kind }) => kind === "events.dropped")) doubts.push("A node has dropped events since then.");
   const deleted = undone.filter(({ kind }) => kind === "topic.deleted").length;
   if (deleted > 0) doubts.push(`It omits ${count(deleted, "topic")} deleted since then.`);
-  if (undone.some(({ kind }) => kind === "broker.removed")) doubts.push("It omits the brokers removed since then.");
+  if (undone.some(({ kind }) => kind === "broker.unregistered"))
+    doubts.push("It omits the brokers removed since then.");
   return doubts;
 }

@@ -3,7 +3,7 @@
 import type { TimelineEvent } from "../../console/api/schema";
 import type { HiddenPart } from "../../cluster/layout";
 import { printable } from "../../console/printable";
-import type { Id, Partition, Replica, State } from "../../contract";
+import type { Broker, Id, Partition, Replica, State } from "../../contract";
 
 /** What events do not record. A rewound state has placeholders for it, which must not be shown. */
 export const NOT_RECORDED: HiddenPart[] = ["records", "hw", "leo", "controlRoles"];
@@ -19,11 +19,6 @@ export function rewind(state: State, events: TimelineEvent[]): State {
     bySubject.get(event.on)?.push(event);
   }
   const first = (id: string, ...kinds: string[]) => bySubject.get(id)?.find(({ kind }) => kinds.includes(kind));
-  const brokers = state.brokers.map((broker) => {
-    const change = first(`broker:${broker.id}`, "broker.fenced", "broker.unfenced");
-    // Events record when a broker was fenced, but not when its process stopped.
-    return { ...broker, is_running: true, is_fenced: change ? change.kind === "broker.unfenced" : broker.is_fenced };
-  });
   const existing = state.topics.filter(({ id }) => !first(`topic:${id}`, "topic.created"));
   const topics = existing.map((topic) => {
     const count = Number(first(`topic:${topic.id}`, "topic.resized")?.d.old ?? Infinity);
@@ -33,6 +28,15 @@ export function rewind(state: State, events: TimelineEvent[]): State {
     const rf = partitions[0] ? partitions[0].replicas.length - partitions[0].adding.length : topic.rf;
     return { ...topic, rf, partitions };
   });
+  const online = topics.flatMap(({ partitions }) => partitions).filter(({ leader }) => leader !== null);
+  const wasFenced = ({ id, is_fenced }: Broker) => {
+    const next = first(`broker:${id}`, "broker.fenced", "broker.unfenced", "broker.started");
+    // A broker can restart without having been fenced. In that case, it was still in sync.
+    if (next?.kind === "broker.started") return !online.some(({ isr }) => isr.includes(id));
+    return next ? next.kind === "broker.unfenced" : is_fenced;
+  };
+  // A stopped process is not always recorded, so only fencing is shown.
+  const brokers = state.brokers.map((broker) => ({ ...broker, is_running: true, is_fenced: wasFenced(broker) }));
   return { ...state, brokers, topics, producers: [], groups: [], metrics: [] };
 }
 

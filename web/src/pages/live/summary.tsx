@@ -33,7 +33,7 @@ export function ProblemList({ state, reveal }: { state: State; reveal(id: Id, pl
           {group.id} on {group.topic}
         </button>
       ),
-      value: lagCaption(group),
+      value: <span class="unbroken">{lagCaption(group)}</span>,
     }));
   return (
     <>

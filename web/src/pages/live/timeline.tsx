@@ -3,7 +3,7 @@
 import { sentence } from "../../console/api/client";
 import type { Incident } from "../../console/api/schema";
 import { describeGaps, Incidents } from "../../console/events/incidents";
-import { subjectOf, topicOf } from "../../console/events/model";
+import { momentOf, subjectOf, topicOf } from "../../console/events/model";
 import { dateTime } from "../../console/format";
 import { printable } from "../../console/printable";
 import type { Id } from "../../contract";
@@ -24,16 +24,18 @@ interface Props {
 
 /** A slider from the first incident of the period to now. The arrow keys step from incident to incident. */
 export function LiveTimeline({ history: { timeline, since_ms, past }, goTo }: Props) {
-  const incidents = (timeline?.incidents ?? []).toSorted((a, b) => a.ended_at_ms - b.ended_at_ms);
+  const incidents = (timeline?.incidents ?? [])
+    .map((it) => ({ ...it, moment_ms: momentOf(it) }))
+    .sort((a, b) => a.moment_ms - b.moment_ms);
   // The cluster's clock may be ahead of the browser's.
-  const end_ms = Math.max(Date.now(), incidents.at(-1)?.ended_at_ms ?? 0) + 1;
+  const end_ms = Math.max(Date.now(), ...incidents.map(({ ended_at_ms }) => ended_at_ms)) + 1;
   const at_ms = Math.min(past?.at_ms ?? end_ms, end_ms);
   const start_ms = Math.min(at_ms, end_ms - 1, Math.max(since_ms, incidents[0]?.started_at_ms ?? since_ms));
   const elapsed = (time_ms: number) => (time_ms - start_ms) * 1000;
-  const open = (incident?: Incident) => (incident ? goTo(incident.ended_at_ms, subjectOf(incident)) : goTo(null));
-  const flags = incidents.map(({ ended_at_ms, level, text }, seq) => ({
+  const open = (incident?: Incident) => (incident ? goTo(momentOf(incident), subjectOf(incident)) : goTo(null));
+  const flags = incidents.map(({ moment_ms, level, text }, seq) => ({
     seq,
-    t_us: elapsed(ended_at_ms),
+    t_us: elapsed(moment_ms),
     is_fault: level === "alarm",
     text,
   }));
@@ -44,8 +46,8 @@ export function LiveTimeline({ history: { timeline, since_ms, past }, goTo }: Pr
     else goTo(t_us >= scale.timeAt(1) ? null : start_ms + t_us / 1000);
   };
   const step = (event: KeyboardEvent) => {
-    if (event.key === "ArrowLeft") open(incidents.findLast(({ ended_at_ms }) => ended_at_ms < at_ms) ?? incidents[0]);
-    else if (event.key === "ArrowRight") open(incidents.find(({ ended_at_ms }) => ended_at_ms > at_ms));
+    if (event.key === "ArrowLeft") open(incidents.findLast(({ moment_ms }) => moment_ms < at_ms) ?? incidents[0]);
+    else if (event.key === "ArrowRight") open(incidents.find(({ moment_ms }) => moment_ms > at_ms));
     else if (event.key === "Home") goTo(start_ms);
     else if (event.key === "End") goTo(null);
     else return;
@@ -74,7 +76,7 @@ export function LiveEvents({ history: { timeline, error, since_ms, past }, goTo 
       <Incidents
         incidents={timeline?.incidents ?? []}
         current={past?.incident}
-        onOpen={(incident) => goTo(incident.ended_at_ms, subjectOf(incident))}
+        onOpen={(incident) => goTo(momentOf(incident), subjectOf(incident))}
         onSelect={({ time_ms, on }) => goTo(time_ms, topicOf(on) && on)}
       />
       <p>
