@@ -62,7 +62,7 @@ test("a retention change is shown as a diff, with the records that it deletes", 
 test("the search and the sort order survive Back and reload", async ({ page, cluster }) => {
   await cluster.ottla(["topic", "create", "sorted-9", "-p", "1"]);
   await cluster.ottla(["topic", "create", "sorted-10", "-p", "2"]);
-  const names = page.getByRole("table").getByRole("link");
+  const names = page.locator("td:first-child").getByRole("link");
   await page.goto("topics");
   await page.getByRole("searchbox").fill("SORTED");
   await expect(names).toHaveText(["sorted-9", "sorted-10"]);
