@@ -74,9 +74,14 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
           numberColumn("Records/s", 104, ({ name, is_internal }) => (is_internal ? null : rateOf(name)), compact),
           numberColumn("Size", 110, (topic) => topic.size_bytes, bytes),
           {
-            name: "Used by",
-            width: 96,
-            cell: ({ name }) => <Name name="Clients" href={url`topics/${name}/clients`} />,
+            name: "Open",
+            width: 136,
+            cell: ({ name }) => (
+              <>
+                <Name name="Clients" href={url`topics/${name}/clients`} /> ·{" "}
+                <Name name="Keys" href={url`topics/${name}/keys`} />
+              </>
+            ),
           },
         ]}
       />
