@@ -3,8 +3,7 @@ import type { TimelineEvent } from "../../src/console/api/schema";
 import { rewind, rewindMembers } from "../../src/pages/live/rewind";
 import { brokers, group, partial, state, topic } from "./states";
 
-const event = (kind: string, d: Record<string, string | number | null> = {}, on = "part:a/0") =>
-  partial<TimelineEvent>({ kind, on, d });
+const event = (kind: string, d = {}, on = "part:a/0") => partial<TimelineEvent>({ kind, on, d });
 const NOW = state({ topics: [topic("a", 2), topic("b")], groups: [group("billing", "a")] });
 const partitionBefore = (...events: TimelineEvent[]) => rewind(NOW, events).topics[0]?.partitions[0];
 
