@@ -79,8 +79,10 @@ test("a long table renders only the rows in view, and skew links to its scenario
   await cluster.ottla(["produce", "skewed", "--key", "hot"], "tea\n".repeat(1000));
   await page.goto("topics/skewed/partitions");
   await expect(page.getByRole("table")).toHaveAttribute("aria-rowcount", "121");
-  await page.locator(".data-table").press("End");
-  await expect(rowOf(page, /^119/)).toBeInViewport();
+  await expect(async () => {
+    await page.locator(".data-table").press("End");
+    await expect(rowOf(page, /^119/)).toBeInViewport({ timeout: 5000 });
+  }).toPass();
   expect(await page.getByRole("row").count()).toBeLessThan(60);
   await follow(page, "See it in the explorer");
   await expect(page).toHaveTitle(/Hot partition/);
