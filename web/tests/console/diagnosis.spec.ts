@@ -1,8 +1,27 @@
 // An operator's questions about rebalances, keys and single records.
 
 import { spawn } from "node:child_process";
-import { clientOf, expect, expectAccessibleInBothThemes, expectLoaded, follow, rowOf, test } from "../harness/console";
-import { OTTLA } from "../harness/node";
+import {
+  clientOf,
+  expect,
+  expectAccessibleInBothThemes,
+  expectLoaded,
+  follow,
+  rowOf,
+  test as base,
+} from "../harness/console";
+import { OTTLA, startProcesses } from "../harness/node";
+
+const test = base.extend({
+  cluster: [
+    async ({}, use) => {
+      const nodes = await startProcesses();
+      await use(nodes[0]);
+      await Promise.all(nodes.map((node) => node.stop()));
+    },
+    { scope: "worker" },
+  ],
+});
 
 // Only the classic protocol lets a member say why it leaves.
 for (const [protocol, cause] of [
@@ -55,6 +74,8 @@ test("a record shows its replicas, and which groups have committed past it", asy
   await cluster.ottla(["produce", "invoices"], "a\nb\nc\n");
   await cluster.ottla(["consume", "invoices", "--group", "payments", "-n", "1"]);
   await cluster.ottla(["group", "seek", "printers", "--create", "--share", "--offsets", "invoices-0=0", "--yes"]);
+  await cluster.ottla(["produce", "orders", "--create"], "a\n");
+  await cluster.ottla(["consume", "orders", "--group", "billing", "-n", "1"]);
   await page.goto("topics/invoices/records/0/1");
   await expect(page.getByRole("region", { name: "Replicas" }).getByText("has it")).toHaveCount(3);
   await expect(rowOf(page, "payments")).toContainText("Not yet");

@@ -4,13 +4,10 @@ import type { Page } from "@playwright/test";
 import { clientOf, expect, expectAccessibleInBothThemes, expectLoaded, follow, rowOf } from "../harness/console";
 import { Kcat } from "../harness/kcat";
 import { expectCleanLayout, findViewportProblems } from "../harness/layout";
-import { startNode, type Node } from "../harness/node";
+import { startProcesses, type Node } from "../harness/node";
 import { entity, narration } from "../harness/scene";
 import { test as base } from "../harness/test";
 
-const FLAGS = "--controller-port 0 --set broker.session.timeout.ms=6000 --set broker.heartbeat.interval.ms=500".split(
-  " ",
-);
 const HOSTILE_ID = `<img src=x>/../\u202egnp.${"w".repeat(200)}`;
 
 const incident = (page: Page, headline: RegExp) =>
@@ -22,11 +19,10 @@ const incident = (page: Page, headline: RegExp) =>
 const test = base.extend<object, { staged: { first: Node; nodes: Node[]; kcat: Kcat } }>({
   staged: [
     async ({}, use) => {
-      const first = await startNode(...FLAGS);
+      const nodes = await startProcesses();
+      const [first] = nodes;
       const kcat = new Kcat(first.bootstrap);
-      const nodes = [first];
       try {
-        while (nodes.length < 3) nodes.push(await startNode(...FLAGS, "--join", first.bootstrap));
         await startApplications(first, kcat);
         await use({ first, nodes, kcat });
       } finally {

@@ -86,3 +86,20 @@ async function serve(args: string[], dir: string): Promise<Server> {
     },
   };
 }
+
+/** Starts a cluster of three processes, each a broker and a controller. */
+export async function startProcesses(): Promise<[Node, ...Node[]]> {
+  const flags = [
+    "--controller-port=0",
+    "--set=broker.session.timeout.ms=6000",
+    "--set=broker.heartbeat.interval.ms=500",
+  ];
+  const nodes: [Node, ...Node[]] = [await startNode(...flags)];
+  try {
+    while (nodes.length < 3) nodes.push(await startNode(...flags, "--join", nodes[0].bootstrap));
+  } catch (error) {
+    await Promise.all(nodes.map((node) => node.stop()));
+    throw error;
+  }
+  return nodes;
+}

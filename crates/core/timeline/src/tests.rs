@@ -115,11 +115,11 @@ fn a_hung_disk_is_guessed_across_nodes_in_any_order_but_not_once_it_has_recovere
         cluster.add(3, "stall.ended broker:3", json!({"type": "stalled_follower", "follower": 2}), None);
         cluster.now_ms = 5_000;
         cluster.add(1, "isr.shrunk part:orders/2", json!({"broker": 2}), Trigger::AlterPartition(3));
-        let [unexplained, stall] = &cluster.incidents()[..] else { panic!("{:?}", cluster.incidents()) };
+        let [stall] = &cluster.incidents()[..] else { panic!("{:?}", cluster.incidents()) };
         assert!(stall.text.starts_with("Broker 2 detected a stall"));
         assert_eq!(why_first(stall, "isr.shrunk"), ["stall.began?", "stall.began?"]);
         assert_eq!(why_first(stall, "leader.elected"), ["replica.withdrawn", "stall.began?"]);
-        assert_eq!(unexplained.events[0].cause, None);
+        assert_eq!(stall.events.last().unwrap().cause, None);
     }
 }
 

@@ -3,6 +3,7 @@
 mod analyze;
 mod change;
 mod inspect;
+mod trace;
 mod trim;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,8 @@ enum Command {
     Describe(inspect::DescribeArgs),
     /// Sample a topic, and show its most frequent keys and its record sizes.
     Analyze(analyze::AnalyzeArgs),
+    /// Show which groups have committed past a record, and which replicas have it.
+    Trace(trace::TraceArgs),
     /// Delete topics and all their records.
     Delete(change::DeleteArgs),
     /// Add partitions to a topic.
@@ -49,6 +52,7 @@ pub(crate) async fn run(args: TopicArgs, cx: &Context) -> Result<()> {
         Command::Create(args) => change::create(args, cx).await,
         Command::Describe(args) => inspect::describe(args, cx).await,
         Command::Analyze(args) => analyze::run(args, cx).await,
+        Command::Trace(args) => Box::pin(trace::run(args, cx)).await,
         Command::Delete(args) => change::delete(args, cx).await,
         Command::AddPartitions(args) => change::add_partitions(args, cx).await,
         Command::Trim(args) => trim::run(args, cx).await,

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_isr, wait_for_voters};
 use crate::testkit::{
-    Client, Node, PRODUCE_VERSION, TempDir, batch, eventually, exit, poll_until, produce_request, run_json, wait_until,
+    Client, Node, PRODUCE_VERSION, TempDir, batch, eventually, exit, free_port, poll_until, produce_request, run_json,
+    wait_until,
 };
 
 fn run(node: &Node, command: &str) -> (i32, Value) {
@@ -86,12 +87,14 @@ fn events_are_readable_without_the_controller_and_survive_a_restart_with_a_damag
 fn a_change_that_commits_after_its_controller_has_resigned_keeps_its_cause() {
     let dir = TempDir::new("events-without-quorum");
     let first = start_first_node(&dir);
-    let second = join_as(&["--controller-port", "0"], &first, &dir, "2");
+    let port = free_port().to_string();
+    let start_second = || join_as(&["--controller-port", &port], &first, &dir, "2");
+    let second = start_second();
     wait_for_voters(&mut Client::connect(first.kafka), 2);
     // The controller fences the broker, but cannot commit that without it.
     second.kill();
     wait_until(|| first.metrics()["ottla_brokers_active"] == 0.0);
-    let _second = join_as(&["--controller-port", "0"], &first, &dir, "2");
+    let _second = start_second();
     incident(&first, "The process of node 2 ended");
 }
 

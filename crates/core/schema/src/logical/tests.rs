@@ -109,8 +109,13 @@ fn other_spellings_are_accepted_but_nothing_is_rounded_or_guessed() {
         (&named("long", "io.debezium.time.MicroDuration"), "'0.0000001s'", None),
     ] {
         for schema in [avro_field(field), avro_field(&format!("['boolean',{field}]"))] {
-            match schema.encode(&[], &json(&format!("{{'f':{value}}}"))).map(|it| schema.decode(&[], &it).unwrap()) {
-                Ok(text) => assert_eq!(Some(text), expected.map(|it| json(&format!("{{'f':{it}}}"))), "{value}"),
+            let encoded = schema.encode(&[], &json(&format!("{{'f':{value}}}")));
+            match encoded.map(|it| schema.decode_for_search(&[], &it).unwrap()) {
+                Ok((text, without_branch)) => assert_eq!(
+                    without_branch.or(Some(text)),
+                    expected.map(|it| json(&format!("{{'f':{it}}}"))),
+                    "{value}"
+                ),
                 Err(error) => assert!(expected.is_none() && error.reason.starts_with("expected a"), "{value}: {error}"),
             }
         }

@@ -58,6 +58,19 @@ async fn trim_deletes_records_by_time_by_count_and_by_offset() {
 }
 
 #[test]
+fn a_trace_shows_whether_a_group_has_committed_past_a_record() {
+    let cluster = Cluster::with_three_brokers();
+    let topic = cluster.create_topic(1);
+    cluster.run(&format!("produce {topic} a b")).success();
+    cluster.run(&format!("group seek {topic} --create --offsets {topic}-0=1 --yes")).success();
+    for (offset, expected) in [(0, "passed"), (1, "not_passed")] {
+        let trace = &cluster.items(&format!("topic trace {topic} -p 0 --offset {offset}"))[0];
+        assert_eq!(trace["groups"], json!([{ "group": topic, "offset": 1, "consumption": expected }]));
+    }
+    cluster.run(&format!("topic trace {topic} -p 0 --offset 2")).failure(exit::NOT_FOUND);
+}
+
+#[test]
 fn analysis_weights_its_sample_and_names_the_key_of_a_hot_partition() {
     let cluster = Cluster::with_three_brokers();
     let topic = cluster.create_topic(4);

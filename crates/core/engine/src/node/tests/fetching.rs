@@ -3,6 +3,7 @@ use alloc::vec::Vec;
 
 use ottla_access::acl::{Operation, PatternType, Permission, ResourceType};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::activity::LAG_CLIENT_ID;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::messages::create_acls_request::AclCreation;
@@ -36,6 +37,16 @@ fn reads_from_the_batch_that_holds_the_offset() {
     committed.isolation_level = 1;
     let response = fetched(m.request(12, committed));
     assert_eq!(partitions(&response)[0].aborted_transactions, Some(vec![]));
+}
+
+#[test]
+fn the_lag_monitor_is_not_reported_as_a_consumer() {
+    for (client_id, is_reported) in [("billing", true), (LAG_CLIENT_ID, false)] {
+        let mut m = with_records(1, &["a"]);
+        m.client_id = client_id;
+        m.request(12, fetch(0, 1, "orders", &[(0, 0)]));
+        assert_eq!(m.events.iter().any(|event| event.kind.name() == "fetch.response"), is_reported);
+    }
 }
 
 #[test]
