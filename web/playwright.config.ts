@@ -29,6 +29,7 @@ export default defineConfig({
     {
       name: "smoke",
       testMatch: /(console\/(navigation|security|topics)|health|tests\/produce)\.spec\.ts$/,
+      grepInvert: /@soak/,
     },
     { name: "speed", testMatch: "*.speed.ts" },
     { name: "scale", testMatch: "*.scale.ts" },

@@ -49,7 +49,7 @@ test("a key maps to the same partition until the partitioner or the partition co
   await expectPresentable(page);
 });
 
-test("keyless records are sticky unless round-robin is set, and a single record is sent after linger.ms", async ({
+test("keyless records are sticky unless round-robin is set, and a single record is sent after linger.ms @soak", async ({
   page,
 }) => {
   await send(page, "", "Send 10");
@@ -68,7 +68,7 @@ test("keyless records are sticky unless round-robin is set, and a single record 
   });
 });
 
-test("on a phone, the keyboard can drop a response, roll a segment and send to a follower", async ({ page }) => {
+test("on a phone, the keyboard can drop a response, roll a segment and send to a follower @soak", async ({ page }) => {
   await page.setViewportSize({ width: 390, height: 844 });
   const dropResponse = async () => {
     await chooseByKeys(page, "f", "Send, and drop the ack");
@@ -98,7 +98,7 @@ test("on a phone, the keyboard can drop a response, roll a segment and send to a
   await expect(entity(page, "Producer Orders, NOT_LEADER_OR_FOLLOWER")).toBeVisible();
 });
 
-test("the serializer registers its schema once, and rejects invalid values and incompatible schemas", async ({
+test("the serializer registers its schema once, and rejects invalid values and incompatible schemas @soak", async ({
   page,
 }) => {
   await choose(page, "Schema Registry", "on");
@@ -121,7 +121,7 @@ test("the serializer registers its schema once, and rejects invalid values and i
   await expectPresentable(page);
 });
 
-test("the largest stage and all controls fit on laptop screens", async ({ page }) => {
+test("the largest stage and all controls fit on laptop screens @soak", async ({ page }) => {
   await choose(page, "Schema Registry", "on");
   await choose(page, "Partitions", "6 partitions");
   for (const size of [
