@@ -87,8 +87,8 @@ const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2,
 /// # Errors
 /// The schema cannot be registered, or the topic cannot be created. Later errors are logged, and the failed client
 /// restarts.
-pub async fn run(cluster: OwnCluster<'_>, brokers: usize) -> Result<Infallible, String> {
-    let schema = register_schema(cluster).await.map_err(|error| error.to_string())?;
+pub async fn run(cluster: OwnCluster<'_>, registry_url: Option<&str>, brokers: usize) -> Result<Infallible, String> {
+    let schema = register_schema(cluster, registry_url).await.map_err(|error| error.to_string())?;
     let schema = schema.as_ref();
     create_topic(cluster, brokers, schema).await.map_err(|error| error.to_string())?;
 
@@ -103,8 +103,9 @@ pub async fn run(cluster: OwnCluster<'_>, brokers: usize) -> Result<Infallible, 
     unreachable!("the clients never stop")
 }
 
-async fn register_schema(cluster: OwnCluster<'_>) -> crate::error::Result<Option<RegisteredSchema>> {
-    let Some(mut registry) = cluster.registry()? else { return Ok(None) };
+async fn register_schema(cluster: OwnCluster<'_>, url: Option<&str>) -> crate::error::Result<Option<RegisteredSchema>> {
+    let Some(url) = url else { return Ok(None) };
+    let mut registry = cluster.registry(url)?;
     let definition = Definition { format: Format::Avro, text: SCHEMA.to_owned(), references: Vec::new() };
     let subject = format!("{TOPIC}-value");
     let id = registry.register(&subject, &definition, Normalize::AsConfigured).await?;

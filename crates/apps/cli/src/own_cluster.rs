@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use ottla_client::transport::Connector;
-use ottla_client::{Builder, Settings};
+use ottla_client::{Admin, AdminConfig, Builder, Settings};
 use ottla_operations::registry::{Location, Registry};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 const REGISTRY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -16,8 +16,6 @@ const REGISTRY_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct OwnCluster<'a> {
     /// `bootstrap.servers`.
     pub bootstrap: &'a str,
-    /// The schema registry, if there is one.
-    pub registry_url: Option<&'a str>,
     /// Only the security settings are used. They apply to both the brokers and the schema registry.
     pub properties: &'a [(String, String)],
     /// `client.id`, unless a client sets its own.
@@ -30,9 +28,14 @@ impl OwnCluster<'_> {
         Builder::new(self.bootstrap).set("client.id", self.client_id).set_all(security.cloned())
     }
 
-    pub(crate) fn registry(self) -> Result<Option<Registry>> {
+    /// Returns an admin client with a short backoff, because a test waits for it.
+    pub(crate) async fn admin(self) -> Result<Admin> {
+        let builder = self.builder::<AdminConfig>().set("retry.backoff.ms", "5").set("retry.backoff.max.ms", "100");
+        builder.connect().await.map_err(|error| Error::from(error).context("this needs a running node"))
+    }
+
+    pub(crate) fn registry(self, url: &str) -> Result<Registry> {
         let properties = self.properties.iter().cloned().collect();
-        let connect = |url| Registry::new(url, Location::Brokers, &properties, REGISTRY_TIMEOUT);
-        Ok(self.registry_url.map(connect).transpose()?)
+        Ok(Registry::new(url, Location::Brokers, &properties, REGISTRY_TIMEOUT)?)
     }
 }

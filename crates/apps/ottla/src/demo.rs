@@ -18,13 +18,8 @@ impl Demo {
         let brokers = nodes.iter().filter_map(|node| node.kafka()).count();
         let properties = admin.map(|admin| admin.properties).unwrap_or_default();
         Self(tokio::spawn(async move {
-            let cluster = OwnCluster {
-                bootstrap: &bootstrap,
-                registry_url: registry.as_deref(),
-                properties: &properties,
-                client_id: "ottla-demo",
-            };
-            let Err(error) = Box::pin(ottla_cli::run_demo(cluster, brokers)).await;
+            let cluster = OwnCluster { bootstrap: &bootstrap, properties: &properties, client_id: "ottla-demo" };
+            let Err(error) = Box::pin(ottla_cli::run_demo(cluster, registry.as_deref(), brokers)).await;
             tracing::error!(%error, "Cannot start the demo clients");
         }))
     }

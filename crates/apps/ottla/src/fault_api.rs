@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use ottla_cli::{Action, NodeAction};
+use ottla_cli::{Action, Condition, NodeAction, TemporaryMembers};
 use ottla_server::faults::{ActiveRule, Faults, Rule};
 use ottla_server::http::AllowedHosts;
 use serde::Deserialize;
@@ -27,7 +27,7 @@ use crate::test_mode::OwnAddresses;
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Command {
     Node(NodeAction),
-    Reset,
+    Reset { is_full: bool },
 }
 
 /// A command, and where to send a sentence about its outcome.
@@ -37,7 +37,10 @@ pub(crate) type Call = (Command, oneshot::Sender<Result<String, String>>);
 pub(crate) struct FaultApi {
     pub(crate) faults: Faults,
     pub(crate) nodes: Vec<i32>,
+    /// The line that the process has printed.
+    pub(crate) description: Value,
     pub(crate) own: OwnAddresses,
+    pub(crate) members: TemporaryMembers,
     pub(crate) calls: mpsc::UnboundedSender<Call>,
 }
 
@@ -53,25 +56,36 @@ struct Wait {
     timeout_ms: Option<u64>,
 }
 
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Reset {
+    #[serde(default)]
+    full: bool,
+}
+
 const DEFAULT_WAIT_MS: u64 = 10_000;
-const ROUTES: &str = "expected POST /rules, /actions or /reset, or else GET or DELETE /rules or /rules/ID";
+const ROUTES: &str =
+    "expected POST /rules, /actions, /wait or /reset, GET /cluster, or GET or DELETE /rules or /rules/ID";
+
+pub(crate) async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    let failed = || format!("cannot listen for the fault API on {address}; choose another port with --fault-port");
+    TcpListener::bind(address).await.with_context(failed)
+}
 
 impl FaultApi {
-    /// Serves the API in the background, and returns the address with the actual port.
-    pub(crate) async fn serve(self, address: SocketAddr, hosts: AllowedHosts) -> anyhow::Result<SocketAddr> {
-        let failed = || format!("cannot listen for the fault API on {address}; choose another port with --fault-port");
-        let listener = TcpListener::bind(address).await.with_context(failed)?;
-        let address = listener.local_addr()?;
+    /// Serves the API in the background.
+    pub(crate) fn serve(self, listener: TcpListener, hosts: AllowedHosts) {
         let router = Router::new()
             .route("/rules", get(list_rules).post(add_rule).delete(remove_rules))
             .route("/rules/{id}", get(get_rule).delete(remove_rule))
             .route("/actions", post(perform))
+            .route("/wait", post(wait))
+            .route("/cluster", get(async |State(api): Api| Json(api.description.clone())))
             .route("/reset", post(reset))
             .fallback(async || Failure(StatusCode::NOT_FOUND, ROUTES.to_owned()))
             .method_not_allowed_fallback(async || Failure(StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned()))
             .with_state(Arc::new(self));
         tokio::spawn(axum::serve(listener, hosts.protect(router)).into_future());
-        Ok(address)
     }
 
     fn check_node(&self, id: Option<i32>) -> Result<(), Failure> {
@@ -130,14 +144,22 @@ async fn perform(State(api): Api, action: Result<Json<Value>, JsonRejection>) ->
     api.check_node(action.node())?;
     report(match action {
         Action::Node(action) => api.call(Command::Node(action)).await,
-        Action::Client(action) => action.perform(api.own.cluster()).await,
+        Action::Client(action) => action.perform(api.own.cluster(), &api.members).await,
     })
+}
+
+async fn wait(State(api): Api, body: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
+    let condition: Condition = serde_json::from_value(body?.0).map_err(invalid)?;
+    let has_fetched = |client_id: &str, topic, partition| {
+        api.faults.positions().is_some_and(|positions| positions.has_fetched(client_id, topic, partition))
+    };
+    report(condition.wait(api.own.cluster(), &has_fetched).await)
 }
 
 /// Requires JSON, because a web page can send any other POST to any address.
 async fn reset(State(api): Api, body: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
-    drop(body?);
-    report(api.call(Command::Reset).await)
+    let Reset { full } = serde_json::from_value(body?.0).map_err(invalid)?;
+    report(api.call(Command::Reset { is_full: full }).await)
 }
 
 fn report(outcome: Result<String, String>) -> Result<Json<Value>, Failure> {

@@ -23,6 +23,8 @@ mod start_args;
 mod stdin;
 mod store;
 mod support;
+mod test_contents;
+mod test_login;
 mod test_mode;
 mod urls;
 

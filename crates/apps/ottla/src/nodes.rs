@@ -9,11 +9,12 @@
 //! | `kill 2` | stops immediately, like a killed process |
 //! | `start 2` | restarts on its existing log directories |
 
-use std::io::{IsTerminal as _, stderr, stdin};
+use std::io::{IsTerminal as _, Write as _, stderr, stdin, stdout};
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use ottla_cli::{Contents, NodeAction};
+use anyhow::Context as _;
+use ottla_cli::{Contents, NodeAction, TemporaryMembers};
 use ottla_console::Console;
 use ottla_server::config::NodeConfig;
 use ottla_server::faults::Faults;
@@ -23,16 +24,14 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::banner::{Banner, FAILOVER_HINT};
 use crate::demo::Demo;
-use crate::fault_api::{Call, Command, FaultApi};
+use crate::fault_api::{self, Call, Command, FaultApi};
 use crate::secure::{AdminAccess, Secure};
 use crate::signals::{EXIT_INTERRUPTED, Signals};
 use crate::start_args::StartArgs;
 use crate::stdin::read_lines;
+use crate::test_contents::{READY_TIMEOUT, TestContents};
 use crate::test_mode::{self, OwnAddresses};
 use crate::{explorer, exposure};
-
-/// How long a restarted node may take to become ready. That includes the session timeout of its previous run.
-const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Parses a line of standard input.
 fn parse_command(line: &str) -> Option<NodeAction> {
@@ -57,7 +56,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<ExitCode> {
     let console = &args.explorer.console();
     let pages = console.clone();
-    let faults = Faults::default();
+    let faults = if args.test { Faults::tracking_positions() } else { Faults::default() };
     if args.test {
         test_mode::hold_clients(&faults);
     }
@@ -79,7 +78,7 @@ pub(crate) async fn run(
         let mut test = None;
         match contents {
             Some(contents) => {
-                test = Some((contents, start_test(&cluster, contents, args, admin.as_ref(), call_sender).await?));
+                test = Some(start_test(&cluster, contents, args, admin.as_ref(), call_sender).await?);
             }
             None => read_lines(line_sender),
         }
@@ -90,8 +89,8 @@ pub(crate) async fn run(
                 tokio::select! {
                     Some(line) = lines.recv() => execute_line(&line, &mut cluster).await,
                     Some((command, outcome)) = calls.recv() => {
-                        let (contents, own) = test.as_ref().expect("only test mode has a fault API");
-                        execute_call(command, outcome, &mut cluster, contents, own).await;
+                        let contents = test.as_ref().expect("only test mode has a fault API");
+                        execute_call(command, outcome, &mut cluster, contents).await;
                     }
                     (id, outcome) = cluster.next_end() => match outcome {
                         Ok(()) => execute_line(&format!("stop {id}"), &mut cluster).await,
@@ -126,24 +125,34 @@ pub(crate) async fn run(
 }
 
 /// Creates the declared contents, starts the fault API, and prints the addresses.
-async fn start_test(
+async fn start_test<'a>(
     cluster: &Cluster,
-    contents: &Contents,
+    declared: &'a Contents,
     args: &StartArgs,
     admin: Option<&AdminAccess>,
     calls: mpsc::UnboundedSender<Call>,
-) -> anyhow::Result<OwnAddresses> {
+) -> anyhow::Result<TestContents<'a>> {
     let nodes = cluster.addresses();
     let (first, config) = nodes.first().zip(cluster.configs().values().next()).expect("a cluster has a node");
-    let own = OwnAddresses::new(&nodes, config, admin);
-    Box::pin(contents.create(own.cluster())).await.map_err(anyhow::Error::msg)?;
+    let contents =
+        TestContents { declared, own: OwnAddresses::new(&nodes, config), members: TemporaryMembers::default() };
+    contents.create(cluster).await?;
     cluster.faults().clear();
-    let faults = cluster.faults().clone();
-    let ids = cluster.configs().keys().copied().collect();
     let address = test_mode::fault_address(args, first, config);
-    let api = FaultApi { faults, nodes: ids, own: own.clone(), calls };
-    test_mode::announce(&nodes, &own, api.serve(address, AllowedHosts::new(config, &[address])).await?)?;
-    Ok(own)
+    let listener = fault_api::bind(address).await?;
+    let description = test_mode::describe(&nodes, admin, listener.local_addr()?);
+    // This also ends a process whose parent had exited before it was watched.
+    writeln!(stdout(), "{description}").context("cannot print the addresses")?;
+    let api = FaultApi {
+        faults: cluster.faults().clone(),
+        nodes: cluster.configs().keys().copied().collect(),
+        description,
+        own: contents.own.clone(),
+        members: contents.members.clone(),
+        calls,
+    };
+    api.serve(listener, AllowedHosts::new(config, &[address]));
+    Ok(contents)
 }
 
 /// Writes the ready file, logs the addresses and prints the banner.
@@ -211,26 +220,20 @@ async fn execute_call(
     command: Command,
     outcome: oneshot::Sender<Result<String, String>>,
     cluster: &mut Cluster,
-    contents: &Contents,
-    own: &OwnAddresses,
+    contents: &TestContents<'_>,
 ) {
     let done = match command {
         Command::Node(action) => execute(action, cluster).await,
-        Command::Reset => {
-            test_mode::hold_clients(cluster.faults());
-            let done = match cluster.reset().await {
-                Ok(()) => Box::pin(contents.create(own.cluster())).await,
-                Err(error) => Err(format!("{:#}", anyhow::Error::new(error))),
-            };
-            cluster.faults().clear();
-            done.map(|()| "The cluster is reset".to_owned())
+        Command::Reset { is_full } => {
+            let reset = if is_full { contents.reset_fully(cluster).await } else { contents.reset(cluster).await };
+            reset.map(|()| "The cluster is reset".to_owned()).map_err(|error| format!("{error:#}"))
         }
     };
     // Without a majority, a node cannot become ready until the test starts another.
     let has_majority = cluster.addresses().len() * 2 > cluster.configs().len();
     let starting = match command {
         Command::Node(NodeAction::StartNode { node }) if done.is_ok() && has_majority => Some(node),
-        Command::Node(_) | Command::Reset => None,
+        Command::Node(_) | Command::Reset { .. } => None,
     };
     let starting = starting.and_then(|id| Some((id, cluster.node(id)?.became_ready())));
     tokio::spawn(async move {
@@ -255,11 +258,17 @@ async fn execute(action: NodeAction, cluster: &mut Cluster) -> Result<String, St
         NodeAction::StartNode { .. } if cluster.node(id).is_some() => Ok("is already running"),
         NodeAction::StartNode { .. } => cluster.restart(id).await.map(|_| "is starting"),
         NodeAction::StopNode { .. } | NodeAction::KillNode { .. } => match cluster.take(id) {
-            Some(node) if action == (NodeAction::KillNode { node: id }) => {
-                node.kill().await;
-                Ok("was killed")
+            Some(node) => {
+                let addresses = node.addresses().clone();
+                let stopped = if matches!(action, NodeAction::KillNode { .. }) {
+                    node.kill().await;
+                    Ok("was killed")
+                } else {
+                    node.stop().await.map(|()| "shut down cleanly")
+                };
+                cluster.reserve_ports(&addresses);
+                stopped
             }
-            Some(node) => node.stop().await.map(|()| "shut down cleanly"),
             None => Ok("is already stopped"),
         },
     };

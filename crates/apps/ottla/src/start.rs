@@ -143,9 +143,10 @@ fn run_cluster(
     count: u16,
     started_at: Instant,
 ) -> ExitCode {
-    let configs = match count {
-        1 => test_mode::only_node(plan.sources.clone(), &plan.settings.node).map(|config| vec![config]),
-        _ => cluster_configs(&plan.sources, &plan.settings.node, count),
+    let configs = if args.test {
+        test_mode::configs(plan.sources.clone(), &plan.settings.node, count)
+    } else {
+        cluster_configs(&plan.sources, &plan.settings.node, count)
     };
     let configs = match configs {
         Ok(configs) => configs,

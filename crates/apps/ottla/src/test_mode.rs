@@ -1,23 +1,23 @@
 //! `--test`: a temporary node or cluster for an application's tests.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Context as _;
 use ottla_access::SecurityProtocol;
 use ottla_cli::{Contents, OwnCluster};
 use ottla_server::config::{NodeConfig, Origin, Sources, resolve};
 use ottla_server::faults::{EXEMPT_CLIENT_ID, Effect, Faults, Rule};
-use ottla_server::{Addresses, BoundListener, TempDir, local_address};
+use ottla_server::{Addresses, TempDir, cluster_configs, local_address};
 use rustix::process::{Pid, Signal, geteuid, getpid, getppid, kill_process};
 
 use crate::secure::AdminAccess;
 use crate::start_args::StartArgs;
-use crate::urls;
+use crate::{test_login, urls};
 
 /// Lists topics in the syntax of the `kafka-docker` image.
 pub(crate) const CREATE_TOPICS: &str = "KAFKA_CREATE_TOPICS";
@@ -39,6 +39,7 @@ const PARTITION_COUNTS: [&str; 3] = [
     "share.coordinator.state.topic.num.partitions",
     "transaction.state.log.num.partitions",
 ];
+const RETENTION_TIMES: [&str; 3] = ["log.retention.hours", "log.retention.minutes", "log.retention.ms"];
 
 /// Adds the settings that no other source has.
 pub(crate) fn add_defaults(args: &StartArgs, sources: &mut Sources) {
@@ -51,6 +52,10 @@ pub(crate) fn add_defaults(args: &StartArgs, sources: &mut Sources) {
         if sources.get(key).is_none() {
             sources.put(key, value, Origin::Flag("--test"));
         }
+    }
+    // Test data often has fixed timestamps, which would expire some days after it was committed.
+    if RETENTION_TIMES.iter().all(|key| sources.get(key).is_none()) {
+        sources.put("log.retention.ms", "-1", Origin::Flag("--test"));
     }
 }
 
@@ -72,40 +77,52 @@ pub(crate) fn read_contents(args: &StartArgs) -> Result<Contents, String> {
     Ok(contents)
 }
 
-/// Returns the configuration of a single node. As with `--nodes`, its data gets a directory of its own, so that a reset
-/// keeps the files of `--secure`.
-pub(crate) fn only_node(mut sources: Sources, node: &NodeConfig) -> Result<NodeConfig, Vec<String>> {
-    sources.put("log.dirs", format!("{}/node1", node.metadata_log_dir), Origin::Flag("--test"));
-    Ok(resolve(&sources)?.node)
+/// Returns the configurations of `count` nodes. `configured` is the result of `sources`.
+pub(crate) fn configs(
+    mut sources: Sources,
+    configured: &NodeConfig,
+    count: u16,
+) -> Result<Vec<NodeConfig>, Vec<String>> {
+    let first = test_login::add(&mut sources, configured, count)?;
+    let mut configs = if count > 1 {
+        cluster_configs(&sources, &first, count)?
+    } else {
+        // As with `--nodes`, the data gets a directory of its own, so that a full reset keeps the files of `--secure`.
+        sources.put("log.dirs", format!("{}/node1", first.metadata_log_dir), Origin::Flag("--test"));
+        vec![resolve(&sources)?.node]
+    };
+    for config in &mut configs {
+        config.security.http = configured.security.http.clone();
+        config.security.registry = configured.security.registry.clone();
+    }
+    Ok(configs)
 }
 
-/// How this process reaches its own nodes as a client.
+/// How this process reaches its own nodes as a client: in the same way as they reach each other.
 #[derive(Clone)]
 pub(crate) struct OwnAddresses {
     bootstrap: String,
-    registry_url: Option<String>,
     properties: Vec<(String, String)>,
 }
 
 impl OwnAddresses {
-    pub(crate) fn new(nodes: &[&Addresses], config: &NodeConfig, admin: Option<&AdminAccess>) -> Self {
+    pub(crate) fn new(nodes: &[&Addresses], config: &NodeConfig) -> Self {
         // In a container, the first listener often advertises an address that only the host can reach.
         let address = |node: &&Addresses| {
-            let first = node.for_clients().next()?;
-            let is_usable =
-                |it: &&BoundListener| *it.name == *config.replication.listener && it.protocol == first.protocol;
-            Some(local_address(*node.for_clients().find(is_usable).unwrap_or(first).addresses.first()?).to_string())
+            let inter_broker = node.for_clients().find(|it| *it.name == *config.replication.listener);
+            let listener = inter_broker.or_else(|| node.for_clients().next())?;
+            Some(local_address(*listener.addresses.first()?).to_string())
         };
+        let mut properties = config.inter_broker_client_properties();
+        properties.retain(|key, _| ["security.protocol", "sasl.mechanism", "sasl.jaas.config"].contains(&key.as_str()));
         Self {
             bootstrap: Vec::from_iter(nodes.iter().filter_map(address)).join(","),
-            registry_url: urls::registry(nodes),
-            properties: admin.map(|admin| admin.properties.clone()).unwrap_or_default(),
+            properties: Vec::from_iter(properties),
         }
     }
 
     pub(crate) fn cluster(&self) -> OwnCluster<'_> {
-        let Self { bootstrap, registry_url, properties } = self;
-        OwnCluster { bootstrap, registry_url: registry_url.as_deref(), properties, client_id: EXEMPT_CLIENT_ID }
+        OwnCluster { bootstrap: &self.bootstrap, properties: &self.properties, client_id: EXEMPT_CLIENT_ID }
     }
 }
 
@@ -127,26 +144,23 @@ pub(crate) fn fault_address(args: &StartArgs, node: &Addresses, config: &NodeCon
     SocketAddr::new(ip, args.fault_port.unwrap_or(0))
 }
 
-/// Prints the addresses as one line of JSON.
-pub(crate) fn announce(nodes: &[&Addresses], own: &OwnAddresses, fault_api: SocketAddr) -> anyhow::Result<()> {
-    let OwnAddresses { registry_url, properties, .. } = own;
+/// Returns what a test needs in order to use the cluster.
+pub(crate) fn describe(nodes: &[&Addresses], admin: Option<&AdminAccess>, fault_api: SocketAddr) -> serde_json::Value {
     let node = |it: &&Addresses| {
         let kafka = ottla_server::bootstrap_servers(&[it]);
         serde_json::json!({ "node_id": it.node_id, "kafka": kafka, "http_url": urls::http(it) })
     };
-    let properties = serde_json::Map::from_iter(properties.iter().map(|(key, it)| (key.clone(), it.as_str().into())));
-    let json = serde_json::json!({
+    serde_json::json!({
         "bootstrap_servers": ottla_server::bootstrap_servers(nodes),
-        "registry_url": registry_url,
+        "registry_url": urls::registry(nodes),
         "http_url": nodes.iter().find_map(|it| urls::http(it)),
         "fault_url": format!("http://{}", local_address(fault_api)),
-        "client_properties": properties,
+        "client_properties": BTreeMap::from_iter(admin.iter().flat_map(|it| it.properties.clone())),
+        "librdkafka_properties": BTreeMap::from_iter(admin.iter().flat_map(|it| it.librdkafka_properties.clone())),
         "cluster_id": nodes.first().map(|it| &it.cluster_id),
         "nodes": Vec::from_iter(nodes.iter().map(node)),
         "pid": std::process::id(),
-    });
-    // This also ends a process whose parent had exited before it was watched.
-    writeln!(io::stdout(), "{json}").context("cannot print the addresses")
+    })
 }
 
 /// Shuts this process down once `parent` is no longer its parent.

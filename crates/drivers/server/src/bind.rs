@@ -119,7 +119,19 @@ fn is_address_unavailable(error: &io::Error) -> bool {
     error.kind() == ErrorKind::AddrNotAvailable || Errno::from_io_error(error) == Some(Errno::AFNOSUPPORT)
 }
 
+/// Keeps other sockets from taking an address, while connections to it are refused.
+pub(crate) fn reserve(address: SocketAddr) -> io::Result<TcpSocket> {
+    let socket = bound_socket(address)?;
+    // Sockets that allow reuse can share an address until one of them listens.
+    socket.set_reuseaddr(false)?;
+    Ok(socket)
+}
+
 fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
+    bound_socket(address)?.listen(backlog.max(1))
+}
+
+fn bound_socket(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv6() { TcpSocket::new_v6()? } else { TcpSocket::new_v4()? };
     socket.set_reuseaddr(true)?;
     if address.is_ipv6() {
@@ -127,7 +139,7 @@ fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
         rustix::net::sockopt::set_ipv6_v6only(&socket, true)?;
     }
     socket.bind(address)?;
-    socket.listen(backlog.max(1))
+    Ok(socket)
 }
 
 #[cfg(test)]

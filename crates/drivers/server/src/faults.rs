@@ -1,12 +1,14 @@
 //! The fault rules that the nodes of a cluster share.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_engine::input::Request;
 use ottla_protocol::ids::NodeId;
 pub use ottla_protocol::{ErrorCode, messages::ApiKey};
 pub use ottla_runtime::faults::{ActiveRule, Effect, InvalidRule, Rule, When};
-use ottla_runtime::faults::{Fault, Rules, TopicIds, Wait};
+use ottla_runtime::faults::{Fault, Positions, Rules, TopicIds, Wait};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use crate::peers::is_node_client_id;
@@ -18,9 +20,22 @@ pub const EXEMPT_CLIENT_ID: &str = "ottla-faults";
 #[derive(Debug, Clone, Default)]
 pub struct Faults {
     rules: watch::Sender<Rules>,
+    positions: Option<Arc<Mutex<Positions>>>,
 }
 
 impl Faults {
+    /// Returns a handle without rules, whose nodes also track the [positions](Self::positions) of the consumers.
+    #[must_use]
+    pub fn tracking_positions() -> Self {
+        Self { positions: Some(Arc::default()), ..Self::default() }
+    }
+
+    /// Locks the positions of the consumers, if they are tracked. Every Fetch of a consumer waits for this lock.
+    #[must_use]
+    pub fn positions(&self) -> Option<MutexGuard<'_, Positions>> {
+        Some(self.positions.as_ref()?.lock())
+    }
+
     /// Adds a rule, which applies to the requests that arrive from now on.
     ///
     /// # Errors
@@ -58,7 +73,7 @@ impl Faults {
 
     /// See [`Rules::intercept`]. Lets the cluster's own requests pass.
     pub(crate) fn intercept(&self, node: NodeId, request: &mut Request, topic_ids: TopicIds<'_>) -> Option<Fault> {
-        if !self.can_fire() || request.client_id.as_deref().is_some_and(is_exempt) {
+        if !self.can_fire() || is_exempt(request) {
             return None;
         }
         self.change(|rules| rules.intercept(node, request, topic_ids))
@@ -70,13 +85,15 @@ impl Faults {
         drop(tokio::time::timeout(limit, self.wait_for_hits(rule, u64::MAX)).await);
     }
 
-    fn change<T>(&self, change: impl FnOnce(&mut Rules) -> T) -> T {
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Rules) -> T) -> T {
         let mut result = None;
         self.rules.send_modify(|rules| result = Some(change(rules)));
         result.expect("the closure has been called")
     }
 }
 
-fn is_exempt(client_id: &str) -> bool {
+/// Returns whether a request is one of the cluster's own.
+pub(crate) fn is_exempt(request: &Request) -> bool {
+    let client_id = request.client_id.as_deref().unwrap_or_default();
     [EXEMPT_CLIENT_ID, "ottla-console"].contains(&client_id) || is_node_client_id(client_id)
 }

@@ -220,6 +220,7 @@ impl BoundNode {
             driver.set_remote(Remote::start(&config, store, Arc::clone(driver.storage()), cores())?);
         }
         security.attach(&driver, &config.cluster_id);
+        let registry_faults = faults.clone().map(|faults| (faults, config.node_id));
         let net =
             Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config, faults, Arc::clone(&events));
         tokio::spawn(Arc::clone(&net.traffic_history).record(Arc::clone(&counters)));
@@ -234,6 +235,7 @@ impl BoundNode {
                 Arc::clone(&registry),
                 allowed_hosts,
                 descriptors.shares.registry_connections,
+                registry_faults,
             );
         }
         if let Some((bound, port)) = http.zip(security.http.clone()) {
@@ -248,7 +250,7 @@ impl BoundNode {
                 registry: Arc::clone(&registry),
                 security: Arc::clone(&security),
             };
-            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, registry, security);
+            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, Arc::clone(&registry), security);
             http::serve(bound.sockets, port, pages, routes(view), allowed_hosts);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), driver.state(), brokers));
@@ -256,15 +258,16 @@ impl BoundNode {
         // Serve controller listeners immediately, because other nodes may join and wait for this controller while it
         // starts.
         net.serve(ListenerType::Controller, controllers);
-        Ok((Services { driver, net, event_tasks, stop_timeout }, addresses))
+        Ok((Services { driver, net, registry, event_tasks, stop_timeout }, addresses))
     }
 }
 
-/// The parts of a running node that its shutdown needs.
+/// The parts of a running node that its owner and its shutdown need.
 #[derive(Debug)]
 struct Services {
     driver: Arc<Driver>,
     net: Arc<Net>,
+    registry: Arc<Registry>,
     event_tasks: EventTasks,
     /// How long the shutdown waits for the core.
     stop_timeout: Duration,
@@ -318,6 +321,12 @@ impl RunningNode {
     #[must_use]
     pub const fn addresses(&self) -> &Addresses {
         &self.addresses
+    }
+
+    /// Returns the node's schema registry, or `None` if the node does not serve it.
+    #[must_use]
+    pub fn registry(&self) -> Option<Arc<Registry>> {
+        (!self.addresses.registry.is_empty()).then(|| Arc::clone(&self.services.registry))
     }
 
     /// Returns a future that resolves when startup ends. Its output is `true` if the node became ready. The future does

@@ -13,6 +13,7 @@ use super::Contents;
 use super::access::Passwords;
 use super::plan::{Action, Difference, Plan, Target};
 use super::scope::{Scope, Scopes};
+use super::topics::ExistingTopics;
 use crate::confirm::Confirm;
 use crate::connection::ClientKind;
 use crate::context::Context;
@@ -63,7 +64,7 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
     let mut target = Target::new(&contents.file, cx.admin().await?, registry.transpose()?, producer)?;
     let plan = {
         let _progress = cx.progress("Comparing", None);
-        contents.plan(&mut target, &scopes, &passwords).await?
+        contents.plan(&mut target, &scopes, &passwords, ExistingTopics::Compare).await?
     };
     cx.print(&report(&plan, cx).await?)?;
     let changes = plural(plan.differences.len(), "change");

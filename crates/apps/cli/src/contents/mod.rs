@@ -18,13 +18,16 @@ mod topics;
 
 use std::path::{Path, PathBuf};
 
-use ottla_client::{AdminConfig, ProducerConfig};
+use ottla_client::ProducerConfig;
+use ottla_operations::registry::Registry;
 
 use self::access::Passwords;
 use self::file::{ClusterFile, ConfigValue, Topic};
 use self::located::Located;
 use self::plan::{Plan, Target};
 use self::scope::Scopes;
+use self::topics::ExistingTopics;
+pub(crate) use self::topics::is_reserved;
 use crate::error::{Error, Result};
 use crate::own_cluster::OwnCluster;
 
@@ -78,22 +81,33 @@ impl Contents {
         Ok(())
     }
 
-    /// Applies the contents to a new cluster, and waits until their records are acknowledged.
+    /// Applies the contents to a cluster of test mode, and waits until their records are acknowledged. Unlike
+    /// `ottla apply`, this also fills the topics that exist, and accepts that they have grown.
     ///
     /// # Errors
     /// Names the first entry that the cluster rejects.
-    pub async fn create(&self, cluster: OwnCluster<'_>) -> Result<(), String> {
-        self.try_create(cluster).await.map_err(|error| error.to_string())
+    pub async fn create(&self, cluster: OwnCluster<'_>, registry: Option<Registry>) -> Result<(), String> {
+        self.try_create(cluster, registry).await.map_err(|error| error.to_string())
     }
 
-    async fn try_create(&self, cluster: OwnCluster<'_>) -> Result<()> {
+    async fn try_create(&self, cluster: OwnCluster<'_>, registry: Option<Registry>) -> Result<()> {
         if self.file.is_empty() {
             return Ok(());
         }
-        let admin = cluster.builder::<AdminConfig>().connect().await?;
-        let mut target = Target::new(&self.file, admin, cluster.registry()?, cluster.builder::<ProducerConfig>())?;
-        let plan = Box::pin(self.plan(&mut target, &Scopes::default(), &Passwords::Replace)).await?;
-        Box::pin(plan.execute(&mut target, |_| {})).await
+        let mut target =
+            Target::new(&self.file, cluster.admin().await?, registry, cluster.builder::<ProducerConfig>())?;
+        let scopes = Scopes::default();
+        // A new salt would fail the logins that open clients have begun.
+        let plan = Box::pin(self.plan(&mut target, &scopes, &Passwords::Keep, ExistingTopics::Fill)).await?;
+        Box::pin(plan.execute(&mut target, |_| {})).await?;
+        for topic in self.file.topics.iter().flatten() {
+            records::check_retention(topic, &target.admin).await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn declares(&self, topic: &str) -> bool {
+        self.file.topics.iter().flatten().any(|it| it.name == topic)
     }
 
     fn try_read(path: &Path) -> Result<Self> {
@@ -105,13 +119,19 @@ impl Contents {
 
     /// Compares the contents with the cluster. The changes that others depend on come first. ACLs come last, because
     /// they can take away the permission for the rest.
-    async fn plan(&self, target: &mut Target, scopes: &Scopes, passwords: &Passwords) -> Result<Plan<'_>> {
+    async fn plan(
+        &self,
+        target: &mut Target,
+        scopes: &Scopes,
+        passwords: &Passwords,
+        existing: ExistingTopics,
+    ) -> Result<Plan<'_>> {
         let file = &self.file;
         scopes.check(file)?;
         let mut plan = Plan::new(&self.path);
         plan.add_schemas(file, target, scopes).await?;
         plan.add_cluster_configs(file, &target.admin, scopes).await?;
-        plan.add_topics(file, &target.admin, scopes).await?;
+        plan.add_topics(file, &target.admin, scopes, existing).await?;
         plan.check_retention_changes()?;
         plan.add_users(file, &target.admin, scopes, passwords).await?;
         plan.add_quotas(file, &target.admin, scopes).await?;

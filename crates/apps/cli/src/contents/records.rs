@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client::{Producer, Record, RecordHeader, Timestamp};
+use ottla_client::admin::ConfigResource;
+use ottla_client::{Admin, Producer, Record, RecordHeader, Timestamp};
 use ottla_operations::records::json::{self, JsonRecord};
 use ottla_operations::registry::Encoder;
 use serde_json::value::RawValue;
@@ -48,18 +49,52 @@ pub(super) async fn produce(topic: &Topic, producer: &Producer, encoders: &Encod
     Ok(())
 }
 
+/// Fails if retention would delete a declared record of the topic as soon as it runs.
+pub(super) async fn check_retention(topic: &Topic, admin: &Admin) -> Result<()> {
+    let timestamps = topic.records.iter().filter_map(|fields| fields.get("timestamp")?.0.get().parse::<i64>().ok());
+    let Some(oldest_ms) = timestamps.min() else { return Ok(()) };
+    for entries in admin.describe_configs([ConfigResource::Topic(topic.name.clone())]).await.into_values() {
+        let entries = entries?;
+        let value = |name: &str| entries.iter().find(|it| it.name == name)?.value.as_deref();
+        let retention_ms = value("retention.ms").and_then(|it| it.parse().ok()).unwrap_or(-1);
+        let age_ms = ottla_operations::now_ms().saturating_sub(oldest_ms);
+        if (0..age_ms).contains(&retention_ms)
+            && value("cleanup.policy").is_some_and(|policy| policy.contains("delete"))
+            && value("message.timestamp.type") == Some("CreateTime")
+        {
+            return Err(Error::usage(format!(
+                "a declared record of the topic \"{}\" is older than its retention.ms of {retention_ms}, so it could \
+                 vanish during a test; remove the record's timestamp, or declare retention.ms as -1",
+                topic.name
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// Reads a record as `ottla produce --json` does, except that its key and its value can be any JSON.
+///
+/// In the output of `ottla consume`, they are bytes with the schema ids of another cluster. So if their subject is
+/// declared, their decoded forms are encoded again.
 pub(super) fn encode(
     topic: &str,
     fields: &BTreeMap<String, Located<JsonText>>,
     encoders: &Encoders,
 ) -> Result<JsonRecord> {
     let mut fields = BTreeMap::from_iter(fields.iter().map(|(name, json)| (name.as_str(), &*json.0)));
+    let is_consumed = fields.contains_key("offset");
+    let mut stale_headers = Vec::new();
     let mut take = |part: &str| {
-        let Some(json) = fields.get(part).copied().map(RawValue::get).filter(|json| *json != "null") else {
-            return Ok(None);
-        };
-        let bytes = match encoders.get(&format!("{topic}-{part}")) {
+        let mut encoder = encoders.get(&format!("{topic}-{part}"));
+        let decoded = encoder.and_then(|_| fields.remove(&*format!("decoded_{part}"))).map(RawValue::get);
+        let raw = fields.get(part).copied().map(RawValue::get).filter(|json| *json != "null");
+        let Some(json) = decoded.or(raw) else { return Ok(None) };
+        if decoded.is_some() {
+            stale_headers.push(format!("__{part}_schema_id"));
+        } else if is_consumed && is_bytes(json) {
+            encoder = None;
+        }
+        let bytes = match encoder {
             Some(SubjectEncoder { id, encoder, .. }) => encoder
                 .encode(*id, json.as_bytes())
                 .map_err(|why| Error::usage(format!("its {part} does not match the schema: {why}")))?,
@@ -72,7 +107,8 @@ pub(super) fn encode(
     let key = take("key")?;
     let value = take("value")?;
     let line = serde_json::to_vec(&fields).expect("all keys are strings");
-    let record = json::parse(&line).map_err(|error| Error::usage(error.to_string()))?;
+    let mut record = json::parse(&line).map_err(|error| Error::usage(error.to_string()))?;
+    record.headers.retain(|header| stale_headers.iter().all(|name| header.key != *name));
     Ok(JsonRecord { key: key.or(record.key), value: value.or(record.value), ..record })
 }
 

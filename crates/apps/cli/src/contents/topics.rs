@@ -15,9 +15,18 @@ use super::scope::{Kind, Scopes};
 use crate::error::{Error, Exit, Result};
 use crate::units::plural;
 
+/// What a plan does with the declared topics that exist.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ExistingTopics {
+    /// Rejects a size that it cannot change, and produces no records.
+    Compare,
+    /// Accepts any size that a test has given them, and produces their records.
+    Fill,
+}
+
 /// Returns whether a topic belongs to the brokers or to a tool such as the schema registry. Such a topic is neither
 /// exported nor pruned.
-pub(super) fn is_reserved(topic: &TopicDescription) -> bool {
+pub(crate) fn is_reserved(topic: &TopicDescription) -> bool {
     topic.is_internal || topic.name.starts_with('_')
 }
 
@@ -30,7 +39,13 @@ pub(super) fn replication_factor(topic: &TopicDescription, moves: &[Move]) -> us
 }
 
 impl<'a> Plan<'a> {
-    pub(super) async fn add_topics(&mut self, file: &'a ClusterFile, admin: &Admin, scopes: &Scopes) -> Result<()> {
+    pub(super) async fn add_topics(
+        &mut self,
+        file: &'a ClusterFile,
+        admin: &Admin,
+        scopes: &Scopes,
+        mode: ExistingTopics,
+    ) -> Result<()> {
         let Some(topics) = &file.topics else { return Ok(()) };
         let metadata = admin.metadata().await?;
         let existing = topics.iter().filter(|it| metadata.topic(&it.name).is_some());
@@ -44,10 +59,15 @@ impl<'a> Plan<'a> {
                 continue;
             };
             let entries = entries.map_err(|error| self.failed(topic.line, &format!("describe {resource}"), error))?;
-            self.check_replication_factor(topic, current, admin).await?;
+            if mode == ExistingTopics::Compare {
+                self.check_replication_factor(topic, current, admin).await?;
+            }
             let may_unset = |_: &str| scopes.contains(Kind::TopicConfigs, &topic.name);
             self.add_configs(admin, resource, &topic.configs, &entries, may_unset).await?;
-            self.add_partitions(topic, current)?;
+            self.add_partitions(topic, current, mode)?;
+            if mode == ExistingTopics::Fill {
+                self.add_records(topic);
+            }
         }
         let declared = BTreeSet::from_iter(topics.iter().map(|it| it.name.as_str()));
         for topic in metadata.topics.iter().filter(|it| !is_reserved(it) && !declared.contains(&*it.name)) {
@@ -82,11 +102,16 @@ impl<'a> Plan<'a> {
             self.show("topic", name, Some(&key), [None, Some(value)]);
         }
         self.push(topic.line, task, Action::CreateTopic(request));
+        self.add_records(topic);
+        Ok(())
+    }
+
+    fn add_records(&mut self, topic: &'a Located<Topic>) {
+        let name = &topic.name;
         if !topic.records.is_empty() {
             self.show("topic", name, Some("records"), [None, Some(topic.records.len().to_string())]);
             self.push(topic.line, format!("fill the topic \"{name}\""), Action::ProduceRecords(topic));
         }
-        Ok(())
     }
 
     fn check_records(&self, topic: &Topic, partitions: Option<i32>) -> Result<()> {
@@ -104,10 +129,18 @@ impl<'a> Plan<'a> {
         Ok(())
     }
 
-    fn add_partitions(&mut self, topic: &'a Located<Topic>, current: &TopicDescription) -> Result<()> {
+    fn add_partitions(
+        &mut self,
+        topic: &'a Located<Topic>,
+        current: &TopicDescription,
+        mode: ExistingTopics,
+    ) -> Result<()> {
         let name = &topic.name;
         let count = i32::try_from(current.partitions.len()).unwrap_or(i32::MAX);
         let Some(total) = topic.partitions.filter(|total| *total != count) else { return Ok(()) };
+        if total < count && mode == ExistingTopics::Fill {
+            return Ok(());
+        }
         if total < count {
             let problem = format!("the topic \"{name}\" has {count} partitions, and partitions cannot be removed");
             return Err(self.invalid(topic.line, problem).with_exit(Exit::Conflict));

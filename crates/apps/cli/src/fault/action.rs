@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use ottla_client::{AdminConfig, TopicPartition};
+use ottla_client::TopicPartition;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::rebalance::TemporaryMembers;
 use super::{members, partitions};
 use crate::error::{Error, Result};
 use crate::own_cluster::OwnCluster;
@@ -71,7 +72,7 @@ pub enum ClientAction {
         #[arg(long, value_name = "ID")]
         node: Option<i32>,
     },
-    /// Make a member join a consumer group and leave again.
+    /// Make a member join a consumer group, and leave once another has revoked a partition.
     Rebalance {
         /// The group.
         group: String,
@@ -161,16 +162,12 @@ impl ClientAction {
     ///
     /// # Errors
     /// What the action refers to does not exist or is in the wrong state, or the cluster does not respond.
-    pub async fn perform(&self, cluster: OwnCluster<'_>) -> Result<String, String> {
-        match tokio::time::timeout(TIMEOUT, Box::pin(self.try_perform(cluster))).await {
-            Ok(result) => result.map_err(|error| error.to_string()),
-            Err(_) => Err(format!("no effect after {} s; is a majority of the nodes running?", TIMEOUT.as_secs())),
-        }
+    pub async fn perform(&self, cluster: OwnCluster<'_>, temporary: &TemporaryMembers) -> Result<String, String> {
+        within_timeout(self.try_perform(cluster, temporary)).await
     }
 
-    async fn try_perform(&self, cluster: OwnCluster<'_>) -> Result<String> {
-        let connect = || cluster.builder::<AdminConfig>().connect();
-        let admin = &connect().await.map_err(|error| Error::from(error).context("this needs a running node"))?;
+    async fn try_perform(&self, cluster: OwnCluster<'_>, temporary: &TemporaryMembers) -> Result<String> {
+        let admin = &cluster.admin().await?;
         match self {
             Self::MoveLeader { topic, partition, node } => {
                 let partition = TopicPartition::new(topic.as_str(), *partition);
@@ -183,7 +180,7 @@ impl ClientAction {
                 Ok(format!("Node {coordinator} coordinates {id}."))
             }
             Self::Rebalance { group } => {
-                members::rebalance(admin, &connect().await?, group).await?;
+                temporary.add(cluster, admin, group).await?;
                 Ok(format!("The group {group} is rebalancing."))
             }
             Self::EvictMember { group, client_id } => {
@@ -202,5 +199,13 @@ impl ClientAction {
             }
             Self::ExpireOffsets { group, topic } => members::expire_offsets(admin, group, topic.as_deref()).await,
         }
+    }
+}
+
+/// Limits the time of a change to the cluster, and converts its error to text.
+pub(super) async fn within_timeout<T>(change: impl Future<Output = Result<T>>) -> Result<T, String> {
+    match tokio::time::timeout(TIMEOUT, Box::pin(change)).await {
+        Ok(result) => result.map_err(|error| error.to_string()),
+        Err(_) => Err(format!("no effect after {} s; is a majority of the nodes running?", TIMEOUT.as_secs())),
     }
 }

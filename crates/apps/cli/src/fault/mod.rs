@@ -3,6 +3,9 @@
 mod action;
 mod members;
 mod partitions;
+mod rebalance;
+mod reset;
+mod wait;
 
 use std::time::Duration;
 
@@ -12,6 +15,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 pub use self::action::{Action, ClientAction, NodeAction};
+pub use self::rebalance::TemporaryMembers;
+pub use self::reset::remove_records;
+pub use self::wait::Condition;
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::help::examples;
@@ -51,12 +57,18 @@ enum Command {
         /// The rule's id [default: all rules].
         id: Option<u64>,
     },
-    /// Remove all rules and all data, and start every node again.
-    Reset,
+    /// Remove all rules and records, and start the stopped nodes. Open clients keep working.
+    Reset {
+        /// Also remove the topics, groups, schemas and all other data. Open clients can fail.
+        #[arg(long)]
+        full: bool,
+    },
     #[command(flatten)]
     Node(NodeAction),
     #[command(flatten)]
     Client(ClientAction),
+    #[command(flatten)]
+    Wait(Condition),
 }
 
 /// The server checks the values.
@@ -71,12 +83,18 @@ struct RuleArgs {
     /// The code of an error, such as NOT_LEADER_OR_FOLLOWER.
     #[arg(long, value_name = "CODE")]
     error: Option<String>,
+    /// The HTTP status of an error of the schema registry.
+    #[arg(long, value_name = "CODE")]
+    status: Option<u16>,
     /// The duration of a delay or a throttle, in ms.
     #[arg(long)]
     ms: Option<u32>,
-    /// Select an API, such as Produce or OffsetCommit.
+    /// Select an API, such as Produce or OffsetCommit, or SaslAuthenticate for logins.
     #[arg(long)]
     api: Option<String>,
+    /// Select the requests to the schema registry whose path starts with this, such as /.
+    #[arg(long, value_name = "PREFIX")]
+    registry_path: Option<String>,
     /// Select the requests that list this topic.
     #[arg(long)]
     topic: Option<String>,
@@ -112,17 +130,22 @@ struct RuleArgs {
 pub(crate) async fn run(args: FaultArgs, cx: &Context) -> Result<()> {
     let missing = || Error::usage("pass --url, or set OTTLA_FAULT_URL").hint("`ottla start --test` prints fault_url");
     let server = args.url.ok_or_else(missing)?;
+    let mut timeout = TIMEOUT;
     let (method, path, body) = match args.command {
         Command::Add(rule) => (Method::POST, "/rules".to_owned(), json!(rule)),
         Command::List => (Method::GET, "/rules".to_owned(), Value::Null),
         Command::Remove { id: None } => (Method::DELETE, "/rules".to_owned(), Value::Null),
         Command::Remove { id: Some(id) } => (Method::DELETE, format!("/rules/{id}"), Value::Null),
-        Command::Reset => (Method::POST, "/reset".to_owned(), json!({})),
+        Command::Reset { full } => (Method::POST, "/reset".to_owned(), json!({ "full": full })),
         Command::Node(action) => (Method::POST, "/actions".to_owned(), json!(action)),
         Command::Client(action) => (Method::POST, "/actions".to_owned(), json!(action)),
+        Command::Wait(condition) => {
+            timeout += condition.timeout();
+            (Method::POST, "/wait".to_owned(), json!(condition))
+        }
     };
     let body = if body.is_null() { String::new() } else { body.to_string() };
-    let response: Value = server.json(method, &path, body.into(), TIMEOUT).await?;
+    let response: Value = server.json(method, &path, body.into(), timeout).await?;
     cx.print(&match (response["message"].as_str(), response.as_array()) {
         (Some(message), _) => Report::new("FaultAction", [&response]).text(message),
         (None, Some(rules)) => report(rules),

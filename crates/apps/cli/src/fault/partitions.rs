@@ -96,6 +96,7 @@ pub(super) async fn delete_records(
     Ok(starts.join(" "))
 }
 
-fn all<K>(results: Results<K, ()>) -> ottla_client::Result<()> {
-    results.into_values().collect()
+/// Fails with the first error.
+pub(super) fn all<K, V>(results: Results<K, V>) -> ottla_client::Result<()> {
+    results.into_values().try_for_each(|result| result.map(drop))
 }

@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::error::Result;
 use crate::help::examples;
 use crate::outcome::all_succeeded;
-use crate::output::{Report, Table};
+use crate::output::{Cell, Report, Table};
 use crate::topic;
 use crate::units::plural;
 
@@ -43,7 +43,10 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let election = if args.unclean { Election::Unclean } else { Election::Preferred };
     let is_selected = |partition: &_| selected.as_ref().is_none_or(|set| set.contains(partition));
     let Listing { items: plan, warnings } = elections::plan(&admin.metadata().await?, election, is_selected);
-    let rows = plan.iter().map(|it| [(*it.topic).into(), it.partition.into(), it.leader.into(), it.new_leader.into()]);
+    let rows = plan.iter().map(|it| {
+        let new_leader = it.new_leader.map_or_else(|| Cell::from("chosen by the controller"), Cell::from);
+        [(*it.topic).into(), it.partition.into(), it.leader.into(), new_leader]
+    });
     let report = Report::new("Election", &plan).table(Table::new(["TOPIC", "PARTITION", "LEADER", "NEW-LEADER"], rows));
     let if_empty = if args.unclean { "No partition is offline." } else { "No leader to elect." };
     cx.print(&report.with_warnings(warnings).if_empty(if_empty))?;

@@ -77,7 +77,8 @@ fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     let config = &node.config;
     let preference = |it: &&Listener| {
         let is_mirrored = config.security.http.mirrored_listener.as_ref() == Some(&it.name);
-        (has_login && it.protocol.uses_sasl(), is_mirrored, it.name == config.replication.listener)
+        let is_usable = has_login || !it.protocol.uses_sasl();
+        (has_login && it.protocol.uses_sasl(), is_mirrored, is_usable, it.name == config.replication.listener)
     };
     config.listeners.iter().filter(|it| !it.is_controller).rev().max_by_key(preference).ok_or_else(|| {
         ApiError::new(Code::Unsupported, "this node is only a controller, so it has no listener for clients")

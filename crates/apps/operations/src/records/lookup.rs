@@ -9,9 +9,30 @@ use ottla_lag::LogBounds;
 use super::cursor::{BUFFERED_BYTES_MAX, Cursor};
 use super::matcher::Matcher;
 use super::reader::Reader;
-use super::{Match, Order, ReadError};
+use super::{Match, Order, ReadError, TransactionOutcome};
 use crate::DETAIL_TIMEOUT;
 use crate::offsets::bounds;
+
+/// Returns the first offset at or after `from` that a consumer has to process, or `None` if only transaction markers
+/// and aborted records follow.
+///
+/// # Errors
+/// The partition cannot be read.
+pub async fn next_record_offset(
+    admin: &Admin,
+    partition: &TopicPartition,
+    from: i64,
+) -> Result<Option<i64>, ReadError> {
+    let mut lookup = Lookup::new(admin.clone());
+    let (cursor, bounds) = Box::pin(lookup.open(partition)).await?;
+    lookup.partitions.insert(partition.clone(), Ok((cursor, bounds)));
+    for offset in from.max(bounds.log_start_offset.get())..bounds.high_watermark.get() {
+        if lookup.get(partition, offset).await?.is_some_and(|it| it.transaction != Some(TransactionOutcome::Aborted)) {
+            return Ok(Some(offset));
+        }
+    }
+    Ok(None)
+}
 
 /// Reads records of any partitions. Ascending offsets that are close to each other share a fetch.
 #[derive(Debug)]

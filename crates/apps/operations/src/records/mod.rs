@@ -29,6 +29,7 @@ pub use self::decoder::{Decoded, Outcome, RecordDecoder};
 pub use self::filter::{Case, Column, Doubts, Filter};
 pub use self::format::{DataFormat, Decoding, Formats, HeaderFormats, Syntax};
 pub(crate) use self::lookup::Lookup;
+pub use self::lookup::next_record_offset;
 pub use self::parts::Parts;
 pub use self::payload::Payload;
 pub use self::scan::{Origin, Query, Scan, Step};

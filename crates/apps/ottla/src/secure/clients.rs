@@ -17,6 +17,8 @@ pub(crate) struct AdminAccess {
     dir: PathBuf,
     /// Client properties with Java's names.
     pub(crate) properties: Vec<(String, String)>,
+    /// The security properties with librdkafka's names.
+    pub(crate) librdkafka_properties: Vec<(&'static str, String)>,
     has_profile: bool,
 }
 
@@ -26,7 +28,8 @@ impl AdminAccess {
         let bootstrap = ottla_server::bootstrap_servers(nodes);
         let properties = java_properties(dir, password, &bootstrap, urls::registry(nodes));
         files::write(dir, JAVA_SETTINGS, &(HEADER.to_owned() + &ottla_cli::format_properties(&properties)))?;
-        files::write(dir, LIBRDKAFKA_SETTINGS, &librdkafka_settings(dir, password, &bootstrap))?;
+        let librdkafka_properties = librdkafka_properties(dir, password);
+        files::write(dir, LIBRDKAFKA_SETTINGS, &librdkafka_settings(&librdkafka_properties, &bootstrap))?;
         tracing::info!(
             java = %dir.join(JAVA_SETTINGS).display(),
             librdkafka = %dir.join(LIBRDKAFKA_SETTINGS).display(),
@@ -34,7 +37,7 @@ impl AdminAccess {
             ca = %dir.join(AUTHORITY).display(),
             "Clients need TLS and a login; these files have the settings of the user {ADMIN_USER}"
         );
-        Ok(Self { dir: dir.to_owned(), properties, has_profile: false })
+        Ok(Self { dir: dir.to_owned(), properties, librdkafka_properties, has_profile: false })
     }
 
     /// Saves the profile, unless it exists and trusts a different authority than `authority_pem`. A failure is only
@@ -94,12 +97,22 @@ fn java_properties(dir: &Path, password: &str, bootstrap: &str, registry: Option
 }
 
 /// Formats the settings file. Values are written verbatim, because librdkafka's file format has no escape sequences.
-fn librdkafka_settings(dir: &Path, password: &str, bootstrap: &str) -> String {
-    format!(
-        "{HEADER}bootstrap.servers={bootstrap}\nsecurity.protocol=SASL_SSL\nsasl.mechanisms={MECHANISM}\n\
-         sasl.username={ADMIN_USER}\nsasl.password={password}\nssl.ca.location={}\n",
-        dir.join(AUTHORITY).display()
-    )
+fn librdkafka_settings(properties: &[(&str, String)], bootstrap: &str) -> String {
+    let mut text = format!("{HEADER}bootstrap.servers={bootstrap}\n");
+    for (key, value) in properties {
+        text.extend([*key, "=", value.as_str(), "\n"]);
+    }
+    text
+}
+
+fn librdkafka_properties(dir: &Path, password: &str) -> Vec<(&'static str, String)> {
+    vec![
+        ("security.protocol", "SASL_SSL".to_owned()),
+        ("sasl.mechanism", MECHANISM.to_owned()),
+        ("sasl.username", ADMIN_USER.to_owned()),
+        ("sasl.password", password.to_owned()),
+        ("ssl.ca.location", dir.join(AUTHORITY).display().to_string()),
+    ]
 }
 
 fn trusts(profile: &[(String, String)], authority_pem: &str) -> bool {

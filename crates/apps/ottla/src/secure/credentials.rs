@@ -108,7 +108,8 @@ fn parse_password(text: &str) -> anyhow::Result<String> {
     Ok(text.to_owned())
 }
 
-fn random() -> anyhow::Result<u128> {
+/// Returns 128 bits for a secret.
+pub(crate) fn random() -> anyhow::Result<u128> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|error| anyhow!("the system provides no randomness: {error}"))?;
     Ok(u128::from_ne_bytes(bytes))

@@ -21,6 +21,7 @@ use ottla_server::restore::{check_restored, is_newly_restored, is_restricted};
 
 pub(crate) use self::clients::AdminAccess;
 use self::credentials::Credentials;
+pub(crate) use self::credentials::random;
 use crate::start_args::StartArgs;
 
 /// The user with which clients administer the cluster.

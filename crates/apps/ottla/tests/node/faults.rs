@@ -1,68 +1,18 @@
 //! The fault API of test mode, and `ottla fault`.
 
-use std::io::{BufRead as _, BufReader, ErrorKind};
-use std::net::{SocketAddr, TcpStream};
-use std::process::Stdio;
+use std::io::ErrorKind;
+use std::net::{SocketAddr, TcpListener, TcpStream};
 
-use ottla_client::{AutoOffsetReset, Consumer, ConsumerEvent, GroupProtocol, Producer, Rebalance, Record};
+use ottla_client::{Assignor, AutoOffsetReset, Consumer, ConsumerEvent, GroupProtocol, Producer, Rebalance, Record};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::{InitProducerIdRequest, MetadataRequest, ResponseBody};
 use serde_json::{Value, json};
 
+use crate::test_cluster::TestCluster;
 use crate::testkit::{
     Client, Process, TEST_TIMEOUT, batch, command, eventually, exit, http, produce_request, run_json,
 };
-
-struct TestCluster {
-    process: Process,
-    addresses: Value,
-}
-
-impl TestCluster {
-    fn start(topics: &str, args: &[&str]) -> Self {
-        let timings = ["group.consumer.min.heartbeat.interval.ms=50", "group.consumer.heartbeat.interval.ms=50"];
-        let mut command = command(&[&["start", "--test", "--log-format", "json"], args].concat());
-        command.args(timings.map(|it| format!("--set={it}"))).env("KAFKA_CREATE_TOPICS", topics);
-        let process = Process::spawn(command.stdout(Stdio::piped()));
-        let mut line = String::new();
-        BufReader::new(process.child().stdout.take().unwrap()).read_line(&mut line).unwrap();
-        Self { process, addresses: serde_json::from_str(&line).unwrap() }
-    }
-
-    fn field(&self, name: &str) -> &str {
-        self.addresses[name].as_str().unwrap()
-    }
-
-    fn connect(&self, index: usize) -> Client {
-        Client::connect(self.addresses["nodes"][index]["kafka"].as_str().unwrap().parse().unwrap())
-    }
-
-    /// Runs `ottla fault`, and returns its exit code and its output.
-    fn try_fault(&self, line: &str) -> (i32, Value) {
-        run_json(&Vec::from_iter(
-            ["fault"].into_iter().chain(line.split(' ')).chain(["--url", self.field("fault_url")]),
-        ))
-    }
-
-    /// Returns the first item of the output.
-    fn fault(&self, line: &str) -> Value {
-        let (code, items) = self.try_fault(line);
-        assert_eq!(code, exit::SUCCESS, "{line}");
-        items[0].clone()
-    }
-
-    fn http(&self, line: &str, headers: &[&str], body: &str) -> (u16, Value) {
-        let address: SocketAddr = self.field("fault_url").trim_start_matches("http://").parse().unwrap();
-        let (status, _, body) = http::exchange(TcpStream::connect(address).unwrap(), line, headers, body).unwrap();
-        (status, serde_json::from_str(&body).unwrap_or_default())
-    }
-
-    /// Waits until the partition 0 of `orders` accepts a record, and returns its offset.
-    fn append(&self, index: usize) -> i64 {
-        eventually(|| self.connect(index).produce("orders", batch(&["x"])).ok()?.ok())
-    }
-}
 
 #[test]
 fn a_rule_fires_before_or_after_the_append() {
@@ -124,6 +74,8 @@ fn mistakes_are_explained_and_only_test_mode_has_the_api() {
         ("POST /actions", r#"{"action": "fence_producer", "transactional_id": "typo"}"#, 409, "typo"),
         ("POST /actions", r#"{"action": "explode"}"#, 400, "kill_node, start_node, move_leader"),
         ("POST /actions", r#"{"action": "move_coordinator"}"#, 400, "either a group"),
+        ("POST /wait", r#"{"until": "assigned", "group": "typo", "timeout_ms": 0}"#, 409, "typo"),
+        ("POST /reset", r#"{"ful": true}"#, 400, "unknown field `ful`"),
         ("GET /reset", "", 405, "expected POST"),
         ("DELETE /rules/7", "", 404, "rule 7 does not exist"),
     ] {
@@ -138,7 +90,7 @@ fn mistakes_are_explained_and_only_test_mode_has_the_api() {
 }
 
 #[test]
-fn a_reset_restores_the_declared_contents_and_reuses_no_producer_id() {
+fn a_full_reset_restores_the_declared_contents_and_reuses_no_producer_id() {
     for args in [&[][..], &["--nodes=3"]] {
         let cluster = TestCluster::start("orders:1:1", args);
         let producer_id = || {
@@ -158,8 +110,11 @@ fn a_reset_restores_the_declared_contents_and_reuses_no_producer_id() {
         cluster.fault("kill-node 1");
         let address: SocketAddr = cluster.addresses["nodes"][0]["kafka"].as_str().unwrap().parse().unwrap();
         assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+        if cfg!(target_os = "linux") {
+            assert_eq!(TcpListener::bind(address).unwrap_err().kind(), ErrorKind::AddrInUse);
+        }
 
-        cluster.fault("reset");
+        cluster.fault("reset --full");
         assert_eq!(cluster.fault("list"), Value::Null);
         cluster.fault("move-leader orders 0 --node 1");
         assert_eq!(cluster.append(0), 0);
@@ -171,13 +126,13 @@ fn a_reset_restores_the_declared_contents_and_reuses_no_producer_id() {
 }
 
 #[test]
-fn a_client_cannot_create_a_declared_topic_during_a_reset() {
+fn a_client_cannot_create_a_declared_topic_during_a_full_reset() {
     let cluster = TestCluster::start("orders:3", &[]);
     let topics = Some(vec![MetadataRequestTopic { name: Some("orders".into()), ..Default::default() }]);
     let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() }.into();
     let address = cluster.field("bootstrap_servers").parse().unwrap();
     std::thread::scope(|scope| {
-        let resets = scope.spawn(|| (0..5).for_each(|_| drop(cluster.fault("reset"))));
+        let resets = scope.spawn(|| (0..5).for_each(|_| drop(cluster.fault("reset --full"))));
         while !resets.is_finished() {
             if let Ok(ResponseBody::Metadata(it)) =
                 Client::try_connect(address).and_then(|mut it| it.request(9, &request))
@@ -192,7 +147,7 @@ fn a_client_cannot_create_a_declared_topic_during_a_reset() {
 fn a_secured_cluster_can_be_reset_and_keeps_its_fault_api_on_loopback() {
     let cluster = TestCluster::start("orders", &["--secure"]);
     assert!(cluster.field("fault_url").starts_with("http://127.0.0.1:"));
-    cluster.fault("reset");
+    cluster.fault("reset --full");
     assert_eq!(cluster.fault("delete-records orders")["message"], "orders-0 starts at offset 0.");
 }
 
@@ -236,10 +191,13 @@ async fn members_and_producers_notice_the_actions() {
     cluster.fault("fence-producer t");
     producer.commit_transaction().await.unwrap_err();
 
-    for (group, protocol) in [("classic", GroupProtocol::Classic), ("consumer", GroupProtocol::Consumer)] {
-        let builder = Consumer::builder(servers).group_id(group).group_protocol(protocol);
-        let builder =
-            if protocol == GroupProtocol::Classic { builder.set("heartbeat.interval.ms", "50") } else { builder };
+    let groups = [("eager", Some(Assignor::Range)), ("cooperative", Some(Assignor::CooperativeSticky)), ("new", None)];
+    for (group, assignor) in groups {
+        let builder = Consumer::builder(servers).group_id(group);
+        let builder = match assignor {
+            Some(it) => builder.group_protocol(GroupProtocol::Classic).assignor(it).set("heartbeat.interval.ms", "50"),
+            None => builder.group_protocol(GroupProtocol::Consumer),
+        };
         let mut consumer = builder.auto_offset_reset(AutoOffsetReset::Earliest).connect().await.unwrap();
         consumer.subscribe(["orders"]).unwrap();
         let mut expect = async |action: Option<&str>, is_expected: fn(&Rebalance) -> bool| {
@@ -253,7 +211,7 @@ async fn members_and_producers_notice_the_actions() {
         };
         let is_assigned = |it: &Rebalance| matches!(it, Rebalance::Assigned(partitions) if !partitions.is_empty());
         expect(None, is_assigned).await;
-        expect(Some("rebalance"), |it| matches!(it, Rebalance::Revoking(_))).await;
+        expect(Some("rebalance"), |it| matches!(it, Rebalance::Revoking(partitions) if !partitions.is_empty())).await;
         expect(None, is_assigned).await;
         expect(Some("evict-member"), |it| matches!(it, Rebalance::Lost(_))).await;
         expect(None, is_assigned).await;
@@ -263,4 +221,42 @@ async fn members_and_producers_notice_the_actions() {
         cluster.fault(&format!("expire-offsets {group}"));
         assert_ne!(cluster.try_fault(&format!("expire-offsets {group}")).0, exit::SUCCESS);
     }
+}
+
+#[test]
+fn the_schema_registry_fails_before_or_after_a_registration() {
+    let cluster = TestCluster::start("orders", &[]);
+    let status = |line: &str, body| {
+        let stream = TcpStream::connect(cluster.field("registry_url").trim_start_matches("http://")).unwrap();
+        http::exchange(stream, line, &[http::JSON], body).map(|(status, ..)| status)
+    };
+    for (subject, rule, expected, is_applied) in [
+        ("a", "error --status 429", Some(429), false),
+        ("b", "error --status 503 --when after", Some(503), true),
+        ("c", "disconnect", None, false),
+        ("d", "disconnect --when after", None, true),
+        ("e", "delay --ms 1", Some(200), true),
+    ] {
+        cluster.fault(&format!("add {rule} --registry-path /subjects/{subject}"));
+        cluster.append(0);
+        assert_eq!(status("GET /subjects", ""), Some(200));
+        let path = format!("/subjects/{subject}/versions");
+        assert_eq!(status(&format!("POST {path}"), r#"{"schema": "\"int\""}"#), expected, "{rule}");
+        assert_eq!(cluster.fault("remove")["hits"], 1);
+        assert_eq!(status(&format!("GET {path}"), "") == Some(200), is_applied, "{rule}");
+    }
+}
+
+#[test]
+fn a_rule_fails_the_logins_of_clients_but_not_those_of_the_actions() {
+    let cluster = TestCluster::start("orders", &["--secure"]);
+    let properties = cluster.addresses["client_properties"].as_object().unwrap();
+    let settings = Vec::from_iter(properties.iter().map(|(key, it)| format!("-X{key}={}", it.as_str().unwrap())));
+    let list_topics = || command(&["topic", "list"]).args(&settings).output().unwrap().status;
+    cluster.fault("add error --api SaslAuthenticate --error SASL_AUTHENTICATION_FAILED");
+    cluster.fault("delete-records orders");
+    assert_eq!(cluster.fault("list")["hits"], 0);
+    assert!(!list_topics().success());
+    cluster.fault("reset");
+    assert!(list_topics().success());
 }

@@ -41,7 +41,9 @@ fn the_declared_contents_exist_when_the_addresses_are_printed() {
         &dir,
         r#"{"schemas": [{"subject": "orders-value", "file": "order.avsc"}], "topics": [
             {"name": "orders", "partitions": 2, "configs": {"ottla.value.payload.validation": true},
-             "records": [{"key": "k", "value": {"total": 7}, "partition": 1}]},
+             "records": [{"key": "k", "value": {"total": 7}, "partition": 1},
+                {"offset": 5, "partition": 1, "timestamp": 1, "value": "\u0000\u0000\u0000\u0000x\u0010",
+                 "decoded_value": {"total": 8}}]},
             {"name": "plain", "records": [{"value": {"b":1.10,"a":2}}, {"value": {"base64": "/w=="}}, {"key": "k"}]}
         ]}"#,
     );
@@ -58,6 +60,7 @@ fn the_declared_contents_exist_when_the_addresses_are_printed() {
         };
         let order = &run("consume orders --group g --from earliest -n 1")[0];
         assert_eq!((&order["partition"], &order["decoded_value"]), (&json!(1), &json!({ "total": 7 })));
+        assert_eq!(run("consume orders -e")[1]["decoded_value"], json!({ "total": 8 }));
         let values = Vec::from_iter(run("consume plain -e").iter().map(|record| record["value"].clone()));
         assert_eq!(values, [json!(r#"{"b":1.10,"a":2}"#), json!({ "base64": "/w==" }), Value::Null]);
         assert_eq!(run("topic describe state")[0]["items"][0]["partitions"].as_array().unwrap().len(), 4);
@@ -81,6 +84,7 @@ fn invalid_contents_and_settings_are_explained_and_leave_nothing_behind() {
         (r#"{"name": "t", "records": [{}, {"partition": 1}]}"#, "record 2 of the topic"),
         (r#"{"name": "t", "records": [{"valeu": 1}]}"#, "unknown field `valeu`"),
         (r#"{"name": "t", "configs": {"cleanup.policy": "compact"}, "records": [{"value": 1}]}"#, "record 1"),
+        (r#"{"name": "t", "configs": {"retention.ms": 1000}, "records": [{"timestamp": 1}]}"#, "could vanish"),
         (r#"{"name": "orders", "records": [{"value": {"total": "many"}}]}"#, "does not match the schema"),
     ] {
         let schemas = r#""schemas": [{"subject": "orders-value", "file": "order.avsc"}]"#;

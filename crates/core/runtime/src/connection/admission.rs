@@ -12,7 +12,7 @@ use ottla_protocol::frame::{
     DecodedRequest, EncodedFrame, RequestError, decode_supported_request, unsupported_api_versions,
 };
 use ottla_protocol::messages::ApiKey;
-use ottla_protocol::wire::DecodeError;
+use ottla_protocol::wire::{DecodeError, Reader};
 
 use super::pipeline::{RequestHead, api_of, pipelined};
 use super::quotas::{Meter, QuotaManager, Throttle};
@@ -141,6 +141,9 @@ impl Admission {
                 let head = RequestHead { id: next_id(), correlation_id, version: 0, pipelined_api: None };
                 Ok(Decoded::Unsupported(head, frame))
             }
+            Err(RequestError::UnsupportedVersion { api_key, version, .. }) if listener_type.supports(api_key) => {
+                Err(explain_version(frame, api_key, version))
+            }
             Err(error) => Err(error.to_string()),
         }
     }
@@ -158,4 +161,18 @@ impl Admission {
         let pipelined_api = if matches!(split, Split::Whole(_)) { pipelined(api) } else { None };
         Admitted { head: RequestHead { id, correlation_id, version, pipelined_api }, meter, split }
     }
+}
+
+/// Says which client has sent an unsupported version of a supported API, and what to do.
+fn explain_version(frame: &Bytes, api: ApiKey, version: i16) -> String {
+    // The client id follows the API key, the version and the correlation id, which have already been decoded.
+    let client_id = Reader::new(frame.slice(8..)).nullable_string(false, true).ok().flatten().unwrap_or_default();
+    let versions = api.stable_versions();
+    let problem = if version < *versions.start() {
+        format!("the oldest version is {}, as in Apache Kafka 4.0 (KIP-896); upgrade the client", versions.start())
+    } else {
+        format!("the newest version is {}", versions.end())
+    };
+    let client_id = client_id.escape_debug().to_string();
+    format!("{} version {version} from the client \"{client_id:.100}\" is not supported: {problem}", api.name())
 }

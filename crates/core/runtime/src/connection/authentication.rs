@@ -85,6 +85,14 @@ pub struct Exchange {
     header: Option<RequestHeader>,
 }
 
+impl Exchange {
+    /// Returns the `client.id` of the message, which is empty if it has none.
+    #[must_use]
+    pub fn client_id(&self) -> &str {
+        self.header.as_ref().and_then(|header| header.client_id.as_deref()).unwrap_or_default()
+    }
+}
+
 impl Outcome {
     fn respond(header: &RequestHeader, body: impl Into<ResponseBody>) -> Self {
         match encode_response(header.correlation_id, header.version, &body.into()) {

@@ -3,7 +3,7 @@
 use ottla_protocol::ErrorCode::{self, *};
 use ottla_protocol::messages::ApiKey;
 
-/// The APIs of a broker listener that rules never see: those of the login, and those that only nodes send.
+/// The APIs of a broker listener that rules never see as requests: those of the login, and those that only nodes send.
 pub(super) const EXEMPT_APIS: [ApiKey; 8] = [
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
@@ -53,6 +53,20 @@ const APPEND: &[ErrorCode] = &[
 ];
 const SHARE_SESSION: &[ErrorCode] = &[GroupAuthorizationFailed, InvalidShareSessionEpoch, ShareSessionNotFound];
 const CONTROLLER: &[ErrorCode] = &[NotController, RequestTimedOut, ThrottlingQuotaExceeded, TopicAuthorizationFailed];
+const ACL: &[ErrorCode] = &[ClusterAuthorizationFailed, SecurityDisabled];
+
+/// librdkafka's names for the codes that a rule may inject, where they differ from those of the protocol.
+pub(super) const LIBRDKAFKA_NAMES: &[(&str, ErrorCode)] = &[
+    ("GROUP_COORDINATOR_NOT_AVAILABLE", CoordinatorNotAvailable),
+    ("GROUP_LOAD_IN_PROGRESS", CoordinatorLoadInProgress),
+    ("INVALID_MSG", CorruptMessage),
+    ("MSG_SIZE_TOO_LARGE", MessageTooLarge),
+    ("NOT_COORDINATOR_FOR_GROUP", NotCoordinator),
+    ("NOT_LEADER_FOR_PARTITION", NotLeaderOrFollower),
+    ("TOPIC_EXCEPTION", InvalidTopicException),
+    ("UNKNOWN", UnknownServerError),
+    ("UNKNOWN_TOPIC_OR_PART", UnknownTopicOrPartition),
+];
 
 /// Returns the codes with which Apache Kafka can fail a valid request, or `None` if rules cannot fail the API.
 #[expect(clippy::wildcard_enum_match_arm, reason = "applications rarely depend on the other APIs")]
@@ -90,6 +104,9 @@ pub(super) fn possible(api: ApiKey) -> Option<Vec<ErrorCode>> {
         ApiKey::ShareAcknowledge => &[SHARE_SESSION],
         ApiKey::CreateTopics => &[CONTROLLER, &[TopicAlreadyExists, InvalidReplicationFactor, PolicyViolation]],
         ApiKey::DeleteTopics => &[CONTROLLER, &[UnknownTopicOrPartition, TopicDeletionDisabled]],
+        ApiKey::DescribeAcls => &[ACL],
+        ApiKey::CreateAcls | ApiKey::DeleteAcls => &[ACL, &[NotController, RequestTimedOut]],
+        ApiKey::SaslAuthenticate => return Some(vec![SaslAuthenticationFailed]),
         _ => return Option::None,
     };
     Some(classes.concat().into_iter().chain([UnknownServerError]).collect())

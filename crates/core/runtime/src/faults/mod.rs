@@ -3,6 +3,7 @@
 //! A driver passes each request to [`Rules::intercept`] before it admits it, and carries out the resulting [`Fault`].
 
 mod errors;
+mod positions;
 mod rule;
 mod selection;
 #[cfg(test)]
@@ -11,19 +12,18 @@ mod tests;
 use ottla_engine::effect::Response;
 use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, TopicId};
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use ottla_protocol::random::split_mix;
 use serde::Serialize;
 
+pub use self::positions::{FetchOffsets, Positions};
 pub use self::rule::{Effect, InvalidRule, Rule, When};
+pub use self::selection::TopicIds;
 use self::selection::{PARTITION_APIS, TopicKey, is_same, names_group, names_transaction};
 
 /// The last version of Fetch that reports every error by partition.
 const FETCH_WITHOUT_SESSIONS: i16 = 6;
-
-/// Returns the id of the topic with a name, if it exists.
-pub type TopicIds<'a> = &'a dyn Fn(&str) -> Option<TopicId>;
 
 /// A rule that is in force, and its counters.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -59,6 +59,17 @@ pub enum Fault {
     Wait(Wait),
     /// Serve the request, and then mute its connection for this many ms.
     Throttle(u32),
+}
+
+/// What a driver must do with a login, or with a request to the schema registry.
+#[derive(Debug, Clone, Copy)]
+pub enum Interruption {
+    /// Reject it. For the schema registry, this has the HTTP status.
+    Fail(Option<u16>),
+    /// Close its connection without a response.
+    Close,
+    /// Wait, and then continue.
+    Wait(Wait),
 }
 
 /// A change to the response of a request that has been served.
@@ -137,12 +148,43 @@ impl Rules {
         }
         candidates.iter_mut().find_map(|it| it.apply(request, topic_ids))
     }
+
+    /// Applies the oldest rule that fires on a login that `node` is about to accept.
+    pub fn intercept_login(&mut self, node: NodeId, client_id: &str) -> Option<Interruption> {
+        let selects = |rule: &Rule| rule.is_for_logins() && rule.client_id.as_deref().is_none_or(|id| id == client_id);
+        self.interrupt(node, selects).map(|(_, interruption)| interruption)
+    }
+
+    /// Applies the oldest rule that fires on a request to the schema registry of `node`.
+    pub fn intercept_registry(&mut self, node: NodeId, path: &str) -> Option<(When, Interruption)> {
+        self.interrupt(node, |rule| rule.registry_path.as_deref().is_some_and(|prefix| path.starts_with(prefix)))
+    }
+
+    fn interrupt(&mut self, node: NodeId, selects: impl Fn(&Rule) -> bool) -> Option<(When, Interruption)> {
+        for active in &mut self.active {
+            if active.can_fire() && active.rule.selects_node(node) && selects(&active.rule) && active.count_match() {
+                let interruption = match active.rule.effect {
+                    Effect::Error => Interruption::Fail(active.rule.status),
+                    Effect::Disconnect => Interruption::Close,
+                    Effect::Delay | Effect::Hold => Interruption::Wait(active.wait()),
+                    Effect::Throttle => unreachable!("a valid rule throttles only Kafka requests"),
+                };
+                return Some((active.rule.when, interruption));
+            }
+        }
+        None
+    }
 }
 
 impl Rule {
+    fn selects_node(&self, node: NodeId) -> bool {
+        self.node.is_none_or(|id| id == node.get())
+    }
+
     /// Applies all selectors except the topic.
     fn selects(&self, node: NodeId, request: &Request) -> bool {
-        self.node.is_none_or(|id| id == node.get())
+        self.selects_node(node)
+            && self.registry_path.is_none()
             && self.api.is_none_or(|api| api == request.body.api_key())
             && self.client_id.as_deref().is_none_or(|id| id == request.client_id.as_deref().unwrap_or_default())
             && self.group.as_deref().is_none_or(|id| names_group(&request.body, id))
@@ -161,8 +203,24 @@ impl ActiveRule {
         self.rule.times.is_none_or(|times| self.hits < times)
     }
 
+    /// Counts a selected request, and returns whether the rule fires on it.
+    fn count_match(&mut self) -> bool {
+        self.matches += 1;
+        // The upper 53 bits give a uniform number in [0, 1).
+        let mut draw = || (split_mix(&mut self.random) >> 11) as f64 / (1_u64 << 53) as f64;
+        if self.matches <= self.rule.skip || self.rule.probability.is_some_and(|probability| draw() >= probability) {
+            return false;
+        }
+        self.hits += 1;
+        true
+    }
+
+    const fn wait(&self) -> Wait {
+        Wait { rule: self.id, when: self.rule.when, ms: self.rule.ms }
+    }
+
     fn apply(&mut self, request: &mut Request, topic_ids: TopicIds<'_>) -> Option<Fault> {
-        let rule = &self.rule;
+        let rule = self.rule.clone();
         let topic = rule.topic.as_deref().map(|name| (name, topic_ids(name).unwrap_or_default()));
         let is_selected = |key: TopicKey<'_>, index| {
             topic.is_none_or(|topic| is_same(topic, key)) && (rule.partition.is_none() || rule.partition == index)
@@ -171,18 +229,12 @@ impl ActiveRule {
         if rule.needs_partitions() && !selection::retain(&mut selected, &is_selected) {
             return None;
         }
-        self.matches += 1;
-        // The upper 53 bits give a uniform number in [0, 1).
-        let mut draw = || (split_mix(&mut self.random) >> 11) as f64 / (1_u64 << 53) as f64;
-        if self.matches <= rule.skip || rule.probability.is_some_and(|probability| draw() >= probability) {
+        if !self.count_match() {
             return None;
         }
-        self.hits += 1;
         let close = || Amendment::Close(format!("fault rule {} has fired", self.id));
         let (amendment, has_rest) = match rule.effect {
-            Effect::Delay | Effect::Hold => {
-                return Some(Fault::Wait(Wait { rule: self.id, when: rule.when, ms: rule.ms }));
-            }
+            Effect::Delay | Effect::Hold => return Some(Fault::Wait(self.wait())),
             Effect::Throttle => return Some(Fault::Throttle(rule.ms.expect("a valid throttle has a duration"))),
             Effect::Disconnect => (close(), false),
             Effect::Error => {

@@ -12,7 +12,7 @@ use super::selection::{GROUP_APIS, PARTITION_APIS, TRANSACTION_APIS};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Effect {
-    /// The response has the code [`Rule::error`].
+    /// The response has the code [`Rule::error`], or the HTTP status [`Rule::status`].
     #[default]
     Error,
     /// The connection closes without a response.
@@ -48,11 +48,15 @@ pub struct Rule {
     /// The code of [`Effect::Error`].
     #[serde(default, with = "by_name")]
     pub error: Option<ErrorCode>,
+    /// The HTTP status of [`Effect::Error`] in the schema registry, from 400 to 599.
+    pub status: Option<u16>,
     /// The duration of [`Effect::Delay`] and [`Effect::Throttle`].
     pub ms: Option<u32>,
-    /// Selects an API.
+    /// Selects an API. Only a rule for SaslAuthenticate selects logins.
     #[serde(default, with = "by_name")]
     pub api: Option<ApiKey>,
+    /// Selects the requests to the schema registry whose path starts with this, instead of Kafka requests.
+    pub registry_path: Option<String>,
     /// Selects the requests that list this topic. An error fails only its partitions.
     pub topic: Option<String>,
     /// Narrows `topic` to one partition.
@@ -84,13 +88,20 @@ pub struct InvalidRule(pub String);
 
 impl Rule {
     pub(super) fn check(&self) -> Result<(), InvalidRule> {
-        self.check_fields().map_err(str::to_owned).and_then(|()| self.check_apis()).map_err(InvalidRule)
+        self.check_fields().map_err(InvalidRule)?;
+        match &self.registry_path {
+            Some(path) => self.check_registry(path).map_err(InvalidRule),
+            None => self.check_apis().map_err(InvalidRule),
+        }
     }
 
-    fn check_fields(&self) -> Result<(), &'static str> {
+    pub(super) fn is_for_logins(&self) -> bool {
+        self.api == Some(ApiKey::SaslAuthenticate)
+    }
+
+    fn check_fields(&self) -> Result<(), String> {
         let is_timed = matches!(self.effect, Effect::Delay | Effect::Throttle);
-        let violations = [
-            (self.effect == Effect::Error && self.error.zip(self.api).is_none(), "an error needs `api` and `error`"),
+        first_violation([
             (self.effect != Effect::Error && self.error.is_some(), "`error` applies only to the effect error"),
             (is_timed && self.ms.is_none_or(|ms| ms == 0), "a delay or a throttle needs `ms`, of at least 1"),
             (!is_timed && self.ms.is_some(), "`ms` applies only to the effects delay and throttle"),
@@ -99,16 +110,39 @@ impl Rule {
             (self.times == Some(0), "`times` must be at least 1; omit it for no limit"),
             (self.probability.is_some_and(|it| !(it > 0.0 && it <= 1.0)), "`probability` must be above 0 and up to 1"),
             (self.seed != 0 && self.probability.is_none(), "`seed` needs `probability`"),
-        ];
-        violations.into_iter().find(|(is_violated, _)| *is_violated).map_or(Ok(()), |(_, message)| Err(message))
+        ])
+    }
+
+    fn check_registry(&self, path: &str) -> Result<(), String> {
+        let names = [&self.topic, &self.group, &self.transactional_id, &self.client_id];
+        let has_kafka_selector = self.api.is_some() || names.into_iter().any(Option::is_some);
+        let is_rejection = self.status.is_some_and(|status| status < 500);
+        first_violation([
+            (!path.starts_with('/'), "`registry_path` must start with /"),
+            (has_kafka_selector, "`node` is the only selector that can be combined with `registry_path`"),
+            (self.effect == Effect::Throttle, "the schema registry has no throttle time; use an error with status 429"),
+            (self.error.is_some(), "an error of the schema registry has a `status` instead of an `error`"),
+            (self.effect == Effect::Error && self.status.is_none(), "an error of the schema registry needs `status`"),
+            (self.effect != Effect::Error && self.status.is_some(), "`status` applies only to the effect error"),
+            (self.status.is_some_and(|status| !(400..600).contains(&status)), "`status` must be from 400 to 599"),
+            (is_rejection && self.when == When::After, "a status below 500 means that nothing was applied"),
+        ])
     }
 
     /// Checks that some request can match all selectors, and that it can fail with the rule's error.
     fn check_apis(&self) -> Result<(), String> {
+        first_violation([
+            (self.status.is_some(), "`status` needs `registry_path`"),
+            (self.effect == Effect::Error && self.error.zip(self.api).is_none(), "an error needs `api` and `error`"),
+            (self.is_for_logins() && self.effect == Effect::Throttle, "a login has no throttle time; use a delay"),
+            (self.is_for_logins() && self.when == When::After, "a login changes nothing, so it has no `after`"),
+        ])?;
         let mut apis = self.api.map_or_else(|| ApiKey::ALL.to_vec(), |api| vec![api]);
-        apis.retain(|api| ListenerType::Broker.supports(*api) && !errors::EXEMPT_APIS.contains(api));
+        if !self.is_for_logins() {
+            apis.retain(|api| ListenerType::Broker.supports(*api) && !errors::EXEMPT_APIS.contains(api));
+        }
         if apis.is_empty() {
-            return Err("rules apply only to the APIs that clients use once they are logged in".to_owned());
+            return Err("rules apply only to the APIs that clients use; for logins, select SaslAuthenticate".to_owned());
         }
         let topic_apis = [PARTITION_APIS, &[ApiKey::Metadata]].concat();
         for (field, is_set, selectable) in [
@@ -148,9 +182,19 @@ impl Rule {
     }
 }
 
+/// Fails with the message of the first condition that is true.
+fn first_violation<const N: usize>(violations: [(bool, &str); N]) -> Result<(), String> {
+    match violations.into_iter().find(|(is_violated, _)| *is_violated) {
+        Some((_, message)) => Err(message.to_owned()),
+        None => Ok(()),
+    }
+}
+
 /// A value that JSON refers to by its name in the protocol.
 trait Named: Copy + 'static {
     const ALL: &[Self];
+    /// Other names that are accepted.
+    const ALIASES: &[(&str, Self)] = &[];
     /// Completes "expected ...".
     const EXPECTED: &str;
 
@@ -168,6 +212,7 @@ impl Named for ApiKey {
 
 impl Named for ErrorCode {
     const ALL: &[Self] = Self::ALL;
+    const ALIASES: &[(&str, Self)] = errors::LIBRDKAFKA_NAMES;
     const EXPECTED: &str = "the name of an error code, such as NOT_LEADER_OR_FOLLOWER";
 
     fn name(self) -> &'static str {
@@ -192,7 +237,8 @@ mod by_name {
 
     pub(super) fn deserialize<'de, T: Named, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
         let Some(name) = Option::<String>::deserialize(from)? else { return Ok(None) };
-        let value = T::ALL.iter().copied().find(|it| it.name().eq_ignore_ascii_case(&name));
+        let mut names = T::ALL.iter().map(|it| (it.name(), *it)).chain(T::ALIASES.iter().copied());
+        let value = names.find(|(known, _)| known.eq_ignore_ascii_case(&name)).map(|(_, value)| value);
         value.map(Some).ok_or_else(|| D::Error::invalid_value(Unexpected::Str(&name), &T::EXPECTED))
     }
 }

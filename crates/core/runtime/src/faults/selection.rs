@@ -7,6 +7,9 @@ use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 const GROUP_KEY: i8 = 0;
 const TRANSACTION_KEY: i8 = 1;
 
+/// Returns the id of the topic with a name, if it exists.
+pub type TopicIds<'a> = &'a dyn Fn(&str) -> Option<TopicId>;
+
 /// A topic as a message refers to it: by name, by id or by both. The unused one is empty or zero.
 pub(super) type TopicKey<'a> = (&'a str, TopicId);
 

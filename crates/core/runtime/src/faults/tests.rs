@@ -3,6 +3,7 @@ use std::sync::Arc;
 
 use ottla_access::Principal;
 use ottla_engine::input::{ConnectionId, Origin, RequestId};
+use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{FetchRequest, HeartbeatRequest, ProduceRequest};
@@ -50,6 +51,12 @@ fn error_codes(body: &ResponseBody) -> Vec<Vec<(i32, i16)>> {
 fn invalid_rules_are_explained() {
     for (json, message) in [
         ("'effect': 'error', 'api': 'Produce'", "needs `api` and `error`"),
+        ("'effect': 'error', 'registry_path': '/'", "needs `status`"),
+        ("'effect': 'error', 'registry_path': '/', 'status': 200", "from 400 to 599"),
+        ("'effect': 'hold', 'registry_path': '/', 'topic': 'orders'", "the only selector"),
+        ("'effect': 'throttle', 'ms': 1, 'registry_path': '/'", "no throttle time"),
+        ("'effect': 'throttle', 'ms': 1, 'api': 'SaslAuthenticate'", "no throttle time"),
+        ("'effect': 'error', 'api': 'Heartbeat', 'error': 'NOT_LEADER_FOR_PARTITION'", "return NOT_LEADER_OR_FOLLOWER"),
         ("'effect': 'error', 'api': 'Fetch', 'error': 'NOT_COORDINATOR'", "Fetch cannot return NOT_COORDINATOR"),
         ("'effect': 'error', 'api': 'Produce', 'error': 'MESSAGE_TOO_LARGE', 'when': 'after'", "nothing was applied"),
         ("'effect': 'error', 'api': 'ListGroups', 'error': 'NOT_COORDINATOR'", "but only into Produce"),

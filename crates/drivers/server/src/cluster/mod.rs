@@ -12,9 +12,11 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
+use tokio::net::TcpSocket;
 use tracing::Instrument as _;
 
 pub use self::configs::cluster_configs;
+use crate::bind;
 use crate::config::{NodeConfig, Origin, Sources, resolve};
 use crate::faults::Faults;
 use crate::http::NodeView;
@@ -35,6 +37,8 @@ pub struct Cluster {
     running: BTreeMap<i32, RunningNode>,
     /// Includes the ports bound at the first start, so that a restart reuses them.
     configs: BTreeMap<i32, NodeConfig>,
+    /// The ports of stopped nodes.
+    reserved: BTreeMap<i32, Vec<TcpSocket>>,
     routes: Arc<dyn Fn(NodeView) -> Router + Send + Sync>,
     faults: Faults,
     /// Declared last, so that it is removed after the nodes have stopped.
@@ -100,7 +104,8 @@ impl Cluster {
         });
         let configs = configs.collect();
         let routes = Arc::new(routes);
-        let mut cluster = Self { running: BTreeMap::new(), configs, routes, faults, data: None };
+        let mut cluster =
+            Self { running: BTreeMap::new(), configs, reserved: BTreeMap::new(), routes, faults, data: None };
         for node in prepared {
             cluster.run(node).await?;
         }
@@ -157,6 +162,21 @@ impl Cluster {
         self.running.remove(&id)
     }
 
+    /// Keeps other programs from taking the ports of a node that has stopped, until it [restarts](Self::restart). Does
+    /// so only on Linux, because macOS ignores connections to a reserved port instead of refusing them.
+    pub fn reserve_ports(&mut self, node: &Addresses) {
+        if !cfg!(target_os = "linux") {
+            return;
+        }
+        let kafka = node.listeners.iter().flat_map(|listener| &listener.addresses);
+        for address in kafka.chain(&node.http).chain(&node.registry) {
+            match bind::reserve(*address) {
+                Ok(socket) => self.reserved.entry(node.node_id).or_default().push(socket),
+                Err(error) => tracing::warn!("Cannot reserve {address} for node {}: {error}", node.node_id),
+            }
+        }
+    }
+
     /// Starts a node again on its ports and log directories, after killing it if it is running. Does not wait until it
     /// is ready, because it may need other nodes that are still stopped.
     ///
@@ -168,6 +188,7 @@ impl Cluster {
         if let Some(node) = self.take(id) {
             node.kill().await;
         }
+        self.reserved.remove(&id);
         let node = PreparedNode::bind(config).instrument(tracing::error_span!("node", id)).await?;
         self.run(node).await
     }

@@ -23,8 +23,9 @@ const CLUSTER_ID_KEY: &str = "ottla.cluster.id";
 /// The image's cluster id when `CLUSTER_ID` is not set.
 const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The variables that configure the command line rather than the node.
-const NOT_SETTINGS: [&str; 12] = [
+const NOT_SETTINGS: [&str; 13] = [
     "KAFKA_CREATE_TOPICS",
+    "OTTLA_BINARY",
     "OTTLA_BOOTSTRAP",
     "OTTLA_CONNECT",
     "OTTLA_FAULT_URL",

@@ -61,7 +61,7 @@ impl NodeView {
         if client.is_anonymous() && self.security.registry.as_ref().is_some_and(|port| port.requires_authentication()) {
             return ottla_registry::Response::error(403, "The schema registry requires authentication");
         }
-        let (Ok(response) | Err(response)) = Box::pin(self.registry.call(client, request)).await;
+        let (Ok(response) | Err(response)) = Box::pin(self.registry.call(Some(client), request)).await;
         response
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::http::Request;
 use axum::serve::Listener;
+use futures_util::FutureExt as _;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
@@ -52,6 +53,10 @@ pub(crate) fn serve_router(
         tokio::spawn(Arc::clone(&server).accept(socket).in_current_span());
     }
 }
+
+/// An extension of a response. The connection closes instead of sending that response.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Disconnect;
 
 /// What the sockets of one port share.
 struct Server {
@@ -105,7 +110,10 @@ impl Server {
         let service = service_fn(move |mut request: Request<Incoming>| {
             used.touch(None);
             request.extensions_mut().insert(Arc::clone(&sender));
-            router.call(request)
+            router.call(request).map(|Ok(response)| match response.extensions().get::<Disconnect>() {
+                Some(Disconnect) => Err("the handler has closed the connection"),
+                None => Ok(response),
+            })
         });
         let connection =
             http1::Builder::new().max_buf_size(MAX_BUFFER_BYTES).serve_connection(TokioIo::new(stream), service);

@@ -96,6 +96,7 @@ impl Connection {
             clients.open(self.origin.connection);
         }
         let reason = self.run().await;
+        self.forget_positions();
         if let Some(clients) = &self.net.clients {
             clients.close(self.origin.connection);
         }
@@ -293,6 +294,13 @@ impl Connection {
             let limit_ms = i64::try_from(DRAIN_TIMEOUT.as_millis()).unwrap_or(i64::MAX);
             self.draining = Some((reason, self.net.clock.mono().plus_ms(limit_ms)));
             self.deferred = None;
+            self.forget_positions();
+        }
+    }
+
+    fn forget_positions(&self) {
+        if let Some(injector) = &self.net.injector {
+            injector.on_closed(Some(self.origin.connection));
         }
     }
 

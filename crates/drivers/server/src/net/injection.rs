@@ -1,23 +1,26 @@
 //! Carries out the faults that rules inject into requests.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Request};
-use ottla_protocol::ids::NodeId;
-use ottla_runtime::faults::{Amendment, Fault, Wait, When};
+use ottla_protocol::ids::{NodeId, TopicId};
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_runtime::faults::{Amendment, Fault, FetchOffsets, Interruption, Wait, When};
+use ottla_sasl::server::{AuthError, Step};
 use tokio::runtime::Handle;
 
 use super::peer::Peer;
 use crate::driver::{Clock, Driver, Responder};
-use crate::faults::Faults;
+use crate::faults::{Faults, is_exempt};
 
 /// The rules of a node that belongs to a [`Cluster`](crate::Cluster).
 #[derive(Debug)]
 pub(super) struct Injector {
     pub(super) faults: Faults,
-    pub(super) node: NodeId,
-    pub(super) clock: Clock,
+    node: NodeId,
+    clock: Clock,
 }
 
 /// What must happen before the engine gets a request.
@@ -34,6 +37,7 @@ pub(super) enum Start {
 #[derive(Debug)]
 enum Finish {
     Amend(Amendment),
+    Fetch(Faults, FetchOffsets),
     Wait(Faults, Wait, Handle),
     Throttle(u32, Arc<Peer>, Clock),
 }
@@ -45,13 +49,58 @@ struct FaultyResponder {
 }
 
 impl Injector {
+    pub(super) fn new(faults: Faults, node: NodeId, clock: Clock) -> Self {
+        let injector = Self { faults, node, clock };
+        // A node that is killed does not report its connections as closed.
+        injector.on_closed(None);
+        injector
+    }
+
+    /// Forgets one connection, or all of this node.
+    pub(super) fn on_closed(&self, connection: Option<ConnectionId>) {
+        if let Some(mut positions) = self.faults.positions() {
+            positions.on_closed(self.node, connection);
+        }
+    }
+
+    /// Tracks a consumer's Fetch. The caller must pass the result to [`Self::finish_fetch`].
+    pub(super) fn begin_fetch(&self, driver: &Arc<Driver>, request: &mut Request) -> Option<FetchOffsets> {
+        let RequestBody::Fetch(fetch) = &request.body else { return None };
+        if is_exempt(request) || self.faults.positions().is_none() {
+            return None;
+        }
+        // Look the names up first, because a response needs the positions and must not wait for the core lock.
+        let named = fetch.topics.iter().filter(|it| it.topic_id.is_zero());
+        let ids = BTreeMap::from_iter(named.map(|it| (it.topic.clone(), topic_id(driver, &it.topic))));
+        self.faults.positions()?.on_request(self.node, request, &|name| *ids.get(name)?)
+    }
+
+    /// Returns the responder that completes a tracked Fetch.
+    pub(super) fn finish_fetch(&self, offsets: FetchOffsets, responder: Box<dyn Responder>) -> Box<dyn Responder> {
+        Box::new(FaultyResponder { responder, finish: Finish::Fetch(self.faults.clone(), offsets) })
+    }
+
+    /// Applies the rules to a login that has succeeded, and returns the step that replaces its success.
+    pub(super) async fn intercept_login(&self, client_id: &str) -> Option<Step> {
+        let interruption = self.faults.change(|rules| rules.intercept_login(self.node, client_id))?;
+        let error = AuthError { user: None, reason: "a fault rule has fired".to_owned() };
+        match interruption {
+            Interruption::Fail(_) => Some(Step::Failure(error)),
+            Interruption::Close => Some(Step::Unverified(error)),
+            Interruption::Wait(wait) => {
+                self.faults.wait(wait).await;
+                None
+            }
+        }
+    }
+
     /// Applies the rules to a client's request.
     ///
     /// A connection does not pipeline requests while a rule can fire, so that a delay cannot reorder them. If there is
     /// an earlier request after all, the rule is newer than this one.
     pub(super) fn intercept(&self, driver: &Arc<Driver>, peer: &Peer, request: &mut Request) -> Option<Fault> {
-        let topic_id = |name: &str| driver.with_image(|image| Some(image.topics.by_name(name)?.id));
-        (peer.outbox.in_flight() == 0).then(|| self.faults.intercept(self.node, request, &topic_id))?
+        (peer.outbox.in_flight() == 0)
+            .then(|| self.faults.intercept(self.node, request, &|name| topic_id(driver, name)))?
     }
 
     /// Returns how a request with a fault starts, and the responder that completes it.
@@ -73,6 +122,10 @@ impl Injector {
     }
 }
 
+fn topic_id(driver: &Arc<Driver>, name: &str) -> Option<TopicId> {
+    driver.with_image(|image| Some(image.topics.by_name(name)?.id))
+}
+
 impl Responder for FaultyResponder {
     fn connection(&self) -> Option<ConnectionId> {
         self.responder.connection()
@@ -82,6 +135,14 @@ impl Responder for FaultyResponder {
         let Self { responder, finish } = *self;
         match finish {
             Finish::Amend(amendment) => amendment.apply(&mut response),
+            Finish::Fetch(faults, offsets) => {
+                if let Response::Body(body) = &mut response
+                    && let ResponseBody::Fetch(fetch) = &mut **body
+                    && let Some(positions) = faults.positions()
+                {
+                    positions.on_response(&offsets, fetch);
+                }
+            }
             Finish::Throttle(ms, peer, clock) => {
                 peer.throttle.mute(clock.mono(), ms);
                 if let Response::Body(body) = &mut response {

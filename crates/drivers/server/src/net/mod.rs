@@ -188,7 +188,7 @@ impl Net {
             semaphores: Semaphores::default(),
             security,
             accept_rate: AcceptRate::of(config),
-            injector: faults.map(|faults| Injector { faults, node: config.node_id, clock }),
+            injector: faults.map(|faults| Injector::new(faults, config.node_id, clock)),
             deleted_users: AtomicU64::new(0),
             traffic_history: Arc::default(),
         });

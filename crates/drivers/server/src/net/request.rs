@@ -85,6 +85,7 @@ pub(super) fn decode(
     let tracked = if is_client { net.clients.as_ref().map(|clients| clients.begin(request)) } else { None };
     let change = AdminChange::of(request, &peer.last_commit, &net.events, net.clock);
     let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
+    let fetch = injector.and_then(|it| Some((it, it.begin_fetch(&net.driver, &mut received.request)?)));
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
     let is_split = matches!(split, Split::Parts(_));
@@ -110,10 +111,13 @@ pub(super) fn decode(
         clock: net.clock,
         large,
     });
-    let (start, responder) = match fault {
+    let (start, mut responder) = match fault {
         Some((injector, fault)) => injector.inject(fault, peer, responder),
         None => (Start::Now, responder as Box<dyn Responder>),
     };
+    if let Some((injector, offsets)) = fetch {
+        responder = injector.finish_fetch(offsets, responder);
+    }
     Ok(match start {
         Start::Now => prepare(net, peer, number, split, responder),
         Start::After(faults, wait) => {

@@ -12,13 +12,15 @@ use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response as AxumResponse};
 use futures_util::StreamExt as _;
+use ottla_protocol::ids::NodeId;
 use ottla_registry::{HttpRequest, MAX_BODY_BYTES, Request, Response};
 use ottla_runtime::registry::overloaded;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout_at};
 
-use super::{REQUEST_TIMEOUT, Registry, access};
+use super::{OWN_ADDRESS, REQUEST_TIMEOUT, Registry, access};
 use crate::fairness::{FairPermit, FairSemaphore, Owner};
+use crate::faults::Faults;
 use crate::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
 use crate::security::http::{Client, HttpPort, Peer};
 
@@ -45,6 +47,7 @@ pub(crate) fn serve(
     registry: Arc<Registry>,
     allowed_hosts: AllowedHosts,
     max_connections: usize,
+    faults: Option<(Faults, NodeId)>,
 ) {
     let port = Arc::new(Port {
         security: Arc::clone(&security),
@@ -53,7 +56,11 @@ pub(crate) fn serve(
         large_bodies: FairSemaphore::new(MAX_LARGE_BODIES, MAX_LARGE_BODIES / 2),
     });
     let limits = ConnectionLimits { max_connections, idle_timeout: IDLE_TIMEOUT };
-    serve_router(sockets, &security, &Router::new().fallback(handle).with_state(port), limits);
+    let mut router = Router::new().fallback(handle).with_state(port);
+    if let Some(faults) = faults {
+        router = router.layer(axum::middleware::from_fn_with_state(faults, super::faults::inject));
+    }
+    serve_router(sockets, &security, &router, limits);
 }
 
 async fn handle(State(port): State<Arc<Port>>, request: AxumRequest) -> AxumResponse {
@@ -87,7 +94,7 @@ impl Port {
         let request = parse(&parts, &[])?;
         match self.registry.replica.respond_immediately(&request, access(&client)) {
             Some(response) => Ok(response),
-            None => Ok(self.registry.handle(request, client, Instant::now() + REQUEST_TIMEOUT).await),
+            None => Ok(self.registry.handle(request, Some(client), Instant::now() + REQUEST_TIMEOUT).await),
         }
     }
 
@@ -95,7 +102,7 @@ impl Port {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let (body, _permit) = self.read(body, &client.owner(), deadline).await?;
         let request = self.registry.on_thread(&client.owner(), deadline, move || parse(&parts, &body)).await??;
-        Ok(self.registry.handle(request, client, deadline).await)
+        Ok(self.registry.handle(request, Some(client), deadline).await)
     }
 
     /// Reads a request body. For a large body, also returns a permit, which is acquired only after more than
@@ -128,19 +135,22 @@ impl Port {
 }
 
 impl Registry {
-    /// Handles an in-process request whose sender was already authenticated on another port.
-    pub(crate) async fn call(
-        self: &Arc<Self>,
-        client: Client,
-        request: AxumRequest<Bytes>,
-    ) -> Result<Response, Response> {
+    /// Handles a request of the REST API for the program that runs the node. No ACLs or fault rules apply.
+    pub async fn call_unrestricted(&self, request: AxumRequest<Bytes>) -> Response {
+        let (Ok(response) | Err(response)) = Box::pin(self.call(None, request)).await;
+        response
+    }
+
+    /// Handles an in-process request. Its `client`, if any, was already authenticated on another port.
+    pub(crate) async fn call(&self, client: Option<Client>, request: AxumRequest<Bytes>) -> Result<Response, Response> {
         let (parts, body) = request.into_parts();
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         if body.len() > MAX_BODY_BYTES {
             return Err(too_large());
         }
-        let request = self.on_thread(&client.owner(), deadline, move || parse(&parts, &body)).await??;
-        match self.replica.respond_immediately(&request, access(&client)) {
+        let owner = client.as_ref().map_or(Owner::at(OWN_ADDRESS), Client::owner);
+        let request = self.on_thread(&owner, deadline, move || parse(&parts, &body)).await??;
+        match self.replica.respond_immediately(&request, client.as_ref().and_then(access)) {
             Some(response) => Ok(response),
             None => Ok(self.handle(request, client, deadline).await),
         }

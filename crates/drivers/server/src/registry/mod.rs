@@ -1,13 +1,16 @@
 //! Runs the schema registry on a node: its [`http`] port, and the [`task`] that replicates its state (ADR 0014).
 
 mod access;
+mod faults;
 mod http;
 mod task;
 
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use ottla_access::Principal;
 use ottla_engine::budget;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::memory::BudgetReport;
@@ -30,6 +33,8 @@ use task::{Message, Task};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// The REST API's error code for a failure of the storage.
 const STORE_ERROR: u32 = 50001;
+/// The address to which the requests of the program that runs the node are attributed.
+const OWN_ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// The schema registry of one node.
 #[derive(Debug)]
@@ -97,15 +102,18 @@ impl Registry {
         }
     }
 
-    /// Handles a request on a state that includes every write acknowledged before this call.
-    async fn handle(&self, request: Request, client: Client, deadline: Instant) -> Response {
+    /// Handles a request on a state that includes every write acknowledged before this call. A request without a
+    /// `client` comes from the program that runs the node.
+    async fn handle(&self, request: Request, client: Option<Client>, deadline: Instant) -> Response {
         let remaining_ms = deadline.saturating_duration_since(Instant::now()).as_millis();
         let deadline = self.clock.mono().plus_ms(remaining_ms.try_into().unwrap_or(i64::MAX));
         let settings = Arc::clone(&self.settings);
         let budget = Arc::clone(&self.budget);
+        let principal = client.as_ref().map_or_else(Principal::anonymous, |it| it.principal().clone());
+        let host = client.as_ref().map_or(OWN_ADDRESS, Client::address).to_string();
         let handler = Arc::new(move |state: &State| {
-            let decision = request.handle_as(state, &settings, access(&client));
-            let sender = budget::Client { principal: client.principal(), host: &client.address().to_string(), id: "" };
+            let decision = request.handle_as(state, &settings, client.as_ref().and_then(access));
+            let sender = budget::Client { principal: &principal, host: &host, id: "" };
             budget.admit(&request, decision, state.counts(), sender)
         });
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);

@@ -5,14 +5,18 @@ use std::sync::atomic::Ordering;
 
 use ottla_access::Principal;
 use ottla_engine::Mono;
+use ottla_engine::api::ListenerType;
 use ottla_engine::input::Origin;
 use ottla_runtime::connection::authentication::{Action, Authentication, Failure, Outcome};
 use ottla_sasl::Mechanism;
+use ottla_sasl::client::Login;
+use ottla_sasl::server::Step;
 
 use super::Connection;
 use super::wait::sleep_until;
 use crate::fairness::Owner;
 use crate::frame::Frame;
+use crate::net::Net;
 use crate::net::close_reason::CloseReason;
 
 impl Connection {
@@ -53,13 +57,21 @@ impl Connection {
         let Outcome { response, authenticated, failure } =
             match authentication.handle(frame.bytes, config, net.clock.mono()) {
                 Action::Done(outcome) => outcome,
-                Action::Verify(session, message, exchange) => tokio::select! {
-                    verified = listener.sasl_step(*session, exchange.mechanism, message, self.origin.address) => {
-                        authentication.on_verified(exchange, verified, config, net.clock.now())
-                    }
-                    () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
-                    () = self.registration.peer.finished() => return Ok(()),
-                },
+                Action::Verify(session, message, exchange) => {
+                    let peer = &self.registration.peer;
+                    let verify = async {
+                        let address = peer.origin.address;
+                        let (session, step) = listener.sasl_step(*session, exchange.mechanism, message, address).await;
+                        let injected = inject_fault(net, peer.listener_type, exchange.client_id(), &step).await;
+                        (session, injected.unwrap_or(step))
+                    };
+                    let verified = tokio::select! {
+                        verified = verify => verified,
+                        () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
+                        () = peer.finished() => return Ok(()),
+                    };
+                    authentication.on_verified(exchange, verified, config, net.clock.now())
+                }
             };
         response.map(|response| self.writer.push(response)).transpose()?;
         if let Some(failure) = failure {
@@ -89,4 +101,16 @@ impl Connection {
         let (Failure::Violation(reason) | Failure::Rejected(reason)) = failure;
         CloseReason::Unauthenticated(reason)
     }
+}
+
+/// Applies the fault rules to the last step of a client's login, and returns the step that replaces it.
+async fn inject_fault(net: &Net, listener_type: ListenerType, client_id: &str, step: &Step) -> Option<Step> {
+    let injector = net.injector.as_ref()?;
+    let Step::Success(_, identity) = step else { return None };
+    let own_login = net.security.connectors().borrow().brokers.sasl().map(|sasl| sasl.login.clone());
+    let is_node = matches!(own_login, Some(Login::Password { username, .. }) if username == identity.principal.name());
+    if is_node || listener_type == ListenerType::Controller {
+        return None;
+    }
+    injector.intercept_login(client_id).await
 }

@@ -1,0 +1,142 @@
+//! The part of a reset that removes the records, while the application's clients stay open (ADR 0027).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use ottla_client::admin::{ConfigResource, ConfigSource, Metadata, OffsetSpec, TopicDescription};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Timestamp, TopicPartition};
+use ottla_protocol::ids::TopicId;
+use tokio::time::{Instant, sleep};
+
+use super::action::within_timeout;
+use super::partitions::{POLL_INTERVAL, all};
+use super::rebalance::TemporaryMembers;
+use crate::contents::{Contents, is_reserved};
+use crate::error::{Error, Result};
+use crate::own_cluster::OwnCluster;
+
+/// How long an open transaction may take to end by itself.
+const TRANSACTION_GRACE: Duration = Duration::from_secs(2);
+/// How long the deletion of one topic's records may take.
+const DELETE_TIMEOUT: Duration = Duration::from_secs(10);
+const CLEANUP_POLICY: &str = "cleanup.policy";
+
+/// Receives a topic, a partition index and its new log start offset, before the records are deleted.
+type SkipTo<'a> = &'a dyn Fn(TopicId, i32, i64);
+
+/// Ends the open transactions, and deletes the records of the application's topics. All nodes must be running.
+///
+/// # Errors
+/// The cluster rejects a request, or does not respond.
+pub async fn remove_records(
+    cluster: OwnCluster<'_>,
+    members: &TemporaryMembers,
+    contents: &Contents,
+    skip_to: SkipTo<'_>,
+) -> Result<(), String> {
+    within_timeout(async {
+        let admin = &cluster.admin().await?;
+        let metadata = wait_for_replicas(admin).await?;
+        members.dismiss().await;
+        end_transactions(admin).await?;
+        let topics = metadata.topics.iter().filter(|it| contents.declares(&it.name) || !holds_state(it));
+        let topics = BTreeMap::from_iter(topics.map(|it| (&*it.name, it)));
+        let partitions = Vec::from_iter(topics.values().flat_map(|it| it.topic_partitions()));
+        let starts = list_offsets(admin, &partitions, OffsetSpec::Earliest).await?;
+        let mut ends = list_offsets(admin, &partitions, OffsetSpec::Latest).await?;
+        for (partition, end) in &ends {
+            skip_to(topics[&*partition.topic].id.unwrap_or_default(), partition.partition.get(), end.get());
+        }
+        ends.retain(|partition, end| starts.get(partition) != Some(end));
+        delete(&admin.limited_to(DELETE_TIMEOUT), ends).await
+    })
+    .await
+}
+
+/// Returns whether a topic backs state that outlives a reset, such as the schemas or a store of Kafka Streams.
+fn holds_state(topic: &TopicDescription) -> bool {
+    is_reserved(topic) || topic.name.ends_with("-changelog")
+}
+
+/// Waits until the nodes that have been started again are in sync, so that the next test can stop another.
+async fn wait_for_replicas(admin: &Admin) -> Result<Metadata> {
+    loop {
+        let metadata = admin.metadata().await?;
+        if metadata.partitions().all(|(_, it)| it.leader.is_some() && it.isr.len() == it.replicas.len()) {
+            return Ok(metadata);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// An abandoned transaction would keep `read_committed` consumers from the next test's records. But aborting one
+/// fences its producer, so each gets time to end.
+async fn end_transactions(admin: &Admin) -> Result<()> {
+    let deadline = Instant::now() + TRANSACTION_GRACE;
+    let mut open = open_transactions(admin).await?;
+    while !open.is_empty() && Instant::now() < deadline {
+        sleep(POLL_INTERVAL).await;
+        let current = open_transactions(admin).await?;
+        open.retain(|transaction| current.contains(transaction));
+    }
+    for (id, _) in open {
+        tracing::warn!("The reset fences the producer of {id}, because its transaction is still open");
+        admin.fence_producer(&id).await?;
+    }
+    Ok(())
+}
+
+/// Returns the transactional id and the start time of each transaction whose markers are not written yet.
+async fn open_transactions(admin: &Admin) -> Result<Vec<(String, Option<Timestamp>)>> {
+    let mut ids = Vec::new();
+    for listed in admin.list_transactions().await?.into_values() {
+        let unfinished = listed?.into_iter().filter(|it| it.state == "Ongoing" || it.state.starts_with("Prepare"));
+        ids.extend(unfinished.map(|it| it.transactional_id));
+    }
+    admin.describe_transactions(ids).await.into_iter().map(|(id, it)| Ok((id, it?.start_time))).collect()
+}
+
+async fn list_offsets(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    spec: OffsetSpec,
+) -> Result<BTreeMap<TopicPartition, Offset>> {
+    let listed = admin.list_offsets(partitions.iter().map(|it| (it.clone(), spec)), IsolationLevel::ReadUncommitted);
+    listed.await.into_iter().map(|(partition, offset)| Ok((partition, offset?.unwrap_or(Offset::ZERO)))).collect()
+}
+
+async fn delete(admin: &Admin, ends: BTreeMap<TopicPartition, Offset>) -> Result<()> {
+    let mut compacted = BTreeMap::<_, Vec<_>>::new();
+    for (partition, result) in admin.delete_records(ends.clone()).await {
+        match result {
+            Ok(_) => {}
+            Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => {
+                let end = ends[&partition];
+                compacted.entry(partition.topic.to_string()).or_default().push((partition, end));
+            }
+            Err(error) => return Err(Error::from(error).context(format!("cannot delete from {partition}"))),
+        }
+    }
+    join_all(compacted.into_iter().map(|(topic, ends)| delete_compacted(admin, topic, ends)))
+        .await
+        .into_iter()
+        .collect()
+}
+
+/// Adds `delete` to the topic's `cleanup.policy` for as long as the deletion takes.
+async fn delete_compacted(admin: &Admin, topic: String, ends: Vec<(TopicPartition, Offset)>) -> Result<()> {
+    let resource = ConfigResource::Topic(topic);
+    let entries = admin.describe_configs([resource.clone()]).await.remove(&resource).transpose()?.unwrap_or_default();
+    let own = entries.into_iter().find(|it| it.name == CLEANUP_POLICY && it.source == ConfigSource::Topic);
+    admin.alter_configs(&resource, &[(CLEANUP_POLICY.to_owned(), Some("compact,delete".to_owned()))]).await?;
+    let deleted = loop {
+        match all(admin.delete_records(ends.clone()).await) {
+            // The leader has not applied the new policy yet.
+            Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => sleep(POLL_INTERVAL).await,
+            result => break result,
+        }
+    };
+    admin.alter_configs(&resource, &[(CLEANUP_POLICY.to_owned(), own.and_then(|it| it.value))]).await?;
+    Ok(deleted?)
+}

@@ -1,0 +1,172 @@
+//! The states of a group that a test can wait for. Each is both a command and a body of `POST /wait`.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use clap::Subcommand;
+use futures_util::FutureExt as _;
+use ottla_client::admin::{GroupDescription, GroupType, Metadata};
+use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_operations::records::next_record_offset;
+use ottla_protocol::ids::TopicId;
+use serde::{Deserialize, Serialize};
+
+use super::members::{STABLE, describe, offsets};
+use super::partitions::POLL_INTERVAL;
+use crate::error::{Error, Result};
+use crate::own_cluster::OwnCluster;
+use crate::units::plural;
+
+const DEFAULT_TIMEOUT_MS: u32 = 30_000;
+/// The first check gets at least this long, so that a short timeout asks for the current state.
+const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Returns whether an open consumer with a client id has fetched from a topic and a partition index.
+type HasFetched<'a> = &'a (dyn Fn(&str, TopicId, i32) -> bool + Sync);
+
+/// A state of a group.
+#[derive(Debug, Subcommand, Serialize, Deserialize)]
+#[serde(tag = "until", rename_all = "snake_case", deny_unknown_fields)]
+pub enum Condition {
+    /// Wait until a group has its partitions, and will receive the next record.
+    #[command(name = "wait-assigned")]
+    Assigned {
+        /// The group.
+        group: String,
+        /// Also wait for at least this many members.
+        #[arg(long, value_name = "N")]
+        members: Option<usize>,
+        /// Fail after this many ms [default: 30000].
+        #[arg(long, value_name = "MS")]
+        timeout_ms: Option<u32>,
+    },
+    /// Wait until a group has committed or acknowledged all records.
+    #[command(name = "wait-caught-up")]
+    CaughtUp {
+        /// The group.
+        group: String,
+        /// Only those of this topic.
+        #[arg(long)]
+        topic: Option<String>,
+        /// Fail after this many ms [default: 30000].
+        #[arg(long, value_name = "MS")]
+        timeout_ms: Option<u32>,
+    },
+}
+
+/// A group at one moment.
+struct Snapshot<'a> {
+    admin: &'a Admin,
+    id: &'a str,
+    group: GroupDescription,
+    metadata: Metadata,
+}
+
+impl Condition {
+    /// Waits until the condition holds, and returns a sentence that says so.
+    ///
+    /// # Errors
+    /// Says what was still missing at the timeout.
+    pub async fn wait(&self, cluster: OwnCluster<'_>, has_fetched: HasFetched<'_>) -> Result<String, String> {
+        let timeout = self.timeout();
+        let deadline = tokio::time::Instant::now() + timeout;
+        let admin = cluster.admin().await.map_err(|error| error.to_string())?;
+        let mut check_deadline = deadline.max(tokio::time::Instant::now() + FIRST_CHECK_TIMEOUT);
+        let mut missing = "the cluster does not respond".to_owned();
+        loop {
+            let check = self.check(&admin, cluster.client_id, has_fetched).boxed();
+            match tokio::time::timeout_at(check_deadline, check).await {
+                Ok(Ok(message)) => return Ok(message),
+                Ok(Err(error)) => missing = error.to_string(),
+                Err(_) => return Err(format!("after {} ms, {missing}", timeout.as_millis())),
+            }
+            check_deadline = deadline;
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    pub(super) fn timeout(&self) -> Duration {
+        let (Self::Assigned { timeout_ms, .. } | Self::CaughtUp { timeout_ms, .. }) = self;
+        Duration::from_millis(timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS).into())
+    }
+
+    async fn check(&self, admin: &Admin, own_client_id: &str, has_fetched: HasFetched<'_>) -> Result<String> {
+        let (Self::Assigned { group: id, .. } | Self::CaughtUp { group: id, .. }) = self;
+        let group = describe(admin, id).await?;
+        if group.members.iter().any(|it| group.state != STABLE || it.client_id == own_client_id) {
+            return Err(Error::usage(format!("the group {id} is rebalancing; do its consumers poll?")));
+        }
+        let snapshot = Snapshot { admin, id, group, metadata: admin.metadata().await? };
+        match self {
+            Self::Assigned { members, .. } => snapshot.check_assigned(members.unwrap_or(1), has_fetched).await,
+            Self::CaughtUp { topic, .. } => snapshot.check_caught_up(topic.as_deref()).await,
+        }
+    }
+}
+
+impl Snapshot<'_> {
+    async fn check_assigned(&self, members: usize, has_fetched: HasFetched<'_>) -> Result<String> {
+        let Self { admin, id, group, metadata } = self;
+        if group.members.len() < members {
+            return Err(Error::usage(format!("the group {id} has {} of {members} members", group.members.len())));
+        }
+        let partitions = self.partitions(&self.subscription())?;
+        let offsets = offsets(admin, id, group.group_type).await?;
+        for partition in &partitions {
+            let owner = group.members.iter().find(|it| it.assignment.iter().flatten().any(|own| own == partition));
+            let owner = owner.ok_or_else(|| Error::usage(format!("no member of {id} has {partition}")))?;
+            let topic = metadata.topic(&partition.topic).and_then(|it| it.id).unwrap_or_default();
+            let is_fetching =
+                group.group_type != GroupType::Share && has_fetched(&owner.client_id, topic, partition.partition.get());
+            // A consumer that has yet to look up the latest offset would miss the next record.
+            if !is_fetching && !offsets.contains_key(partition) {
+                return Err(Error::usage(format!(
+                    "{} has not fetched from {partition}; does it poll?",
+                    owner.client_id
+                )));
+            }
+        }
+        Ok(format!("The group {id} has {}.", plural(partitions.len(), "partition")))
+    }
+
+    async fn check_caught_up(&self, topic: Option<&str>) -> Result<String> {
+        let Self { admin, id, group, .. } = self;
+        let offsets = offsets(admin, id, group.group_type).await?;
+        let topics = match topic {
+            Some(topic) => BTreeSet::from([topic]),
+            None if group.members.is_empty() => offsets.keys().map(|it| &*it.topic).collect(),
+            None => self.subscription(),
+        };
+        for partition in self.partitions(&topics)? {
+            let next =
+                next_record_offset(admin, &partition, offsets.get(&partition).copied().map_or(0, Offset::get)).boxed();
+            if let Some(offset) =
+                next.await.map_err(|error| Error::usage(format!("cannot read {partition}: {error}")))?
+            {
+                return Err(Error::usage(format!("the group {id} has not committed offset {offset} of {partition}")));
+            }
+        }
+        Ok(format!("The group {id} has caught up."))
+    }
+
+    /// Includes the assigned topics, because a subscription by pattern names none.
+    fn subscription(&self) -> BTreeSet<&str> {
+        let mut topics = BTreeSet::new();
+        for member in &self.group.members {
+            topics.extend(member.subscription.iter().map(|topic| &**topic));
+            topics.extend(member.assignment.iter().flatten().map(|it| &*it.topic));
+        }
+        topics
+    }
+
+    /// Fails if there are none, because a wait must not succeed on a misspelled name.
+    fn partitions(&self, topics: &BTreeSet<&str>) -> Result<Vec<TopicPartition>> {
+        let existing = topics.iter().filter_map(|topic| self.metadata.topic(topic));
+        let partitions = Vec::from_iter(existing.flat_map(|topic| topic.topic_partitions()));
+        match topics.first() {
+            None => Err(Error::usage(format!("the group {} has no partitions", self.id))),
+            Some(topic) if partitions.is_empty() => Err(Error::usage(format!("the topic {topic} does not exist"))),
+            Some(_) => Ok(partitions),
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! Gives a cluster of test mode its declared contents, at the start and at each reset (ADR 0027).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use axum::http::{Request, StatusCode};
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use ottla_cli::{Contents, TemporaryMembers};
+use ottla_operations::registry::{InProcess, Registry};
+use ottla_server::Cluster;
+
+use crate::test_mode::{self, OwnAddresses};
+
+/// How long a restarted node may take to become ready. That includes the session timeout of its previous run.
+pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub(crate) struct TestContents<'a> {
+    pub(crate) declared: &'a Contents,
+    pub(crate) own: OwnAddresses,
+    pub(crate) members: TemporaryMembers,
+}
+
+/// A node's schema registry, without the login that its port may need.
+#[derive(Debug)]
+struct OwnRegistry(Arc<ottla_server::registry::Registry>);
+
+impl TestContents<'_> {
+    /// Creates what is missing, and produces the declared records.
+    pub(crate) async fn create(&self, cluster: &Cluster) -> anyhow::Result<()> {
+        let registry = cluster.configs().keys().find_map(|id| cluster.node(*id)?.registry());
+        let registry = registry.map(|registry| Registry::in_process(Box::new(OwnRegistry(registry))));
+        Box::pin(self.declared.create(self.own.cluster(), registry)).await.map_err(anyhow::Error::msg)
+    }
+
+    /// Removes the rules and the records, and keeps all state that open clients share with the cluster.
+    pub(crate) async fn reset(&self, cluster: &mut Cluster) -> anyhow::Result<()> {
+        cluster.faults().clear();
+        for id in Vec::from_iter(cluster.configs().keys().copied()) {
+            if cluster.node(id).is_none() {
+                cluster.restart(id).await?;
+            }
+        }
+        tokio::time::timeout(READY_TIMEOUT, cluster.ready()).await.context("a node has not become ready")??;
+        let skip_to = |topic, partition, offset| {
+            cluster.faults().positions().expect("test mode tracks the positions").skip_to(topic, partition, offset);
+        };
+        let removal = ottla_cli::remove_records(self.own.cluster(), &self.members, self.declared, &skip_to);
+        Box::pin(removal).await.map_err(anyhow::Error::msg)?;
+        self.create(cluster).await
+    }
+
+    /// Replaces the cluster with a new one on the same ports.
+    pub(crate) async fn reset_fully(&self, cluster: &mut Cluster) -> anyhow::Result<()> {
+        test_mode::hold_clients(cluster.faults());
+        let result = match cluster.reset().await {
+            Ok(()) => self.create(cluster).await,
+            Err(error) => Err(error.into()),
+        };
+        cluster.faults().clear();
+        result
+    }
+}
+
+impl InProcess for OwnRegistry {
+    fn call(&self, request: Request<Bytes>) -> BoxFuture<'_, (StatusCode, Bytes)> {
+        Box::pin(async {
+            let response = self.0.call_unrestricted(request).await;
+            (StatusCode::from_u16(response.status).unwrap_or(StatusCode::BAD_GATEWAY), response.body.into())
+        })
+    }
+}

@@ -1,0 +1,130 @@
+//! The default reset of test mode, and the waits for a group.
+
+use std::fs;
+
+use ottla_client::{AutoOffsetReset, Consumer, IsolationLevel, Producer, Record};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
+use serde_json::json;
+
+use crate::test_cluster::TestCluster;
+use crate::testkit::{Client, TEST_TIMEOUT, TempDir, exit, run_json};
+
+/// Declares a compacted topic `orders` with a schema and one record.
+fn write_init(dir: &TempDir) -> String {
+    let contents = json!({
+        "schemas": [{ "subject": "orders-value", "schema": "\"int\"" }],
+        "topics": [{
+            "name": "orders",
+            "partitions": 1,
+            "configs": { "cleanup.policy": "compact" },
+            "records": [{ "key": "k", "value": 1, "partition": 0 }],
+        }],
+    });
+    fs::write(dir.join("init.json"), contents.to_string()).unwrap();
+    format!("--init={}", dir.join("init.json"))
+}
+
+/// Fetches from the partition 0 of `orders`. Without an offset, the fetch session supplies it.
+fn fetch(client: &mut Client, session_id: i32, session_epoch: i32, offset: Option<i64>) -> FetchResponse {
+    let partition = |fetch_offset| FetchPartition { fetch_offset, partition_max_bytes: 1024, ..Default::default() };
+    let topic = |it| FetchTopic { topic: "orders".into(), partitions: vec![partition(it)], ..Default::default() };
+    let topics = Vec::from_iter(offset.map(topic));
+    let request = FetchRequest { session_id, session_epoch, topics, ..Default::default() };
+    let ResponseBody::Fetch(response) = client.request(11, &request.into()).unwrap() else { panic!("not a Fetch") };
+    response
+}
+
+#[test]
+fn a_consumer_that_is_behind_skips_only_what_a_reset_has_deleted() {
+    let cluster = TestCluster::start("orders", &[]);
+    let client = &mut cluster.connect(0);
+    cluster.append(0);
+    let session_id = fetch(client, 0, 0, Some(1)).session_id;
+    cluster.append(0);
+    cluster.fault("reset");
+    assert_eq!(fetch(client, session_id, 1, None).error_code, ErrorCode::FetchSessionIdNotFound.code());
+    assert_eq!(cluster.append(0), 2);
+    assert_eq!(client.fetch("orders", 1).unwrap(), [(2, "x".into())]);
+    cluster.fault("delete-records orders");
+    assert_eq!(fetch(client, 0, 0, Some(1)).responses[0].partitions[0].error_code, ErrorCode::OffsetOutOfRange.code());
+}
+
+#[test]
+fn a_reset_starts_the_nodes_and_refills_a_compacted_topic_that_has_grown() {
+    let dir = TempDir::new("resets");
+    let cluster = TestCluster::start("", &["--nodes=3", &write_init(&dir)]);
+    let run = |line: &str| {
+        let (code, items) =
+            run_json(&Vec::from_iter(line.split(' ').chain(["-b", cluster.field("bootstrap_servers")])));
+        assert_eq!(code, exit::SUCCESS, "{line}");
+        items
+    };
+    run("topic add-partitions orders --total 2 --yes");
+    cluster.fault("stop-node 1");
+    cluster.fault("add hold");
+    cluster.fault("reset");
+    cluster.fault("move-leader orders 0 --node 1");
+    assert_eq!(Vec::from_iter(cluster.connect(0).fetch_all("orders").unwrap().iter().map(|it| it.0)), [1]);
+    assert_ne!(cluster.try_fault("delete-records orders").0, exit::SUCCESS, "the policy is compact again");
+}
+
+#[test]
+fn contents_and_resets_need_no_access_through_the_listeners_of_the_application() {
+    let dir = TempDir::new("resets");
+    let init = write_init(&dir);
+    let authorizer = "--set=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let scram = ["--set=listeners=SASL_PLAINTEXT://localhost:0", "--set=sasl.enabled.mechanisms=SCRAM-SHA-256"];
+    for args in [&[authorizer][..], &[authorizer, scram[0], scram[1], "--nodes=3"]] {
+        let cluster = TestCluster::start("other", &[args, &[&init]].concat());
+        cluster.fault("reset");
+        cluster.fault("delete-records other");
+        assert_eq!(cluster.http("GET /cluster", &[], ""), (200, cluster.addresses.clone()));
+        let visible = cluster.connect(0).metadata().map_or(0, |it| it.topics.len());
+        assert_eq!(visible, 0, "an anonymous client gains no access");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn open_clients_continue_after_a_reset_and_a_group_catches_up_despite_markers() {
+    let cluster = TestCluster::start("orders", &[]);
+    let servers = cluster.field("bootstrap_servers");
+    let builder =
+        Consumer::builder(servers).group_id("g").auto_commit(false).auto_offset_reset(AutoOffsetReset::Latest);
+    let mut consumer = builder.isolation_level(IsolationLevel::ReadCommitted).connect().await.unwrap();
+    consumer.subscribe(["orders"]).unwrap();
+    let url = cluster.field("fault_url").to_owned();
+    tokio::select! {
+        record = consumer.recv() => panic!("{record:?}"),
+        wait = tokio::task::spawn_blocking(move || run_json(&["fault", "wait-assigned", "g", "--url", &url])) => {
+            assert_eq!(wait.unwrap().0, exit::SUCCESS);
+        }
+    }
+    assert_ne!(cluster.try_fault("wait-assigned g --members 2 --timeout-ms 0").0, exit::SUCCESS);
+    let connect = async |id| {
+        let producer = Producer::builder(servers).transactional_id(id).connect().await.unwrap();
+        producer.init_transactions().await.unwrap();
+        producer
+    };
+    let begin = async |producer: &Producer, value| {
+        producer.begin_transaction().unwrap();
+        producer.send(Record::new("orders").value(value)).await.unwrap().await.unwrap();
+    };
+    let producer = connect("open").await;
+    let abandoned = connect("abandoned").await;
+    for value in ["first", "second"] {
+        begin(&producer, value).await;
+        producer.commit_transaction().await.unwrap();
+        let record = tokio::time::timeout(TEST_TIMEOUT, consumer.recv()).await.unwrap().unwrap();
+        assert_eq!(record.value.unwrap(), value);
+        assert_ne!(cluster.try_fault("wait-caught-up g --timeout-ms 0").0, exit::SUCCESS);
+        consumer.commit().await.unwrap();
+        cluster.fault("wait-caught-up g");
+        if value == "first" {
+            begin(&abandoned, "never committed").await;
+            cluster.fault("reset");
+        }
+    }
+    abandoned.commit_transaction().await.unwrap_err();
+}
