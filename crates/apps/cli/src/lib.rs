@@ -61,7 +61,7 @@ pub use command::Command;
 pub use config::parse_setting;
 pub use contents::Contents;
 pub use demo::run as run_demo;
-pub use fault::{Action, ClientAction, Condition, NodeAction, TemporaryMembers, remove_records};
+pub use fault::{Action, ClientAction, Condition, Fetches, NodeAction, TemporaryMembers, remove_records};
 pub use habits::explain_habit;
 pub use own_cluster::OwnCluster;
 pub use profile::{read as read_profile, save as save_profile};

@@ -2,6 +2,7 @@
 //!
 //! It has a port of its own, because it must outlive the nodes that it stops.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use ottla_cli::{Action, Condition, NodeAction, TemporaryMembers};
+use ottla_cli::{Action, ClientAction, Condition, Fetches, NodeAction, TemporaryMembers};
+use ottla_protocol::ids::TopicId;
 use ottla_server::faults::{ActiveRule, Faults, Rule};
 use ottla_server::http::AllowedHosts;
 use serde::Deserialize;
@@ -102,6 +104,18 @@ impl FaultApi {
     }
 }
 
+impl Fetches for FaultApi {
+    fn on_stable(&self, group: &str, members: BTreeMap<String, String>) {
+        if let Some(mut positions) = self.faults.positions() {
+            positions.on_stable(group, members);
+        }
+    }
+
+    fn has_fetched(&self, client_id: &str, topic: TopicId, partition: i32) -> bool {
+        self.faults.positions().is_some_and(|positions| positions.has_fetched(client_id, topic, partition))
+    }
+}
+
 async fn list_rules(State(api): Api) -> Json<Vec<ActiveRule>> {
     Json(api.faults.list())
 }
@@ -144,16 +158,24 @@ async fn perform(State(api): Api, action: Result<Json<Value>, JsonRejection>) ->
     api.check_node(action.node())?;
     report(match action {
         Action::Node(action) => api.call(Command::Node(action)).await,
-        Action::Client(action) => action.perform(api.own.cluster(), &api.members).await,
+        Action::Client(action) => {
+            let outcome = action.perform(api.own.cluster(), &api.members).await;
+            if let ClientAction::Rebalance { group }
+            | ClientAction::EvictMember { group, .. }
+            | ClientAction::ExpireOffsets { group, .. } = &action
+                && outcome.is_ok()
+                && let Some(mut positions) = api.faults.positions()
+            {
+                positions.disturb(group);
+            }
+            outcome
+        }
     })
 }
 
 async fn wait(State(api): Api, body: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
     let condition: Condition = serde_json::from_value(body?.0).map_err(invalid)?;
-    let has_fetched = |client_id: &str, topic, partition| {
-        api.faults.positions().is_some_and(|positions| positions.has_fetched(client_id, topic, partition))
-    };
-    report(condition.wait(api.own.cluster(), &has_fetched).await)
+    report(condition.wait(api.own.cluster(), &*api).await)
 }
 
 /// Requires JSON, because a web page can send any other POST to any address.

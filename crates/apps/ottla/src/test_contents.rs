@@ -36,17 +36,18 @@ impl TestContents<'_> {
 
     /// Removes the rules and the records, and keeps all state that open clients share with the cluster.
     pub(crate) async fn reset(&self, cluster: &mut Cluster) -> anyhow::Result<()> {
-        cluster.faults().clear();
         for id in Vec::from_iter(cluster.configs().keys().copied()) {
             if cluster.node(id).is_none() {
                 cluster.restart(id).await?;
             }
         }
         tokio::time::timeout(READY_TIMEOUT, cluster.ready()).await.context("a node has not become ready")??;
-        let skip_to = |topic, partition, offset| {
-            cluster.faults().positions().expect("test mode tracks the positions").skip_to(topic, partition, offset);
-        };
-        let removal = ottla_cli::remove_records(self.own.cluster(), &self.members, self.declared, &skip_to);
+        let positions = || cluster.faults().positions().expect("test mode tracks the positions");
+        positions().on_reset();
+        let skip_to = |topic, partition, offset| positions().skip_to(topic, partition, offset);
+        let remove_rules = || drop(cluster.faults().clear());
+        let removal =
+            ottla_cli::remove_records(self.own.cluster(), &self.members, self.declared, &skip_to, remove_rules);
         Box::pin(removal).await.map_err(anyhow::Error::msg)?;
         self.create(cluster).await
     }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use ottla_access::SecurityProtocol;
-use ottla_server::config::{Listener, NodeConfig, Origin, Sources, controller_listener, resolve};
+use ottla_server::config::{Listener, NodeConfig, Origin, Sources, advertised, controller_listener, resolve};
 
 const FLAG: Origin = Origin::Flag("--test");
 const LISTENER: &str = "OTTLA_TEST";
@@ -37,7 +37,15 @@ pub(crate) fn add(sources: &mut Sources, node: &NodeConfig, nodes: u16) -> Resul
         protocol: PROTOCOL,
     };
     let mut added = vec![own];
-    if nodes > 1 && !node.listeners.iter().any(|it| it.is_controller) {
+    let mut kept = node.listeners.clone();
+    if nodes > 1 {
+        // Only the nodes of this process connect to the controllers.
+        kept.retain(|it| !it.is_controller);
+        sources.take("advertised.listeners");
+        let addresses = Vec::from_iter(kept.iter().filter_map(advertised));
+        if !addresses.is_empty() {
+            sources.put("advertised.listeners", addresses.join(","), FLAG);
+        }
         added.push(Listener { protocol: PROTOCOL, ..controller_listener(0, &added, sources) });
         sources.put("sasl.mechanism.controller.protocol", "PLAIN", FLAG);
     }
@@ -46,7 +54,7 @@ pub(crate) fn add(sources: &mut Sources, node: &NodeConfig, nodes: u16) -> Resul
         sources.put(&format!("{prefix}.sasl.enabled.mechanisms"), "PLAIN", FLAG);
         sources.put(&format!("{prefix}.plain.sasl.jaas.config"), &jaas, FLAG);
     }
-    put_listeners(sources, &[node.listeners.clone(), added].concat());
+    put_listeners(sources, &[kept, added].concat());
     sources.take("security.inter.broker.protocol");
     sources.put("inter.broker.listener.name", LISTENER, FLAG);
     sources.put("sasl.mechanism.inter.broker.protocol", "PLAIN", FLAG);

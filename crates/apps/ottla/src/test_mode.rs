@@ -47,8 +47,10 @@ pub(crate) fn add_defaults(args: &StartArgs, sources: &mut Sources) {
     let listener = if args.secure.is_enabled { "SASL_SSL://localhost:0" } else { "PLAINTEXT://localhost:0" };
     // An advertised port would not be the free one.
     let listeners = sources.get("advertised.listeners").is_none().then_some(("listeners", listener));
-    let ports = listeners.into_iter().chain([("ottla.http.listener", "localhost:0")]);
-    for (key, value) in ports.chain(DELAYS.map(|key| (key, "0"))).chain(PARTITION_COUNTS.map(|key| (key, &*nodes))) {
+    // A reset waits for two fetches of each follower.
+    let fixed =
+        listeners.into_iter().chain([("ottla.http.listener", "localhost:0"), ("replica.fetch.wait.max.ms", "100")]);
+    for (key, value) in fixed.chain(DELAYS.map(|key| (key, "0"))).chain(PARTITION_COUNTS.map(|key| (key, &*nodes))) {
         if sources.get(key).is_none() {
             sources.put(key, value, Origin::Flag("--test"));
         }

@@ -6,6 +6,7 @@ use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Producer, Record, RecordHeader, Timestamp};
 use ottla_operations::records::json::{self, JsonRecord};
 use ottla_operations::registry::Encoder;
+use ottla_schema::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 use serde_json::value::RawValue;
 
 use super::file::Topic;
@@ -82,23 +83,15 @@ pub(super) fn encode(
     encoders: &Encoders,
 ) -> Result<JsonRecord> {
     let mut fields = BTreeMap::from_iter(fields.iter().map(|(name, json)| (name.as_str(), &*json.0)));
-    let is_consumed = fields.contains_key("offset");
-    let mut stale_headers = Vec::new();
+    let is_consumed = ["offset", "decoded_key", "decoded_value"].iter().any(|name| fields.contains_key(name));
+    let mismatch = |part: &str, why| Error::usage(format!("its {part} does not match the schema: {why}"));
     let mut take = |part: &str| {
-        let mut encoder = encoders.get(&format!("{topic}-{part}"));
-        let decoded = encoder.and_then(|_| fields.remove(&*format!("decoded_{part}"))).map(RawValue::get);
-        let raw = fields.get(part).copied().map(RawValue::get).filter(|json| *json != "null");
-        let Some(json) = decoded.or(raw) else { return Ok(None) };
-        if decoded.is_some() {
-            stale_headers.push(format!("__{part}_schema_id"));
-        } else if is_consumed && is_bytes(json) {
-            encoder = None;
-        }
-        let bytes = match encoder {
-            Some(SubjectEncoder { id, encoder, .. }) => encoder
-                .encode(*id, json.as_bytes())
-                .map_err(|why| Error::usage(format!("its {part} does not match the schema: {why}")))?,
-            None if is_bytes(json) => return Ok(None),
+        let Some(json) = fields.get(part).copied().map(RawValue::get).filter(|json| *json != "null") else {
+            return Ok(None);
+        };
+        let bytes = match encoders.get(&format!("{topic}-{part}")) {
+            subject if is_bytes(json) && (is_consumed || subject.is_none()) => return Ok(None),
+            Some(subject) => subject.encoder.encode(subject.id, json.as_bytes()).map_err(|why| mismatch(part, why))?,
             None => json.as_bytes().to_vec(),
         };
         fields.remove(part);
@@ -108,7 +101,17 @@ pub(super) fn encode(
     let value = take("value")?;
     let line = serde_json::to_vec(&fields).expect("all keys are strings");
     let mut record = json::parse(&line).map_err(|error| Error::usage(error.to_string()))?;
-    record.headers.retain(|header| stale_headers.iter().all(|name| header.key != *name));
+    for (part, id_header, data) in [("key", KEY_HEADER, &mut record.key), ("value", VALUE_HEADER, &mut record.value)] {
+        let header = record.headers.iter().rfind(|it| it.key == id_header).and_then(|it| it.value.as_deref());
+        if let Some(subject) = encoders.get(&format!("{topic}-{part}"))
+            && let Some(decoded) = fields.get(&*format!("decoded_{part}"))
+            && let Some(original) = Framed::parse(header, data.as_deref().unwrap_or_default())
+        {
+            let encoded = subject.encoder.encode_again(subject.id, decoded.get().as_bytes(), original);
+            *data = Some(encoded.map_err(|why| mismatch(part, why))?.into());
+            record.headers.retain(|it| it.key != id_header);
+        }
+    }
     Ok(JsonRecord { key: key.or(record.key), value: value.or(record.value), ..record })
 }
 

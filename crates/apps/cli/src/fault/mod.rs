@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 pub use self::action::{Action, ClientAction, NodeAction};
 pub use self::rebalance::TemporaryMembers;
 pub use self::reset::remove_records;
-pub use self::wait::Condition;
+pub use self::wait::{Condition, Fetches};
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::help::examples;

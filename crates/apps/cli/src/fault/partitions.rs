@@ -1,9 +1,10 @@
 //! The actions on partitions.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ottla_client::admin::{Election, Results};
-use ottla_client::{Admin, ErrorCode, NodeId, Offset, Target, TopicPartition};
+use ottla_client::admin::{Election, OffsetSpec, Results};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Target, TopicPartition};
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::messages::DescribeClusterRequest;
 
@@ -94,6 +95,15 @@ pub(super) async fn delete_records(
         return Err(Error::usage(format!("the topic {topic} has no such partition")));
     }
     Ok(starts.join(" "))
+}
+
+pub(super) async fn list_offsets(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    spec: OffsetSpec,
+) -> Result<BTreeMap<TopicPartition, Offset>> {
+    let listed = admin.list_offsets(partitions.iter().map(|it| (it.clone(), spec)), IsolationLevel::ReadUncommitted);
+    listed.await.into_iter().map(|(partition, offset)| Ok((partition, offset?.unwrap_or(Offset::ZERO)))).collect()
 }
 
 /// Fails with the first error.

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client::admin::{ConfigResource, ConfigSource, Metadata, OffsetSpec, TopicDescription};
-use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Timestamp, TopicPartition};
+use ottla_client::{Admin, ErrorCode, Offset, Timestamp, TopicPartition};
 use ottla_protocol::ids::TopicId;
 use tokio::time::{Instant, sleep};
 
 use super::action::within_timeout;
-use super::partitions::{POLL_INTERVAL, all};
+use super::partitions::{POLL_INTERVAL, all, list_offsets};
 use super::rebalance::TemporaryMembers;
 use crate::contents::{Contents, is_reserved};
 use crate::error::{Error, Result};
@@ -27,6 +27,9 @@ type SkipTo<'a> = &'a dyn Fn(TopicId, i32, i64);
 
 /// Ends the open transactions, and deletes the records of the application's topics. All nodes must be running.
 ///
+/// `remove_rules` is called between two deletions: the first leaves a held Fetch nothing to read, and the second
+/// removes what a held Produce has appended.
+///
 /// # Errors
 /// The cluster rejects a request, or does not respond.
 pub async fn remove_records(
@@ -34,22 +37,18 @@ pub async fn remove_records(
     members: &TemporaryMembers,
     contents: &Contents,
     skip_to: SkipTo<'_>,
+    remove_rules: impl FnOnce(),
 ) -> Result<(), String> {
     within_timeout(async {
         let admin = &cluster.admin().await?;
         let metadata = wait_for_replicas(admin).await?;
         members.dismiss().await;
-        end_transactions(admin).await?;
         let topics = metadata.topics.iter().filter(|it| contents.declares(&it.name) || !holds_state(it));
         let topics = BTreeMap::from_iter(topics.map(|it| (&*it.name, it)));
-        let partitions = Vec::from_iter(topics.values().flat_map(|it| it.topic_partitions()));
-        let starts = list_offsets(admin, &partitions, OffsetSpec::Earliest).await?;
-        let mut ends = list_offsets(admin, &partitions, OffsetSpec::Latest).await?;
-        for (partition, end) in &ends {
-            skip_to(topics[&*partition.topic].id.unwrap_or_default(), partition.partition.get(), end.get());
-        }
-        ends.retain(|partition, end| starts.get(partition) != Some(end));
-        delete(&admin.limited_to(DELETE_TIMEOUT), ends).await
+        empty(admin, &topics, skip_to).await?;
+        remove_rules();
+        end_transactions(admin).await?;
+        empty(admin, &topics, skip_to).await
     })
     .await
 }
@@ -97,13 +96,15 @@ async fn open_transactions(admin: &Admin) -> Result<Vec<(String, Option<Timestam
     admin.describe_transactions(ids).await.into_iter().map(|(id, it)| Ok((id, it?.start_time))).collect()
 }
 
-async fn list_offsets(
-    admin: &Admin,
-    partitions: &[TopicPartition],
-    spec: OffsetSpec,
-) -> Result<BTreeMap<TopicPartition, Offset>> {
-    let listed = admin.list_offsets(partitions.iter().map(|it| (it.clone(), spec)), IsolationLevel::ReadUncommitted);
-    listed.await.into_iter().map(|(partition, offset)| Ok((partition, offset?.unwrap_or(Offset::ZERO)))).collect()
+async fn empty(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>, skip_to: SkipTo<'_>) -> Result<()> {
+    let partitions = Vec::from_iter(topics.values().flat_map(|it| it.topic_partitions()));
+    let starts = list_offsets(admin, &partitions, OffsetSpec::Earliest).await?;
+    let mut ends = list_offsets(admin, &partitions, OffsetSpec::Latest).await?;
+    for (partition, end) in &ends {
+        skip_to(topics[&*partition.topic].id.unwrap_or_default(), partition.partition.get(), end.get());
+    }
+    ends.retain(|partition, end| starts.get(partition) != Some(end));
+    delete(&admin.limited_to(DELETE_TIMEOUT), ends).await
 }
 
 async fn delete(admin: &Admin, ends: BTreeMap<TopicPartition, Offset>) -> Result<()> {

@@ -1,18 +1,19 @@
 //! The states of a group that a test can wait for. Each is both a command and a body of `POST /wait`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use clap::Subcommand;
 use futures_util::FutureExt as _;
-use ottla_client::admin::{GroupDescription, GroupType, Metadata};
+use ottla_client::admin::{GroupDescription, GroupType, Metadata, OffsetSpec};
 use ottla_client::{Admin, Offset, TopicPartition};
 use ottla_operations::records::next_record_offset;
 use ottla_protocol::ids::TopicId;
 use serde::{Deserialize, Serialize};
 
 use super::members::{STABLE, describe, offsets};
-use super::partitions::POLL_INTERVAL;
+use super::partitions::{POLL_INTERVAL, list_offsets};
 use crate::error::{Error, Result};
 use crate::own_cluster::OwnCluster;
 use crate::units::plural;
@@ -21,8 +22,14 @@ const DEFAULT_TIMEOUT_MS: u32 = 30_000;
 /// The first check gets at least this long, so that a short timeout asks for the current state.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns whether an open consumer with a client id has fetched from a topic and a partition index.
-type HasFetched<'a> = &'a (dyn Fn(&str, TopicId, i32) -> bool + Sync);
+/// What the nodes have seen of the consumers' fetches, which no Kafka API reports.
+pub trait Fetches: Sync {
+    /// Receives the client ids of a stable group by member id. If the group has changed, only later fetches count.
+    fn on_stable(&self, group: &str, members: BTreeMap<String, String>);
+
+    /// Returns whether an open consumer with this client id has fetched from a partition.
+    fn has_fetched(&self, client_id: &str, topic: TopicId, partition: i32) -> bool;
+}
 
 /// A state of a group.
 #[derive(Debug, Subcommand, Serialize, Deserialize)]
@@ -59,6 +66,7 @@ struct Snapshot<'a> {
     admin: &'a Admin,
     id: &'a str,
     group: GroupDescription,
+    offsets: BTreeMap<TopicPartition, Offset>,
     metadata: Metadata,
 }
 
@@ -67,14 +75,14 @@ impl Condition {
     ///
     /// # Errors
     /// Says what was still missing at the timeout.
-    pub async fn wait(&self, cluster: OwnCluster<'_>, has_fetched: HasFetched<'_>) -> Result<String, String> {
+    pub async fn wait(&self, cluster: OwnCluster<'_>, fetches: &dyn Fetches) -> Result<String, String> {
         let timeout = self.timeout();
         let deadline = tokio::time::Instant::now() + timeout;
         let admin = cluster.admin().await.map_err(|error| error.to_string())?;
         let mut check_deadline = deadline.max(tokio::time::Instant::now() + FIRST_CHECK_TIMEOUT);
         let mut missing = "the cluster does not respond".to_owned();
         loop {
-            let check = self.check(&admin, cluster.client_id, has_fetched).boxed();
+            let check = self.check(&admin, cluster.client_id, fetches).boxed();
             match tokio::time::timeout_at(check_deadline, check).await {
                 Ok(Ok(message)) => return Ok(message),
                 Ok(Err(error)) => missing = error.to_string(),
@@ -90,36 +98,37 @@ impl Condition {
         Duration::from_millis(timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS).into())
     }
 
-    async fn check(&self, admin: &Admin, own_client_id: &str, has_fetched: HasFetched<'_>) -> Result<String> {
+    async fn check(&self, admin: &Admin, own_client_id: &str, fetches: &dyn Fetches) -> Result<String> {
         let (Self::Assigned { group: id, .. } | Self::CaughtUp { group: id, .. }) = self;
         let group = describe(admin, id).await?;
         if group.members.iter().any(|it| group.state != STABLE || it.client_id == own_client_id) {
             return Err(Error::usage(format!("the group {id} is rebalancing; do its consumers poll?")));
         }
-        let snapshot = Snapshot { admin, id, group, metadata: admin.metadata().await? };
+        let offsets = offsets(admin, id, group.group_type).await?;
+        let snapshot = Snapshot { admin, id, group, offsets, metadata: admin.metadata().await? };
         match self {
-            Self::Assigned { members, .. } => snapshot.check_assigned(members.unwrap_or(1), has_fetched).await,
+            Self::Assigned { members, .. } => snapshot.check_assigned(members.unwrap_or(1), fetches).await,
             Self::CaughtUp { topic, .. } => snapshot.check_caught_up(topic.as_deref()).await,
         }
     }
 }
 
 impl Snapshot<'_> {
-    async fn check_assigned(&self, members: usize, has_fetched: HasFetched<'_>) -> Result<String> {
-        let Self { admin, id, group, metadata } = self;
+    async fn check_assigned(&self, members: usize, fetches: &dyn Fetches) -> Result<String> {
+        let Self { id, group, metadata, .. } = self;
         if group.members.len() < members {
             return Err(Error::usage(format!("the group {id} has {} of {members} members", group.members.len())));
         }
-        let partitions = self.partitions(&self.subscription())?;
-        let offsets = offsets(admin, id, group.group_type).await?;
-        for partition in &partitions {
+        fetches.on_stable(id, group.members.iter().map(|it| (it.id.clone(), it.client_id.clone())).collect());
+        let partitions = self.remaining(&self.subscription()).await?;
+        for (partition, _, is_committed) in &partitions {
             let owner = group.members.iter().find(|it| it.assignment.iter().flatten().any(|own| own == partition));
             let owner = owner.ok_or_else(|| Error::usage(format!("no member of {id} has {partition}")))?;
             let topic = metadata.topic(&partition.topic).and_then(|it| it.id).unwrap_or_default();
-            let is_fetching =
-                group.group_type != GroupType::Share && has_fetched(&owner.client_id, topic, partition.partition.get());
+            let is_fetching = group.group_type != GroupType::Share
+                && fetches.has_fetched(&owner.client_id, topic, partition.partition.get());
             // A consumer that has yet to look up the latest offset would miss the next record.
-            if !is_fetching && !offsets.contains_key(partition) {
+            if !is_fetching && !is_committed {
                 return Err(Error::usage(format!(
                     "{} has not fetched from {partition}; does it poll?",
                     owner.client_id
@@ -131,15 +140,16 @@ impl Snapshot<'_> {
 
     async fn check_caught_up(&self, topic: Option<&str>) -> Result<String> {
         let Self { admin, id, group, .. } = self;
-        let offsets = offsets(admin, id, group.group_type).await?;
         let topics = match topic {
             Some(topic) => BTreeSet::from([topic]),
-            None if group.members.is_empty() => offsets.keys().map(|it| &*it.topic).collect(),
+            None if group.members.is_empty() => self.offsets.keys().map(|it| &*it.topic).collect(),
             None => self.subscription(),
         };
-        for partition in self.partitions(&topics)? {
-            let next =
-                next_record_offset(admin, &partition, offsets.get(&partition).copied().map_or(0, Offset::get)).boxed();
+        for (partition, offsets, _) in self.remaining(&topics).await? {
+            if offsets.is_empty() {
+                continue;
+            }
+            let next = next_record_offset(admin, &partition, offsets.start.get()).boxed();
             if let Some(offset) =
                 next.await.map_err(|error| Error::usage(format!("cannot read {partition}: {error}")))?
             {
@@ -147,6 +157,25 @@ impl Snapshot<'_> {
             }
         }
         Ok(format!("The group {id} has caught up."))
+    }
+
+    /// Returns the offsets of each partition that the group has yet to commit, and whether they start at its committed
+    /// offset. If that is missing or out of range, they are the whole log.
+    async fn remaining(&self, topics: &BTreeSet<&str>) -> Result<Vec<(TopicPartition, Range<Offset>, bool)>> {
+        let partitions = self.partitions(topics)?;
+        let starts = list_offsets(self.admin, &partitions, OffsetSpec::Earliest).await?;
+        let ends = list_offsets(self.admin, &partitions, OffsetSpec::Latest).await?;
+        let mut remaining = Vec::new();
+        for ((partition, start), end) in starts.into_iter().zip(ends.into_values()) {
+            let mut committed = self.offsets.get(&partition).copied();
+            if self.group.group_type == GroupType::Share {
+                // A share group continues at the log start offset, whatever its `share.auto.offset.reset` is.
+                committed = committed.map(|offset| offset.max(start));
+            }
+            let valid = committed.filter(|offset| (start..=end).contains(offset));
+            remaining.push((partition, valid.unwrap_or(start)..end, valid.is_some()));
+        }
+        Ok(remaining)
     }
 
     /// Includes the assigned topics, because a subscription by pattern names none.

@@ -34,9 +34,22 @@ impl Encoder {
     /// # Errors
     /// Returns the reason why `json` does not match the schema.
     pub fn encode(&self, id: i32, json: &[u8]) -> Result<Vec<u8>, String> {
+        self.encode_message(id, json, &self.indexes)
+    }
+
+    /// Like [`Self::encode`], but as the same Protobuf message as `original`, from which `json` was decoded.
+    ///
+    /// # Errors
+    /// Also fails if the schema has no such message.
+    pub fn encode_again(&self, id: i32, json: &[u8], original: wire::Framed<'_>) -> Result<Vec<u8>, String> {
+        let (indexes, _) = original.split(self.schema.format()).map_err(|error| error.to_string())?;
+        self.encode_message(id, json, &indexes)
+    }
+
+    fn encode_message(&self, id: i32, json: &[u8], indexes: &[u32]) -> Result<Vec<u8>, String> {
         let json = str::from_utf8(json).map_err(|error| error.to_string())?;
-        let payload = self.schema.encode(&self.indexes, json).map_err(|error| error.to_string())?;
-        Ok([wire::prefix(id, self.schema.format(), &self.indexes), payload].concat())
+        let payload = self.schema.encode(indexes, json).map_err(|error| error.to_string())?;
+        Ok([wire::prefix(id, self.schema.format(), indexes), payload].concat())
     }
 }
 

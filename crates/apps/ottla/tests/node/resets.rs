@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use ottla_client::{AutoOffsetReset, Consumer, IsolationLevel, Producer, Record};
+use ottla_client::{
+    Admin, AutoOffsetReset, Consumer, GroupProtocol, IsolationLevel, Offset, Producer, Record, TopicPartition,
+};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
@@ -76,7 +78,10 @@ fn contents_and_resets_need_no_access_through_the_listeners_of_the_application()
     let init = write_init(&dir);
     let authorizer = "--set=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let scram = ["--set=listeners=SASL_PLAINTEXT://localhost:0", "--set=sasl.enabled.mechanisms=SCRAM-SHA-256"];
-    for args in [&[authorizer][..], &[authorizer, scram[0], scram[1], "--nodes=3"]] {
+    let controller = "--set=listeners=PLAINTEXT://localhost:0,CONTROLLER://localhost:0";
+    for args in
+        [&[authorizer][..], &[authorizer, controller, "--nodes=2"], &[authorizer, scram[0], scram[1], "--nodes=3"]]
+    {
         let cluster = TestCluster::start("other", &[args, &[&init]].concat());
         cluster.fault("reset");
         cluster.fault("delete-records other");
@@ -127,4 +132,52 @@ async fn open_clients_continue_after_a_reset_and_a_group_catches_up_despite_mark
         }
     }
     abandoned.commit_transaction().await.unwrap_err();
+
+    // After a truncation, an offset beyond the end of the log says nothing about the records in it.
+    consumer.close().await.unwrap();
+    let admin = Admin::builder(servers).connect().await.unwrap();
+    let results = admin.alter_group_offsets("g", [(TopicPartition::new("orders", 0), Offset::new(1000))]).await;
+    results.into_values().for_each(Result::unwrap);
+    assert_ne!(cluster.try_fault("wait-caught-up g --timeout-ms 0").0, exit::SUCCESS);
+}
+
+#[test]
+fn a_consumed_record_gets_the_new_schema_id_and_keeps_its_protobuf_message() {
+    let dir = TempDir::new("resets");
+    let schema = r#"syntax = "proto3"; message A { int32 n = 1; } message B { int32 n = 2; }"#;
+    fs::write(dir.join("orders.proto"), schema).unwrap();
+    let header = json!({ "key": "__value_schema_id", "value": "\0\0\0\0\x63\x02\x02" });
+    let contents = json!({
+        "schemas": [{ "subject": "orders-value", "file": "orders.proto" }],
+        "topics": [{ "name": "orders", "records": [
+            { "offset": 7, "value": "\0\0\0\0\x63\x02\x02\x10\x05", "decoded_value": { "n": 5 } },
+            { "offset": 8, "value": "\x10\x05", "headers": [header], "decoded_value": { "n": 5 } },
+            { "offset": 9, "value": "not decodable" },
+        ] }],
+    });
+    fs::write(dir.join("init.json"), contents.to_string()).unwrap();
+    let cluster = TestCluster::start("", &["--init", &dir.join("init.json")]);
+    let values = Vec::from_iter(cluster.connect(0).fetch_all("orders").unwrap().into_iter().map(|it| it.1));
+    let expected = "\0\0\0\0\x01\x02\x02\x10\x05";
+    assert_eq!(values, [expected, expected, "not decodable"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_evicted_consumer_without_a_commit_gets_only_the_records_after_the_reset() {
+    let cluster = TestCluster::start("orders", &[]);
+    let builder = Consumer::builder(cluster.field("bootstrap_servers")).group_id("g").auto_commit(false);
+    let builder = builder.group_protocol(GroupProtocol::Consumer).auto_offset_reset(AutoOffsetReset::Latest);
+    let mut consumer = builder.connect().await.unwrap();
+    let fetches = &cluster.fault("add hold --api Fetch")["id"];
+    consumer.subscribe(["orders"]).unwrap();
+    let record = tokio::spawn(async move { consumer.recv().await.unwrap() });
+    assert_eq!(cluster.http(&format!("GET /rules/{fetches}?hits=1"), &[], "").0, 200);
+    cluster.append(0);
+    let lookups = &cluster.fault("add hold --api OffsetFetch")["id"];
+    cluster.fault("evict-member g");
+    assert_eq!(cluster.http(&format!("GET /rules/{lookups}?hits=1"), &[], "").0, 200);
+    assert_ne!(cluster.try_fault("wait-assigned g --timeout-ms 0").0, exit::SUCCESS);
+    cluster.fault("reset");
+    let offset = cluster.append(0);
+    assert_eq!(tokio::time::timeout(TEST_TIMEOUT, record).await.unwrap().unwrap().offset.get(), offset);
 }

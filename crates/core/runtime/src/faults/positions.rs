@@ -2,13 +2,14 @@
 //!
 //! A reset deletes records under open consumers. One that is behind would get OFFSET_OUT_OF_RANGE, and then fail, or
 //! move to the end of the log and miss the next test's records. So its fetches skip the gap, as after compaction.
+//! One that a fault has left without a position would miss them too, so it resumes at the end of the gap.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_engine::input::{ConnectionId, Request};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, TopicId};
-use ottla_protocol::messages::{FetchResponse, RequestBody};
+use ottla_protocol::messages::{FetchResponse, OffsetFetchResponse, RequestBody};
 
 use super::selection::TopicIds;
 
@@ -21,17 +22,26 @@ pub struct Positions {
     /// The log start offsets after the last reset.
     starts: BTreeMap<Partition, i64>,
     fetchers: BTreeMap<(NodeId, ConnectionId), Fetcher>,
+    /// The groups that have lost partitions or offsets to an action since the last reset.
+    disturbed: BTreeSet<String>,
+    /// The groups that had done so before that reset.
+    resuming: BTreeSet<String>,
+    /// By group, the argument of the last [`Self::on_stable`].
+    members: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 #[derive(Debug, Default)]
 struct Fetcher {
     client_id: String,
     partitions: BTreeSet<Partition>,
+    /// Whether its fetch session must end, so that it lists its partitions again.
+    must_list: bool,
 }
 
 /// The offsets that one Fetch has listed.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct FetchOffsets {
+    connection: (NodeId, ConnectionId),
     /// Before version 13, messages refer to a topic by its name.
     ids: BTreeMap<String, TopicId>,
     offsets: BTreeMap<Partition, i64>,
@@ -43,10 +53,59 @@ impl Positions {
         self.starts.insert((topic, partition), offset);
     }
 
-    /// Returns whether an open connection with this client id has fetched from a partition.
+    /// Returns whether an open connection with this client id has fetched from a partition, at an offset in its log.
     #[must_use]
     pub fn has_fetched(&self, client_id: &str, topic: TopicId, partition: i32) -> bool {
         self.fetchers.values().any(|it| it.client_id == client_id && it.partitions.contains(&(topic, partition)))
+    }
+
+    /// Records that an action has taken partitions or offsets from a group.
+    pub fn disturb(&mut self, group: &str) {
+        self.resuming.remove(group);
+        self.members.remove(group);
+        self.disturbed.insert(group.to_owned());
+    }
+
+    /// Makes the disturbed groups [resume](Self::resume) after this reset, until the next reset or action.
+    pub fn on_reset(&mut self) {
+        self.resuming = std::mem::take(&mut self.disturbed);
+    }
+
+    /// Replaces the missing offsets in the response to a resuming group with the log start offsets of the reset.
+    pub fn resume(&self, group: &str, response: &mut OffsetFetchResponse, topic_ids: TopicIds<'_>) {
+        if !self.resuming.contains(group) {
+            return;
+        }
+        let fill = |name: &str, id: TopicId, partition: i32, committed: &mut i64| {
+            if *committed < 0
+                && let Some(start) = self.starts.get(&(topic_ids(name).unwrap_or(id), partition))
+            {
+                *committed = *start;
+            }
+        };
+        for topic in &mut response.topics {
+            for it in &mut topic.partitions {
+                fill(&topic.name, TopicId::default(), it.partition_index, &mut it.committed_offset);
+            }
+        }
+        for topic in response.groups.iter_mut().flat_map(|group| &mut group.topics) {
+            for it in &mut topic.partitions {
+                fill(&topic.name, topic.topic_id, it.partition_index, &mut it.committed_offset);
+            }
+        }
+    }
+
+    /// Takes the client id of each member of a stable group. If the group has changed, forgets what those clients have
+    /// fetched, because that was under an earlier assignment, or by a consumer that has been closed.
+    pub fn on_stable(&mut self, group: &str, members: BTreeMap<String, String>) {
+        if self.members.get(group) == Some(&members) {
+            return;
+        }
+        for fetcher in self.fetchers.values_mut().filter(|it| members.values().any(|id| *id == it.client_id)) {
+            fetcher.partitions.clear();
+            fetcher.must_list = true;
+        }
+        self.members.insert(group.to_owned(), members);
     }
 
     /// Forgets one connection of a node, or all of them.
@@ -57,9 +116,14 @@ impl Positions {
     /// Moves a consumer's Fetch past the records that resets have deleted. Returns `None` for any other request.
     pub fn on_request(&mut self, node: NodeId, request: &mut Request, topic_ids: TopicIds<'_>) -> Option<FetchOffsets> {
         let RequestBody::Fetch(fetch) = &mut request.body else { return None };
-        let fetcher = self.fetchers.entry((node, request.origin.connection)).or_default();
+        let connection = (node, request.origin.connection);
+        let fetcher = self.fetchers.entry(connection).or_default();
         request.client_id.as_deref().unwrap_or_default().clone_into(&mut fetcher.client_id);
-        let mut listed = FetchOffsets::default();
+        let mut listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: BTreeMap::new() };
+        if std::mem::take(&mut fetcher.must_list) && fetch.session_epoch > 0 {
+            // The broker rejects this epoch, and the consumer starts a new session.
+            fetch.session_epoch = i32::MAX;
+        }
         for topic in &mut fetch.topics {
             let mut id = topic.topic_id;
             if id.is_zero() {
@@ -82,7 +146,7 @@ impl Positions {
 
     /// Makes the consumer repeat a Fetch whose offsets are older than the last reset: it was waiting for records, or
     /// its fetch session has supplied them (KIP-227).
-    pub fn on_response(&self, listed: &FetchOffsets, response: &mut FetchResponse) {
+    pub fn on_response(&mut self, listed: &FetchOffsets, response: &mut FetchResponse) {
         let mut ends_session = false;
         for topic in &mut response.responses {
             let id = listed.ids.get(&topic.topic).copied().unwrap_or(topic.topic_id);
@@ -91,6 +155,9 @@ impl Positions {
                     continue;
                 }
                 let key = (id, partition.partition_index);
+                if let Some(fetcher) = self.fetchers.get_mut(&listed.connection) {
+                    fetcher.partitions.remove(&key);
+                }
                 match listed.offsets.get(&key) {
                     Some(offset) if self.starts.get(&key).is_some_and(|start| (0..*start).contains(offset)) => {
                         partition.error_code = ErrorCode::NotLeaderOrFollower.code();
@@ -118,7 +185,8 @@ mod tests {
         let mut positions = Positions::default();
         positions.skip_to(topic_id, 0, 5);
         for (offset, expected) in [(4, ErrorCode::NotLeaderOrFollower), (5, ErrorCode::OffsetOutOfRange)] {
-            let listed = FetchOffsets { offsets: [((topic_id, 0), offset)].into(), ..FetchOffsets::default() };
+            let connection = (NodeId::new(1), ConnectionId(1));
+            let listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: [((topic_id, 0), offset)].into() };
             let partition = PartitionData { error_code: ErrorCode::OffsetOutOfRange.code(), ..Default::default() };
             let topic = FetchableTopicResponse { topic_id, partitions: vec![partition], ..Default::default() };
             let mut response = FetchResponse { responses: vec![topic], ..Default::default() };

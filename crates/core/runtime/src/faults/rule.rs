@@ -237,8 +237,9 @@ mod by_name {
 
     pub(super) fn deserialize<'de, T: Named, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
         let Some(name) = Option::<String>::deserialize(from)? else { return Ok(None) };
+        let short_name = name.trim_start_matches("RD_KAFKA_RESP_ERR_");
         let mut names = T::ALL.iter().map(|it| (it.name(), *it)).chain(T::ALIASES.iter().copied());
-        let value = names.find(|(known, _)| known.eq_ignore_ascii_case(&name)).map(|(_, value)| value);
+        let value = names.find(|(known, _)| known.eq_ignore_ascii_case(short_name)).map(|(_, value)| value);
         value.map(Some).ok_or_else(|| D::Error::invalid_value(Unexpected::Str(&name), &T::EXPECTED))
     }
 }

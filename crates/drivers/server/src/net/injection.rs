@@ -33,11 +33,19 @@ pub(super) enum Start {
     Never(Response),
 }
 
+/// What the response to a request about a consumer's position needs from that request.
+#[derive(Debug)]
+pub(super) enum Tracked {
+    Fetch(FetchOffsets),
+    /// Its group, and the ids of the topics that it names.
+    OffsetFetch(String, BTreeMap<String, Option<TopicId>>),
+}
+
 /// What happens to a response.
 #[derive(Debug)]
 enum Finish {
     Amend(Amendment),
-    Fetch(Faults, FetchOffsets),
+    Tracked(Faults, Tracked),
     Wait(Faults, Wait, Handle),
     Throttle(u32, Arc<Peer>, Clock),
 }
@@ -63,21 +71,30 @@ impl Injector {
         }
     }
 
-    /// Tracks a consumer's Fetch. The caller must pass the result to [`Self::finish_fetch`].
-    pub(super) fn begin_fetch(&self, driver: &Arc<Driver>, request: &mut Request) -> Option<FetchOffsets> {
-        let RequestBody::Fetch(fetch) = &request.body else { return None };
+    /// Tracks a request about a consumer's position. The caller must pass the result to [`Self::finish_tracked`].
+    pub(super) fn track(&self, driver: &Arc<Driver>, request: &mut Request) -> Option<Tracked> {
         if is_exempt(request) || self.faults.positions().is_none() {
             return None;
         }
         // Look the names up first, because a response needs the positions and must not wait for the core lock.
-        let named = fetch.topics.iter().filter(|it| it.topic_id.is_zero());
-        let ids = BTreeMap::from_iter(named.map(|it| (it.topic.clone(), topic_id(driver, &it.topic))));
-        self.faults.positions()?.on_request(self.node, request, &|name| *ids.get(name)?)
+        let look_up = |name: &String| (name.clone(), topic_id(driver, name));
+        if let RequestBody::Fetch(fetch) = &request.body {
+            let ids = BTreeMap::from_iter(fetch.topics.iter().map(|it| look_up(&it.topic)));
+            let offsets = self.faults.positions()?.on_request(self.node, request, &|name| *ids.get(name)?);
+            return offsets.map(Tracked::Fetch);
+        }
+        let RequestBody::OffsetFetch(fetch) = &request.body else { return None };
+        let (group, names) = match &fetch.groups[..] {
+            [] => (&fetch.group_id, Vec::from_iter(fetch.topics.iter().flatten().map(|it| &it.name))),
+            [only] => (&only.group_id, Vec::from_iter(only.topics.iter().flatten().map(|it| &it.name))),
+            _ => return None,
+        };
+        Some(Tracked::OffsetFetch(group.clone(), names.into_iter().map(look_up).collect()))
     }
 
-    /// Returns the responder that completes a tracked Fetch.
-    pub(super) fn finish_fetch(&self, offsets: FetchOffsets, responder: Box<dyn Responder>) -> Box<dyn Responder> {
-        Box::new(FaultyResponder { responder, finish: Finish::Fetch(self.faults.clone(), offsets) })
+    /// Returns the responder that completes a tracked request.
+    pub(super) fn finish_tracked(&self, tracked: Tracked, responder: Box<dyn Responder>) -> Box<dyn Responder> {
+        Box::new(FaultyResponder { responder, finish: Finish::Tracked(self.faults.clone(), tracked) })
     }
 
     /// Applies the rules to a login that has succeeded, and returns the step that replaces its success.
@@ -135,12 +152,17 @@ impl Responder for FaultyResponder {
         let Self { responder, finish } = *self;
         match finish {
             Finish::Amend(amendment) => amendment.apply(&mut response),
-            Finish::Fetch(faults, offsets) => {
+            Finish::Tracked(faults, tracked) => {
                 if let Response::Body(body) = &mut response
-                    && let ResponseBody::Fetch(fetch) = &mut **body
-                    && let Some(positions) = faults.positions()
+                    && let Some(mut positions) = faults.positions()
                 {
-                    positions.on_response(&offsets, fetch);
+                    match (tracked, &mut **body) {
+                        (Tracked::Fetch(offsets), ResponseBody::Fetch(body)) => positions.on_response(&offsets, body),
+                        (Tracked::OffsetFetch(group, ids), ResponseBody::OffsetFetch(body)) => {
+                            positions.resume(&group, body, &|name| *ids.get(name)?)
+                        }
+                        _ => unreachable!("a response has the API of its request"),
+                    }
                 }
             }
             Finish::Throttle(ms, peer, clock) => {

@@ -85,7 +85,7 @@ pub(super) fn decode(
     let tracked = if is_client { net.clients.as_ref().map(|clients| clients.begin(request)) } else { None };
     let change = AdminChange::of(request, &peer.last_commit, &net.events, net.clock);
     let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
-    let fetch = injector.and_then(|it| Some((it, it.begin_fetch(&net.driver, &mut received.request)?)));
+    let position = injector.and_then(|it| Some((it, it.track(&net.driver, &mut received.request)?)));
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
     let is_split = matches!(split, Split::Parts(_));
@@ -115,8 +115,8 @@ pub(super) fn decode(
         Some((injector, fault)) => injector.inject(fault, peer, responder),
         None => (Start::Now, responder as Box<dyn Responder>),
     };
-    if let Some((injector, offsets)) = fetch {
-        responder = injector.finish_fetch(offsets, responder);
+    if let Some((injector, position)) = position {
+        responder = injector.finish_tracked(position, responder);
     }
     Ok(match start {
         Start::Now => prepare(net, peer, number, split, responder),
