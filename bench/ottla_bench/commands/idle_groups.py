@@ -47,6 +47,11 @@ def stored_bytes(cluster):
     return sum(node.wait_until_ready().metric('ottla_state_memory_bytes{kind="offsets"}') for node in cluster.nodes)
 
 
+def has_preferred_leaders(cluster):
+    topics = [clients.ottla_items(cluster, f"topic describe {name}")[0] for name in ("latency", "__consumer_offsets")]
+    return all(it["leader"] == it["replicas"][0] for topic in topics for it in topic["partitions"])
+
+
 def measure(cluster, interval_ms, expected_bytes, seconds):
     for node in cluster.nodes:
         node.kill()
@@ -54,6 +59,8 @@ def measure(cluster, interval_ms, expected_bytes, seconds):
     for node in cluster.nodes:
         node.start()
     cluster.wait()
+    # The leaders move back some seconds after a restart. The producer's retries would then determine its p99.
+    wait_until(lambda: has_preferred_leaders(cluster), "the leaders did not move back", 120, 1)
     wait_until(lambda: stored_bytes(cluster) >= expected_bytes, "the groups were not loaded", 120, 1)
     clients.producer_latency(cluster, linger_ms=0, seconds=3)
     before = cluster.cpu()
