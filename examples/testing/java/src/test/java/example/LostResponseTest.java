@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Setting acks=1 silently turns idempotence off, so the producer writes an invoice twice when the response is lost. */
-@OttlaTest(init = "ottla.json")
+@OttlaTest(topics = "invoices", partitions = 1)
 class LostResponseTest {
     @ParameterizedTest
     @CsvSource({"1, 2", "all, 1"})

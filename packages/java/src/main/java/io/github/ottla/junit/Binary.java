@@ -1,15 +1,22 @@
 package io.github.ottla.junit;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Locale;
+import java.util.Map;
 
 /** Finds the ottla binary. */
 final class Binary {
+    // The values are the names that os-maven-plugin and Gradle's osdetector use.
+    private static final Map<String, String> SYSTEMS = Map.of("Linux", "linux", "Mac OS X", "osx");
+    private static final Map<String, String> ARCHITECTURES =
+            Map.of("amd64", "x86_64", "x86_64", "x86_64", "aarch64", "aarch_64");
+
     private static Path extracted;
 
     private Binary() {}
@@ -30,7 +37,7 @@ final class Binary {
             if (binary == null) {
                 throw new OttlaException("the ottla binary is not on the class path. Add a second dependency on"
                         + " io.github.ottla:ottla-junit with the classifier " + classifier + ", or set OTTLA_BINARY to"
-                        + " the path of a binary. The classifiers are linux-x86_64, linux-aarch_64 and osx-aarch_64");
+                        + " the path of a binary");
             }
             Path path = Files.createTempFile("ottla-", "");
             path.toFile().deleteOnExit();
@@ -41,9 +48,20 @@ final class Binary {
         }
     }
 
-    /** Names the platform as os-maven-plugin and Gradle's osdetector do. */
-    private static String classifier() {
-        String os = System.getProperty("os.name").toLowerCase(Locale.ROOT).replace("mac os x", "osx");
-        return os + "-" + System.getProperty("os.arch").replace("amd64", "x86_64").replace("aarch64", "aarch_64");
+    private static String classifier() throws IOException {
+        String system = System.getProperty("os.name");
+        String architecture = System.getProperty("os.arch");
+        if (!SYSTEMS.containsKey(system) || !ARCHITECTURES.containsKey(architecture)) {
+            throw new OttlaException("there is no ottla binary for " + system + " on " + architecture + ". Run the"
+                    + " tests in WSL 2 on Windows, or start the container image and call Cluster.attach, or set"
+                    + " OTTLA_BINARY to the path of a binary that you have built");
+        }
+        String classifier = SYSTEMS.get(system) + "-" + ARCHITECTURES.get(architecture);
+        return system.equals("Linux") && usesMusl() ? classifier + "-musl" : classifier;
+    }
+
+    /** Looks at what this JVM has loaded, because a system with glibc can have musl installed too. */
+    private static boolean usesMusl() throws IOException {
+        return Files.readString(Path.of("/proc/self/maps"), ISO_8859_1).contains("/ld-musl-");
     }
 }

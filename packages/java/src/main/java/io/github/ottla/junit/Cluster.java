@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.toUnmodifiableMap;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -11,10 +12,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A temporary cluster in a child process. It runs until it is closed, or until the JVM exits. Get one from
- * {@link OttlaTest} or from {@link #builder}. A failed call throws {@link OttlaException}.
+ * A temporary cluster. Get one from {@link OttlaTest}, {@link #builder} or {@link #attach}. A failed call throws
+ * {@link OttlaException}.
  */
 public final class Cluster implements AutoCloseable {
+    private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(30);
+
+    /** Null if the cluster is attached. */
     private final OttlaProcess process;
     private final Json ready;
     private final FaultApi api;
@@ -29,6 +33,7 @@ public final class Cluster implements AutoCloseable {
     /** The options of a cluster. */
     public static final class Builder {
         private final List<String> args = new ArrayList<>();
+        private final Map<String, String> env = new HashMap<>();
 
         private Builder() {}
 
@@ -38,7 +43,7 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /** Creates the topics, schemas and records in a JSON file. */
+        /** Creates the topics, schemas and records in a YAML or JSON file. */
         public Builder init(Path file) {
             args.add("--init=" + file);
             return this;
@@ -58,10 +63,19 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /** Starts a cluster, and returns when it is ready. */
+        /**
+         * Sets an environment variable of the nodes. They inherit only {@code PATH}, {@code TMPDIR},
+         * {@code LD_LIBRARY_PATH} and {@code RUST_BACKTRACE}.
+         */
+        public Builder env(String name, String value) {
+            env.put(name, value);
+            return this;
+        }
+
+        /** Starts a cluster, and returns when it is ready. It runs until it is closed, or until the JVM exits. */
         public Cluster start() {
             try {
-                return new Cluster(new OttlaProcess(args));
+                return new Cluster(new OttlaProcess(args, env));
             } catch (IOException error) {
                 throw new OttlaException("cannot run ottla: " + error.getMessage(), error);
             }
@@ -71,6 +85,17 @@ public final class Cluster implements AutoCloseable {
     /** Returns the default options, for a cluster that the caller starts and closes. */
     public static Builder builder() {
         return new Builder();
+    }
+
+    /** Connects to a cluster that is already running in test mode, given the URL of its fault API. */
+    public static Cluster attach(String faultUrl) {
+        return new Cluster(new FaultApi(faultUrl.replaceFirst("/$", "")));
+    }
+
+    private Cluster(FaultApi api) {
+        this.api = api;
+        process = null;
+        ready = api.get("/cluster");
     }
 
     private Cluster(OttlaProcess process) throws IOException {
@@ -120,20 +145,73 @@ public final class Cluster implements AutoCloseable {
         return ready.get("nodes").items().stream().map(Node::new).toList();
     }
 
-    /** Returns what the nodes have logged. Call it before {@link #close}. */
+    /** Returns what the nodes have logged. Call it before {@link #close}. Fails if the cluster is attached. */
     public String log() {
+        if (process == null) {
+            throw new OttlaException("an attached cluster has no log here; read it where the cluster was started");
+        }
         return process.log();
     }
 
-    /** Stops the process, which removes its data. */
+    /** Stops the process, which removes its data. An attached cluster keeps running. */
     @Override
     public void close() {
-        process.stop();
+        if (process != null) {
+            process.stop();
+        }
     }
 
-    /** Removes all rules and data, restarts every node on its ports, and creates the initial contents again. */
+    /**
+     * Removes all rules and records, starts the stopped nodes, and produces the declared records again. Topics, groups
+     * and schemas stay, and offsets keep rising, so clients can stay open.
+     */
     public void reset() {
         api.post("/reset", Map.of());
+    }
+
+    /** Removes all rules and data, and creates the declared contents again. Close all clients first. */
+    public void resetFully() {
+        api.post("/reset", Map.of("full", true));
+    }
+
+    /** Waits until a group is stable and has partitions. Fails after 30 seconds. */
+    public void awaitAssigned(String group) {
+        awaitAssigned(group, WAIT_TIMEOUT);
+    }
+
+    /** Waits until a group is stable and has partitions. Fails after the timeout. */
+    public void awaitAssigned(String group, Duration timeout) {
+        await("assigned", Map.of("group", group), timeout);
+    }
+
+    /** Waits until a group is stable, and has partitions and at least this many members. Fails after 30 seconds. */
+    public void awaitAssigned(String group, int members) {
+        awaitAssigned(group, members, WAIT_TIMEOUT);
+    }
+
+    /** Waits until a group is stable, and has partitions and at least this many members. Fails after the timeout. */
+    public void awaitAssigned(String group, int members, Duration timeout) {
+        await("assigned", Map.of("group", group, "members", members), timeout);
+    }
+
+    /** Waits until a group has committed all records. Fails after 30 seconds. */
+    public void awaitCaughtUp(String group) {
+        awaitCaughtUp(group, WAIT_TIMEOUT);
+    }
+
+    /** Waits until a group has committed all records. Fails after the timeout. */
+    public void awaitCaughtUp(String group, Duration timeout) {
+        await("caught_up", Map.of("group", group), timeout);
+    }
+
+    /** Waits until a group has committed all records of one topic. Fails after 30 seconds. */
+    public void awaitCaughtUp(String group, String topic) {
+        awaitCaughtUp(group, topic, WAIT_TIMEOUT);
+    }
+
+    /** Waits until a group has committed all records of one topic. Fails after the timeout. */
+    public void awaitCaughtUp(String group, String topic, Duration timeout) {
+        await("caught_up", Map.of("group", group, "topic", topic), timeout);
     }
 
     /** Applies an effect to the requests that match all of its selectors. */
@@ -234,6 +312,13 @@ public final class Cluster implements AutoCloseable {
     /** Deletes a group's committed offsets for one topic. */
     public void expireOffsets(String group, String topic) {
         act("expire_offsets", Map.of("group", group, "topic", topic));
+    }
+
+    private void await(String until, Map<String, ?> fields, Duration timeout) {
+        Map<String, Object> body = new HashMap<>(fields);
+        body.put("until", until);
+        body.put("timeout_ms", timeout.toMillis());
+        api.post("/wait", body);
     }
 
     private void act(String action, Map<String, ?> fields) {

@@ -17,6 +17,11 @@ public final class Fault {
         return new Fault(Map.of("effect", "error", "error", error));
     }
 
+    /** Responds with an HTTP status from 400 to 599. Needs a {@link #registryPath}. */
+    public static Fault error(int status) {
+        return new Fault(Map.of("effect", "error", "status", status));
+    }
+
     /** Closes the connection without a response. */
     public static Fault disconnect() {
         return new Fault(Map.of("effect", "disconnect"));
@@ -75,6 +80,11 @@ public final class Fault {
     /** Selects the requests to this node. */
     public Fault node(int node) {
         return with("node", node);
+    }
+
+    /** Selects the schema registry's requests whose path has this prefix. {@code "/"} selects all of them. */
+    public Fault registryPath(String prefix) {
+        return with("registry_path", prefix);
     }
 
     /** Lets this many matching requests pass first. */

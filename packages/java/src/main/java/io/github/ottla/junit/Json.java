@@ -72,7 +72,7 @@ record Json(String text, Map<String, Json> fields, List<Json> items) {
         });
     }
 
-    /** Writes an object whose values are strings and numbers. */
+    /** Writes an object whose values are strings, numbers and booleans. */
     static String write(Map<String, ?> fields) {
         return fields.entrySet().stream()
                 .map(field -> literal(field.getKey()) + ":" + literal(field.getValue()))

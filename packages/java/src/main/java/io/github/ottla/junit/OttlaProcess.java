@@ -11,23 +11,31 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /** A process of {@code ottla start --test}. */
 final class OttlaProcess {
     private static final long STOP_TIMEOUT_SECONDS = 30;
+    /** Other variables are the application's, and those named {@code KAFKA_*} would configure the nodes. */
+    private static final Set<String> INHERITED_VARIABLES =
+            Set.of("PATH", "TMPDIR", "LD_LIBRARY_PATH", "RUST_BACKTRACE");
 
     private final Process process;
     private final InputStream logFile;
     private final ByteArrayOutputStream log = new ByteArrayOutputStream();
 
-    OttlaProcess(List<String> args) throws IOException {
+    OttlaProcess(List<String> args, Map<String, String> env) throws IOException {
         List<String> command = new ArrayList<>(List.of(Binary.path(), "start", "--test"));
         command.addAll(args);
+        ProcessBuilder builder = new ProcessBuilder(command);
+        builder.environment().keySet().retainAll(INHERITED_VARIABLES);
+        builder.environment().putAll(env);
         // A pipe would block the nodes once it is full.
         Path path = Files.createTempFile("ottla-", ".log");
         try {
-            process = new ProcessBuilder(command).redirectError(path.toFile()).start();
+            process = builder.redirectError(path.toFile()).start();
             logFile = Files.newInputStream(path);
         } finally {
             Files.delete(path);
