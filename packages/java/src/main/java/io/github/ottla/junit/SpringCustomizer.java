@@ -12,6 +12,7 @@ import org.springframework.core.env.MapPropertySource;
 import org.springframework.test.context.ContextCustomizer;
 import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ObjectUtils;
 
 /**
  * Gives an application context its own cluster. In a shared one, the listeners of two cached contexts would join the
@@ -30,12 +31,19 @@ record SpringCustomizer(OttlaTest annotation) implements ContextCustomizer {
 
     @Override
     public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration config) {
-        // The levels of a @ContextHierarchy are one application.
-        ApplicationContext parent = config.getParentApplicationContext();
-        Cluster cluster = parent != null && parent.containsBean(BEAN_NAME) ? cluster(parent) : start(context);
+        var parent = (ConfigurableApplicationContext) config.getParentApplicationContext();
+        Cluster cluster = parent != null && parent.containsBean(BEAN_NAME) ? share(parent, context) : start(context);
         var source = new MapPropertySource("ottla", properties(cluster, context.getEnvironment()));
         // As with @EmbeddedKafka, these override the application's properties, but not those of the test.
         context.getEnvironment().getPropertySources().addBefore(SYSTEM_PROPERTIES_PROPERTY_SOURCE_NAME, source);
+    }
+
+    /** The levels of a {@code @ContextHierarchy} are one application, so they use one cluster. */
+    private static Cluster share(ConfigurableApplicationContext parent, ConfigurableApplicationContext child) {
+        // When the JVM exits, the levels close concurrently. This makes the parent's cluster wait for the child.
+        var beans = (DefaultSingletonBeanRegistry) parent.getBeanFactory();
+        beans.registerDisposableBean(ObjectUtils.identityToString(child), child::close);
+        return cluster(parent);
     }
 
     private Cluster start(ConfigurableApplicationContext context) {
