@@ -36,7 +36,9 @@ class LostResponseTest {
     private static long countRecords(Cluster ottla, String topic) throws Exception {
         var partition = new TopicPartition(topic, 0);
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", ottla.bootstrapServers()))) {
-            return admin.listOffsets(Map.of(partition, OffsetSpec.latest())).partitionResult(partition).get().offset();
+            var start = admin.listOffsets(Map.of(partition, OffsetSpec.earliest())).partitionResult(partition);
+            var end = admin.listOffsets(Map.of(partition, OffsetSpec.latest())).partitionResult(partition);
+            return end.get().offset() - start.get().offset();
         }
     }
 }
