@@ -18,7 +18,6 @@ from harness.paths import ROOT, WORK_DIR, java, run
 pytestmark = [pytest.mark.fixtures, pytest.mark.soak]
 
 EXAMPLES = ROOT / "examples" / "testing"
-GUIDE = ROOT / "docs" / "fixtures.md"
 MYPY = "mypy==1.19.1"
 TARGETS = {
     ("Linux", "x86_64"): "x86_64-unknown-linux-gnu",
@@ -74,28 +73,62 @@ def test_node(directory):
     project.run("npm", "run", "check")
 
 
+class MavenProject(Project):
+    REPOSITORY = WORK_DIR / "fixtures-maven"
+
+    def __init__(self, directory, name):
+        super().__init__(directory, name, "java")
+        # Maven never fetches a version again that is in its local repository.
+        shutil.rmtree(self.REPOSITORY / "io" / "github" / "ottla", ignore_errors=True)
+        [pom] = self.packages.rglob("*.pom")
+        [binary_jar] = self.packages.rglob("*_64*.jar")
+        self.jar = pom.with_suffix(".jar")
+        self.classifier = binary_jar.stem.removeprefix(f"{pom.stem}-")
+
+    def mvn(self, *arguments):
+        options = [f"-Dmaven.repo.local={self.REPOSITORY}", f"-Dottla.packages={self.packages}"]
+        self.run("mvn", "-q", "-B", f"-Dottla.platform={self.classifier}", *options, *arguments)
+
+
 @pytest.mark.needs("java", "mvn")
 def test_java(directory):
-    project = Project(directory, "java", "java")
-    # Maven never fetches a version again that is in its local repository.
-    repository = WORK_DIR / "fixtures-maven"
-    shutil.rmtree(repository / "io" / "github" / "ottla", ignore_errors=True)
-    [binary_jar] = project.packages.rglob("*_64.jar")
-    classifier = re.search(r"\w+-\w+$", binary_jar.stem)[0]
-    options = [f"-Dmaven.repo.local={repository}", f"-Dottla.packages={project.packages}"]
-    project.run("mvn", "-q", "-B", "test", f"-Dottla.platform={classifier}", *options)
+    project = MavenProject(directory, "java")
+    project.mvn("test")
 
-    # A JVM cannot change its own class path or environment, so these two checks need their own.
-    start = [java(), "-cp", binary_jar.with_name(binary_jar.name.replace(f"-{classifier}", "")), "Start.java"]
-    assert f"with the classifier {classifier}" in project.run(*start)
-    assert "started" in project.run(*start, OTTLA_BINARY=str(ottla_binary().resolve()))
+    # A JVM cannot change its own class path, platform or environment, so these checks need their own.
+    project.run(java(), "--module", "jdk.compiler/com.sun.tools.javac.Main", "-cp", project.jar, "Start.java")
+    jvm = [java(), "-cp", f"{project.jar}:."]
+    assert f"with the classifier {project.classifier}," in project.run(*jvm, "Start")
+    assert "WSL 2" in project.run(*jvm, "-Dos.arch=riscv64", "Start")
+    if platform.system() == "Linux":
+        assert "_64-musl," in project.run(*jvm, "Start", "ld-musl-x86_64.so.1")
+    proxy = ["-Dhttp.proxyHost=127.0.0.1", "-Dhttp.proxyPort=1", "-Dhttp.nonProxyHosts="]
+    variables = {"OTTLA_BINARY": str(ottla_binary().resolve()), "KAFKA_NUM_PARTITIONS": "many"}
+    assert "started" in project.run(*jvm, *proxy, "Start", **variables)
 
 
-def test_guide():
+@pytest.mark.needs("java", "mvn")
+def test_spring_boot(directory):
+    project = MavenProject(directory, "spring-boot")
+    project.mvn("test")
+    without_embedded_kafka = "-Dmaven.test.dependency.excludes=org.springframework.kafka:spring-kafka-test"
+    project.mvn("surefire:test", "-Dtest=BillingTest", without_embedded_kafka)
+
+    # Spring Boot 3 has no starter for Kafka. Unlike version 4, it leaves the listeners of a cached context running.
+    pom = project.dir / "pom.xml"
+    text, versions = re.subn(r"(starter-parent</artifactId>\s+<version>)[^<]+", r"\g<1>3.5.16", pom.read_text())
+    assert versions == 1
+    pom.write_text(re.sub(r"boot(</groupId>\s+<artifactId>)spring-boot-starter-kafka", r"kafka\1spring-kafka", text))
+    shutil.rmtree(project.dir / "target")
+    project.mvn("test")
+
+
+@pytest.mark.parametrize("guide", ["fixtures.md", "spring.md"])
+def test_guide(guide):
     """Checks that each block of code in the guide is an excerpt of an example."""
     files = run("git", "ls-files", cwd=EXAMPLES).splitlines()
     examples = [unindented((EXAMPLES / file).read_text()) for file in files]
-    for language, block in re.findall(r"^```(\w+)\n(.*?)^```$", GUIDE.read_text(), re.M | re.S):
+    for language, block in re.findall(r"^```(\w+)\n(.*?)^```$", (ROOT / "docs" / guide).read_text(), re.M | re.S):
         if language != "sh":
             assert any(unindented(block) in example for example in examples), f"not in {EXAMPLES}:\n{block}"
 
