@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Setting acks=1 silently turns idempotence off, so the producer writes an invoice twice when the response is lost. */
-@OttlaTest(init = "ottla.json")
+@OttlaTest(topics = "invoices", partitions = 1)
 class LostResponseTest {
     @ParameterizedTest
     @CsvSource({"1, 2", "all, 1"})
@@ -36,7 +36,9 @@ class LostResponseTest {
     private static long countRecords(Cluster ottla, String topic) throws Exception {
         var partition = new TopicPartition(topic, 0);
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", ottla.bootstrapServers()))) {
-            return admin.listOffsets(Map.of(partition, OffsetSpec.latest())).partitionResult(partition).get().offset();
+            var start = admin.listOffsets(Map.of(partition, OffsetSpec.earliest())).partitionResult(partition);
+            var end = admin.listOffsets(Map.of(partition, OffsetSpec.latest())).partitionResult(partition);
+            return end.get().offset() - start.get().offset();
         }
     }
 }
