@@ -1,6 +1,7 @@
 """Starts a temporary Kafka-compatible cluster for tests, and injects faults into it."""
 
 from ._cluster import Cluster, Node
-from ._faults import OttlaError, Rule
+from ._error import OttlaError
+from ._faults import Rule
 
 __all__ = ["Cluster", "Node", "OttlaError", "Rule"]

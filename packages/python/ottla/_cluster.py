@@ -1,17 +1,15 @@
-"""The process of `ottla start --test`."""
+"""A cluster in test mode, and what a test can do with it."""
 
+import asyncio
 import json
 import os
-import subprocess
-import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
-from ._faults import FaultApi, OttlaError, Rule
-
-STOP_TIMEOUT_SECONDS = 30
+from ._error import OttlaError
+from ._faults import FaultApi, Rule
+from ._process import OttlaProcess
 
 
 @dataclass(frozen=True)
@@ -24,7 +22,10 @@ class Node:
 
 
 class Cluster:
-    """A temporary cluster in a child process. It runs until `stop`, the end of a `with` block, or Python's exit."""
+    """A temporary cluster in a child process. It runs until `stop`, the end of a `with` block, or Python's exit.
+
+    Its methods raise `OttlaError` if they fail. They block, and any thread may call them.
+    """
 
     bootstrap_servers: str
     registry_url: str | None
@@ -32,8 +33,11 @@ class Cluster:
     fault_url: str
     client_properties: dict[str, str]
     """With `secure`, the admin's TLS settings and login, under the names of the Java client."""
+    librdkafka_properties: dict[str, str]
+    """The same settings under the names of librdkafka, for confluent-kafka."""
     cluster_id: str
     nodes: list[Node]
+    _process: OttlaProcess | None
 
     def __init__(
         self,
@@ -42,46 +46,45 @@ class Cluster:
         init: str | os.PathLike[str] | None = None,
         properties: Mapping[str, str | int] | None = None,
         secure: bool = False,
+        env: Mapping[str, str] | None = None,
     ) -> None:
         """Starts the cluster, and returns when it is ready.
 
-        `init` is a JSON file with topics, schemas and records, and `properties` are broker properties. `secure`
-        requires TLS, a login and ACLs.
+        `init` is a YAML or JSON file that declares the contents, and `properties` are broker properties. `secure`
+        requires TLS, a login and ACLs. `env` has environment variables for the nodes, which inherit only PATH, TMPDIR,
+        LD_LIBRARY_PATH and RUST_BACKTRACE.
         """
-        binary = os.environ.get("OTTLA_BINARY") or str(Path(__file__).with_name("bin") / "ottla")
-        command = [binary, "start", "--test", f"--nodes={nodes}"]
-        command += [f"--set={key}={value}" for key, value in (properties or {}).items()]
+        arguments = [f"--nodes={nodes}"]
+        arguments += [f"--set={key}={value}" for key, value in (properties or {}).items()]
         if init is not None:
-            command.append(f"--init={os.fspath(init)}")
+            arguments.append(f"--init={os.fspath(init)}")
         if secure:
-            command.append("--secure")
-        # A pipe would block the nodes once it is full.
-        self._log = tempfile.TemporaryFile()
+            arguments.append("--secure")
+        self._process = OttlaProcess(arguments, env or {})
         try:
-            self._process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self._log
-            )
-        except OSError as error:
-            self._log.close()
-            raise OttlaError(f"cannot run {binary}: {error.strerror}") from error
-        try:
-            self._read_addresses()
+            self._set_addresses(json.loads(self._process.read_ready_line()))
         except BaseException:
             self.stop()
             raise
 
-    def _read_addresses(self) -> None:
-        assert self._process.stdout is not None
-        with self._process.stdout as stdout:
-            line = stdout.readline()
-        if not line:
-            raise OttlaError(f"ottla exited with status {self._process.wait()} before it was ready:\n{self.log()}")
-        ready = json.loads(line)
+    @classmethod
+    def attach(cls, fault_url: str) -> "Cluster":
+        """Returns a cluster that already runs in test mode, such as in a container. This needs no binary."""
+        fault_url = fault_url.rstrip("/")
+        ready = FaultApi(fault_url).request("GET", "/cluster")
+        cluster = cls.__new__(cls)
+        cluster._process = None
+        # A cluster in a container does not know to which port its own is mapped.
+        cluster._set_addresses({**ready, "fault_url": fault_url})
+        return cluster
+
+    def _set_addresses(self, ready: Mapping[str, Any]) -> None:
         self.bootstrap_servers = ready["bootstrap_servers"]
         self.registry_url = ready["registry_url"]
         self.http_url = ready["http_url"]
         self.fault_url = ready["fault_url"]
         self.client_properties = ready["client_properties"]
+        self.librdkafka_properties = ready["librdkafka_properties"]
         self.cluster_id = ready["cluster_id"]
         self.nodes = [Node(node["node_id"], node["kafka"], node["http_url"]) for node in ready["nodes"]]
         self._api = FaultApi(self.fault_url)
@@ -93,30 +96,56 @@ class Cluster:
         self.stop()
 
     def stop(self) -> None:
-        """Stops the process, which removes its data."""
-        self._process.terminate()
-        try:
-            self._process.wait(STOP_TIMEOUT_SECONDS)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
-        self._log.close()
+        """Stops the process, which removes its data. An attached cluster keeps running."""
+        if self._process is not None:
+            self._process.stop()
 
     def log(self) -> str:
-        """Returns what the nodes have logged. Call it before `stop`."""
-        # The process shares this file's position, so seeking would make it overwrite its log.
-        descriptor = self._log.fileno()
-        return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
+        """Returns what the nodes have logged. Call it before `stop`. It fails for an attached cluster."""
+        if self._process is None:
+            raise OttlaError("the log of an attached cluster is not available; read it where the cluster was started")
+        return self._process.log()
 
-    def reset(self) -> None:
-        """Removes all rules and data, restarts every node on its ports, and creates the contents of `init` again."""
-        self._api.post("/reset")
+    def reset(self, *, full: bool = False) -> None:
+        """Removes all rules and records, starts stopped nodes, and produces the records of `init` again.
+
+        Topics, groups and schemas stay, and offsets keep rising, so clients can stay open. A `full` reset removes
+        everything and creates the contents of `init` again. Close all clients before that.
+        """
+        self._api.post("/reset", full=full)
+
+    def wait_until_assigned(self, group: str, *, members: int | None = None, timeout_ms: int = 30_000) -> None:
+        """Waits until a group is stable and has partitions, and has at least `members` members.
+
+        After the timeout, the `OttlaError` says what is missing.
+        """
+        self._api.post("/wait", until="assigned", group=group, members=members, timeout_ms=timeout_ms)
+
+    async def wait_until_assigned_async(
+        self, group: str, *, members: int | None = None, timeout_ms: int = 30_000
+    ) -> None:
+        """Like `wait_until_assigned`, but lets the event loop run."""
+        await asyncio.to_thread(self.wait_until_assigned, group, members=members, timeout_ms=timeout_ms)
+
+    def wait_until_caught_up(self, group: str, *, topic: str | None = None, timeout_ms: int = 30_000) -> None:
+        """Waits until a group has committed all records of its topics, or of `topic`.
+
+        After the timeout, the `OttlaError` says what is missing.
+        """
+        self._api.post("/wait", until="caught_up", group=group, topic=topic, timeout_ms=timeout_ms)
+
+    async def wait_until_caught_up_async(
+        self, group: str, *, topic: str | None = None, timeout_ms: int = 30_000
+    ) -> None:
+        """Like `wait_until_caught_up`, but lets the event loop run."""
+        await asyncio.to_thread(self.wait_until_caught_up, group, topic=topic, timeout_ms=timeout_ms)
 
     def add_rule(
         self,
         effect: Literal["error", "disconnect", "delay", "hold", "throttle"],
         *,
         error: str | None = None,
+        status: int | None = None,
         ms: int | None = None,
         when: Literal["before", "after"] | None = None,
         api: str | None = None,
@@ -126,6 +155,7 @@ class Cluster:
         transactional_id: str | None = None,
         client_id: str | None = None,
         node: int | None = None,
+        registry_path: str | None = None,
         skip: int | None = None,
         times: int | None = None,
         probability: float | None = None,
@@ -136,6 +166,7 @@ class Cluster:
             "/rules",
             effect=effect,
             error=error,
+            status=status,
             ms=ms,
             when=when,
             api=api,
@@ -145,6 +176,7 @@ class Cluster:
             transactional_id=transactional_id,
             client_id=client_id,
             node=node,
+            registry_path=registry_path,
             skip=skip,
             times=times,
             probability=probability,

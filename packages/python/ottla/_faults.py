@@ -1,35 +1,34 @@
 """The client of the fault API."""
 
+import asyncio
 import json
-import urllib.error
-import urllib.request
 from typing import Any
 
-
-class OttlaError(Exception):
-    """The cluster did not start, or a call of the fault API failed."""
+from ._error import OttlaError
+from ._http import send
 
 
 class FaultApi:
     def __init__(self, url: str) -> None:
         self._url = url
-        # The default opener would send requests for localhost to the proxy in `http_proxy`.
-        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def post(self, path: str, **fields: object) -> Any:
         body = {name: value for name, value in fields.items() if value is not None}
         return self.request("POST", path, json.dumps(body).encode())
 
-    def request(self, method: str, path: str, body: bytes | None = None) -> Any:
-        request = urllib.request.Request(self._url + path, body, {"Content-Type": "application/json"}, method=method)
+    def request(self, method: str, path: str, body: bytes = b"") -> Any:
         try:
-            with self._opener.open(request) as response:
-                return json.load(response)
-        except urllib.error.HTTPError as failure:
-            with failure:
-                raise OttlaError(f"{json.load(failure)['error']} (HTTP {failure.code})") from None
-        except OSError as error:
+            status, text = send(method, self._url + path, body)
+        except (OSError, ValueError) as error:
             raise OttlaError(f"cannot reach the fault API at {self._url}: {error}") from error
+        try:
+            response = json.loads(text)
+            if status < 300:
+                return response
+            reason = response["error"]
+        except (ValueError, KeyError):
+            reason = f"{self._url} did not respond like a fault API: {text[:200].decode(errors='replace')}"
+        raise OttlaError(f"{reason} (HTTP {status})")
 
 
 class Rule:
@@ -50,6 +49,10 @@ class Rule:
     def wait_for_hits(self, hits: int, *, timeout_ms: int = 10_000) -> None:
         """Waits until the rule has fired this often. Raises `OttlaError` after the timeout."""
         self._api.request("GET", f"{self._path}?hits={hits}&timeout_ms={timeout_ms}")
+
+    async def wait_for_hits_async(self, hits: int, *, timeout_ms: int = 10_000) -> None:
+        """Like `wait_for_hits`, but lets the event loop run."""
+        await asyncio.to_thread(self.wait_for_hits, hits, timeout_ms=timeout_ms)
 
     def remove(self) -> None:
         """Removes the rule. Its delayed and held requests continue."""
