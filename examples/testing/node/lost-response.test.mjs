@@ -34,5 +34,6 @@ async function countRecords(topic) {
   const admin = kafka.admin();
   await admin.connect();
   const [partition] = await admin.fetchTopicOffsets(topic).finally(() => admin.disconnect());
-  return Number(partition.high);
+  // A reset deletes the records, but offsets keep rising.
+  return Number(partition.high) - Number(partition.low);
 }

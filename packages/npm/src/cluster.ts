@@ -1,17 +1,21 @@
 import { fileURLToPath } from "node:url";
 
+import { OttlaError } from "./error";
 import { request, Rule, type RuleOptions } from "./faults";
+import { stopIdleWorkers } from "./http";
 import { OttlaProcess } from "./process";
 
 export interface ClusterOptions {
   /** The number of nodes. The default is 1. */
   nodes?: number;
-  /** A JSON file with topics, schemas and records. */
+  /** A YAML or JSON file that declares the contents. */
   init?: string | URL;
   /** Broker properties. */
   properties?: Record<string, string | number | boolean>;
   /** Requires TLS, a login and ACLs. */
   secure?: boolean;
+  /** Environment variables for the nodes, which inherit only PATH, TMPDIR, LD_LIBRARY_PATH and RUST_BACKTRACE. */
+  env?: Record<string, string>;
 }
 
 export interface NodeAddresses {
@@ -26,11 +30,16 @@ interface ReadyLine {
   http_url: string;
   fault_url: string;
   client_properties: Record<string, string>;
+  librdkafka_properties: Record<string, string>;
   cluster_id: string;
   nodes: { node_id: number; kafka: string; http_url: string }[];
 }
 
-/** A temporary cluster in a child process. It runs until `stop`, or until Node.js exits. */
+/**
+ * A temporary cluster in a child process. It runs until `stop`, or until Node.js exits.
+ *
+ * Its methods fail with an `OttlaError`.
+ */
 export class Cluster {
   readonly bootstrapServers: string;
   readonly registryUrl: string | null;
@@ -38,16 +47,19 @@ export class Cluster {
   readonly faultUrl: string;
   /** With `secure`, the admin's TLS settings and login, under the names of the Java client. */
   readonly clientProperties: Readonly<Record<string, string>>;
+  /** The same settings under the names of librdkafka, for node-rdkafka and Confluent's client. */
+  readonly librdkafkaProperties: Readonly<Record<string, string>>;
   readonly clusterId: string;
   readonly nodes: readonly NodeAddresses[];
-  readonly #process: OttlaProcess;
+  readonly #process: OttlaProcess | null;
 
   /** Starts a cluster, and resolves when it is ready. */
-  static async start({ nodes = 1, init, properties = {}, secure = false }: ClusterOptions = {}): Promise<Cluster> {
+  static async start(options: ClusterOptions = {}): Promise<Cluster> {
+    const { nodes = 1, init, properties = {}, secure = false, env = {} } = options;
     const args = [`--nodes=${nodes}`, ...Object.entries(properties).map(([key, value]) => `--set=${key}=${value}`)];
     if (init !== undefined) args.push(`--init=${typeof init === "string" ? init : fileURLToPath(init)}`);
     if (secure) args.push("--secure");
-    const child = new OttlaProcess(args);
+    const child = new OttlaProcess(args, env);
     try {
       return new Cluster(child, JSON.parse(await child.ready()) as ReadyLine);
     } catch (error) {
@@ -56,30 +68,66 @@ export class Cluster {
     }
   }
 
-  private constructor(child: OttlaProcess, ready: ReadyLine) {
+  /** Returns a cluster that already runs in test mode, such as that of a global setup. This needs no binary. */
+  static async attach(faultUrl: string): Promise<Cluster> {
+    const url = faultUrl.replace(/\/$/, "");
+    const ready = await request<ReadyLine>("GET", `${url}/cluster`);
+    // A cluster in a container does not know to which port its own is mapped.
+    return new Cluster(null, { ...ready, fault_url: url });
+  }
+
+  private constructor(child: OttlaProcess | null, ready: ReadyLine) {
     this.#process = child;
     this.bootstrapServers = ready.bootstrap_servers;
     this.registryUrl = ready.registry_url;
     this.httpUrl = ready.http_url;
     this.faultUrl = ready.fault_url;
     this.clientProperties = ready.client_properties;
+    this.librdkafkaProperties = ready.librdkafka_properties;
     this.clusterId = ready.cluster_id;
     this.nodes = ready.nodes.map((node) => ({ nodeId: node.node_id, kafka: node.kafka, httpUrl: node.http_url }));
   }
 
-  /** Stops the process, which removes its data. */
-  stop(): Promise<void> {
-    return this.#process.stop();
+  /** Stops the process, which removes its data. An attached cluster keeps running. */
+  async stop(): Promise<void> {
+    await this.#process?.stop();
+    await stopIdleWorkers();
   }
 
-  /** Returns what the nodes have logged. Call it before `stop`. */
+  /** Returns what the nodes have logged. Call it before `stop`. It fails for an attached cluster. */
   log(): string {
+    if (this.#process === null) {
+      throw new OttlaError("the log of an attached cluster is not available; read it where the cluster was started");
+    }
     return this.#process.log();
   }
 
-  /** Removes all rules and data, restarts every node on its ports, and creates the contents of `init` again. */
-  async reset(): Promise<void> {
-    await request("POST", `${this.faultUrl}/reset`, {});
+  /**
+   * Removes all rules and records, starts stopped nodes, and produces the records of `init` again.
+   *
+   * Topics, groups and schemas stay, and offsets keep rising, so clients can stay open. A `full` reset removes
+   * everything and creates the contents of `init` again. Close all clients before that.
+   */
+  async reset({ full = false } = {}): Promise<void> {
+    await request("POST", `${this.faultUrl}/reset`, { full });
+  }
+
+  /**
+   * Waits until a group is stable and has partitions, and has at least `members` members.
+   *
+   * After `timeoutMs` (default 30,000), it rejects with what is missing.
+   */
+  async waitUntilAssigned(options: { group: string; members?: number; timeoutMs?: number }): Promise<void> {
+    await request("POST", `${this.faultUrl}/wait`, { until: "assigned", ...options });
+  }
+
+  /**
+   * Waits until a group has committed all records of its topics, or of `topic`.
+   *
+   * After `timeoutMs` (default 30,000), it rejects with what is missing.
+   */
+  async waitUntilCaughtUp(options: { group: string; topic?: string; timeoutMs?: number }): Promise<void> {
+    await request("POST", `${this.faultUrl}/wait`, { until: "caught_up", ...options });
   }
 
   /** Applies an effect to the requests that match all selectors. */

@@ -1,8 +1,10 @@
 import { OttlaError } from "./error";
+import { type HttpRequest, type HttpResponse, send } from "./http";
 
 /** An effect, and the requests that it applies to. These are the fault API's fields, in camel case. */
 export type RuleOptions = (
   | { effect: "error"; api: string; error: string }
+  | { effect: "error"; registryPath: string; status: number }
   | { effect: "delay" | "throttle"; ms: number }
   | { effect: "disconnect" | "hold" }
 ) & {
@@ -16,6 +18,8 @@ export type RuleOptions = (
   transactionalId?: string;
   clientId?: string;
   node?: number;
+  /** Selects the schema registry's requests whose path starts with this, instead of Kafka requests. */
+  registryPath?: string;
   /** Lets this many matching requests pass first. */
   skip?: number;
   /** Fires at most this many times. */
@@ -55,18 +59,23 @@ export class Rule {
 }
 
 /** Calls the fault API. */
-export async function request<T>(method: "GET" | "POST" | "DELETE", url: string, fields?: object): Promise<T> {
+export async function request<T>(method: HttpRequest["method"], url: string, fields?: object): Promise<T> {
   const body = fields && JSON.stringify(withSnakeCaseKeys(fields));
-  const response = await fetch(url, { method, body, headers: { "Content-Type": "application/json" } }).catch(
-    (cause: unknown) => {
-      throw new OttlaError(`cannot reach the fault API at ${url}`, { cause });
-    },
-  );
-  if (!response.ok) {
-    const { error } = (await response.json()) as { error: string };
-    throw new OttlaError(`${error} (HTTP ${response.status})`);
+  let response: HttpResponse;
+  try {
+    response = await send({ method, url, body });
+  } catch (cause) {
+    throw new OttlaError(`cannot reach the fault API at ${url}`, { cause });
   }
-  return (await response.json()) as T;
+  const unexpected = `${url} did not respond like a fault API: ${response.body.slice(0, 200)}`;
+  let result: T & { error?: string };
+  try {
+    result = JSON.parse(response.body);
+  } catch (cause) {
+    throw new OttlaError(`${unexpected} (HTTP ${response.status})`, { cause });
+  }
+  if (response.status >= 300) throw new OttlaError(`${result.error ?? unexpected} (HTTP ${response.status})`);
+  return result;
 }
 
 function withSnakeCaseKeys(fields: object): object {

@@ -6,9 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
+import { findBinary } from "./binary";
 import { OttlaError } from "./error";
 
 const STOP_TIMEOUT_MS = 30_000;
+// Other variables belong to the application. The nodes would read its KAFKA_* variables as broker properties.
+const INHERITED_VARIABLES = ["PATH", "TMPDIR", "LD_LIBRARY_PATH", "RUST_BACKTRACE"];
 
 /** A process of `ottla start --test`. */
 export class OttlaProcess {
@@ -16,13 +19,17 @@ export class OttlaProcess {
   readonly #log: number;
   #stopped?: Promise<void>;
 
-  constructor(args: string[]) {
-    const binary = process.env.OTTLA_BINARY || carriedBinary();
+  constructor(args: string[], env: Record<string, string>) {
+    const binary = findBinary();
+    const inherited = Object.fromEntries(INHERITED_VARIABLES.map((name) => [name, process.env[name]]));
     // A pipe would block the nodes once it is full, which it can be while a test blocks the event loop.
     const path = join(tmpdir(), `ottla-${randomUUID()}.log`);
     this.#log = openSync(path, "wx+", 0o600);
     unlinkSync(path);
-    this.#child = spawn(binary, ["start", "--test", ...args], { stdio: ["ignore", "pipe", this.#log] });
+    this.#child = spawn(binary, ["start", "--test", ...args], {
+      env: { ...inherited, ...env },
+      stdio: ["ignore", "pipe", this.#log],
+    });
   }
 
   /** Returns the line that the process prints when it is ready. */
@@ -62,19 +69,5 @@ export class OttlaProcess {
       clearTimeout(timer);
     }
     closeSync(this.#log);
-  }
-}
-
-function carriedBinary(): string {
-  const name = `@ottla/${process.platform}-${process.arch}`;
-  try {
-    return require.resolve(`${name}/bin/ottla`);
-  } catch (cause) {
-    throw new OttlaError(
-      `the package ${name}, which holds the ottla binary, is not installed. It is an optional dependency, so ` +
-        "--omit=optional leaves it out, and so can a lock file from another platform. Such packages exist for Linux " +
-        "with glibc (x64, arm64) and macOS (arm64). Install it, or set OTTLA_BINARY to the path of a binary",
-      { cause },
-    );
   }
 }

@@ -1,0 +1,16 @@
+// A worker thread that sends one request at a time. An error ends the thread, and Node.js reports it to the owner.
+
+import { request } from "node:http";
+import { text } from "node:stream/consumers";
+import { parentPort } from "node:worker_threads";
+
+import type { HttpRequest, HttpResponse } from "./http";
+
+parentPort!.on("message", ({ method, url, body }: HttpRequest) => {
+  const options = { method, agent: false, headers: { "Content-Type": "application/json" } };
+  const outgoing = request(url, options, async (incoming) => {
+    const response: HttpResponse = { status: incoming.statusCode!, body: await text(incoming) };
+    parentPort!.postMessage(response);
+  });
+  outgoing.end(body);
+});
