@@ -1,0 +1,4 @@
+topics:
+  - { name: orders, partitions: 3 }
+  - { name: shipments }
+  - { name: rejected-orders }
