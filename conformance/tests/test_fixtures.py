@@ -3,17 +3,19 @@
 A project is an example from examples/testing, together with the package's own tests from clients/fixtures.
 """
 
+import json
 import os
 import platform
 import re
 import shutil
 import sys
+import tarfile
 
 import pytest
 
 from harness.brokers import ottla_binary
 from harness.install import CLIENTS
-from harness.paths import ROOT, WORK_DIR, java, run
+from harness.paths import ROOT, WORK_DIR, HarnessError, java, run
 
 pytestmark = [pytest.mark.fixtures, pytest.mark.soak]
 
@@ -23,9 +25,23 @@ MYPY = "mypy==1.19.1"
 TARGETS = {
     ("Linux", "x86_64"): "x86_64-unknown-linux-gnu",
     ("Linux", "aarch64"): "aarch64-unknown-linux-gnu",
+    ("Darwin", "x86_64"): "x86_64-apple-darwin",
     ("Darwin", "arm64"): "aarch64-apple-darwin",
 }
 RUST_TOOLS = ("cargo", "rustc", "rustup", "ottla")
+PYTHON_MOCKS = ("httpretty==1.1.4", "responses==0.26.3", "vcrpy==10.0.0")
+NODE_MOCKS = ("@sinonjs/fake-timers@15.5.0", "msw@2.15.0", "nock@14.0.17")
+# How pip and npm describe a machine that needs each target.
+MACHINES = {
+    "x86_64-unknown-linux-gnu": ("manylinux2014_x86_64", "linux", "x64", "glibc"),
+    "aarch64-unknown-linux-gnu": ("manylinux2014_aarch64", "linux", "arm64", "glibc"),
+    "x86_64-unknown-linux-musl": ("musllinux_1_1_x86_64", "linux", "x64", "musl"),
+    "aarch64-unknown-linux-musl": ("musllinux_1_1_aarch64", "linux", "arm64", "musl"),
+    "x86_64-apple-darwin": ("macosx_13_0_x86_64", "darwin", "x64", "none"),
+    "aarch64-apple-darwin": ("macosx_15_0_arm64", "darwin", "arm64", "none"),
+}
+# Each run of an example application has another random order.
+RUNS = 20
 
 
 class Project:
@@ -35,8 +51,10 @@ class Project:
         target = TARGETS[platform.system(), platform.machine()]
         run(ROOT / "packages" / "build", "--out", self.packages, "--only", package, f"{target}={ottla_binary()}")
         ignore = shutil.ignore_patterns(".venv", "node_modules", "target")
-        for source in (EXAMPLES, CLIENTS / "fixtures"):
-            shutil.copytree(source / language, self.dir, ignore=ignore, dirs_exist_ok=True)
+        shutil.copytree(EXAMPLES / language, self.dir, ignore=ignore)
+        package_tests = CLIENTS / "fixtures" / language
+        if package_tests.exists():
+            shutil.copytree(package_tests, self.dir, ignore=ignore, dirs_exist_ok=True)
         self.environment = {
             name: value for name, value in os.environ.items() if not name.startswith(("OTTLA_", "PYTEST_"))
         }
@@ -56,20 +74,86 @@ def path_without_rust(directory):
     return str(directory)
 
 
-def test_python(directory):
-    project = Project(directory, "python", "python")
+def pip_install(project, *requirements):
+    """Creates the project's virtual environment, and returns its interpreter."""
     project.run(sys.executable, "-m", "venv", ".venv")
     python = project.dir / ".venv" / "bin" / "python"
-    project.run(python, "-m", "pip", "install", "-r", "requirements.txt", MYPY, *project.packages.glob("*.whl"))
+    project.run(python, "-m", "pip", "install", "-r", "requirements.txt", *requirements)
+    project.run(python, "-m", "pip", "install", "--no-index", "--find-links", project.packages, "ottla")
+    return python
+
+
+def npm_install(project, *packages):
+    project.run("npm", "install", "--no-save", "--no-audit", "--no-fund", *project.packages.glob("*.tgz"), *packages)
+
+
+def build_every_platform(directory, package):
+    """Builds packages whose binary is a text file with the name of its target."""
+    for target in MACHINES:
+        (directory / target).write_text(target)
+    binaries = [f"{target}={directory / target}" for target in MACHINES]
+    run(ROOT / "packages" / "build", "--out", directory, "--only", package, *binaries)
+
+
+def test_pip_selects_a_wheel_on_every_platform(directory):
+    build_every_platform(directory, "python")
+    pip = [sys.executable, "-m", "pip", "install", "--no-index", "--no-deps", "--find-links", directory, "ottla"]
+    for target, (tag, *_) in MACHINES.items():
+        run(*pip, "--platform", tag, "--target", directory / tag)
+        assert (directory / tag / "ottla" / "bin" / "ottla").read_text() == target
+
+    windows = directory / "windows"
+    run(*pip, "--platform", "win_amd64", "--target", windows)
+    for arguments in (["-c", "import ottla; ottla.Cluster()"], [windows / "bin" / "ottla"]):
+        with pytest.raises(HarnessError, match="WSL 2.*attach.*OTTLA_BINARY"):
+            run(sys.executable, *arguments, env={"PYTHONPATH": windows})
+
+
+@pytest.mark.needs("node")
+def test_npm_selects_a_binary_on_every_platform(directory):
+    build_every_platform(directory, "npm")
+    [main] = directory.glob("ottla-[0-9]*.tgz")
+    with tarfile.open(main) as archive:
+        dependencies = json.load(archive.extractfile("package/package.json"))["optionalDependencies"]
+    files = {}
+    for name, version in dependencies.items():
+        files[name] = f"file:../{name.replace('@ottla/', 'ottla-')}-{version}.tgz"
+    for target, (tag, system, cpu, libc) in MACHINES.items():
+        project = directory / tag
+        project.mkdir()
+        (project / "package.json").write_text(json.dumps({"optionalDependencies": files}))
+        run("npm", "install", "--offline", f"--os={system}", f"--cpu={cpu}", f"--libc={libc}", cwd=project)
+        assert [binary.read_text() for binary in project.glob("node_modules/@ottla/*/bin/ottla")] == [target]
+
+
+def test_python(directory):
+    project = Project(directory, "python", "python")
+    python = pip_install(project, MYPY, *PYTHON_MOCKS)
     project.run(python, "-m", "pytest")
     project.run(python, "-m", "mypy", "--strict", ".")
     project.run(python, "-m", "mypy", "--strict", "--package", "ottla")
 
 
+def test_fastapi(directory):
+    project = Project(directory, "fastapi", "python")
+    python = pip_install(project)
+    for seed in range(1, RUNS + 1):
+        project.run(python, "-m", "pytest", f"--randomly-seed={seed}")
+
+
+@pytest.mark.needs("node")
+def test_vitest(directory):
+    project = Project(directory, "vitest", "npm")
+    npm_install(project)
+    project.run("npm", "run", "check")
+    for seed in range(1, RUNS + 1):
+        project.run("npm", "test", "--", f"--sequence.seed={seed}")
+
+
 @pytest.mark.needs("node")
 def test_node(directory):
     project = Project(directory, "node", "npm")
-    project.run("npm", "install", "--no-save", "--no-audit", "--no-fund", *project.packages.glob("*.tgz"))
+    npm_install(project, *NODE_MOCKS)
     project.run("npm", "test")
     project.run("npm", "run", "check")
 
