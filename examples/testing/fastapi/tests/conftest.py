@@ -30,4 +30,7 @@ async def client(app: FastAPI, ottla: Cluster) -> AsyncIterator[AsyncClient]:
     await ottla.wait_until_caught_up_async("warehouse")
     async with AsyncClient(transport=ASGITransport(app), base_url="http://localhost") as client:
         yield client
+    # A reset cannot remove the records that the consumer has already fetched.
+    ottla.remove_rules()
+    await ottla.wait_until_caught_up_async("warehouse")
     warehouse.movements.clear()

@@ -26,10 +26,13 @@ export const test = base.extend<{ shop: Shop; reset: void }>({
     { scope: "worker" },
   ],
   reset: [
-    async ({}, use) => {
+    async ({ shop }, use) => {
       await ottla.reset();
       carrier.mockReset();
       await use();
+      // A reset cannot remove the records that a consumer has already fetched.
+      await ottla.removeRules();
+      await shop.takeOutcomes();
     },
     { auto: true },
   ],
