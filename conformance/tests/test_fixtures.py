@@ -195,6 +195,8 @@ def test_java(directory):
 def test_spring_boot(directory):
     project = MavenProject(directory, "spring-boot")
     project.mvn("test")
+    for seed in range(1, RUNS + 1):
+        project.mvn("surefire:test", "-Dtest=*Test,!Package*", f"-Djunit.jupiter.execution.order.random.seed={seed}")
     without_embedded_kafka = "-Dmaven.test.dependency.excludes=org.springframework.kafka:spring-kafka-test"
     project.mvn("surefire:test", "-Dtest=BillingTest", without_embedded_kafka)
 
