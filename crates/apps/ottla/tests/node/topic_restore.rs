@@ -86,7 +86,8 @@ impl Site {
     /// Waits until the backup has everything that was written so far. The first call turns backups on, so that they
     /// lack the records that compaction has removed by then.
     fn await_backup(&self) {
-        self.run("config set --cluster ottla.backup.interval.ms=1000 --yes");
+        // With a short interval, a slow machine would report the completed backup as late.
+        self.run("config set --cluster ottla.backup.interval.ms=60000 --yes");
         self.run("backup now --max-wait 2m");
     }
 
