@@ -21,9 +21,12 @@ jobs:
         include:
           - { os: ubuntu-24.04, target: x86_64-unknown-linux-gnu, steps: archives images }
           - { os: ubuntu-24.04-arm, target: aarch64-unknown-linux-gnu, steps: archives images }
+          - { os: ubuntu-24.04, target: x86_64-unknown-linux-musl, steps: archives }
+          - { os: ubuntu-24.04-arm, target: aarch64-unknown-linux-musl, steps: archives }
+          - { os: macos-15-intel, target: x86_64-apple-darwin, steps: archives }
           - { os: macos-15, target: aarch64-apple-darwin, steps: archives }
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 60
+    timeout-minutes: 120
     permissions:
       contents: read
     steps:

@@ -113,6 +113,16 @@ pub(crate) fn require_rust_target(target: &str) -> Result<()> {
     Command::new("rustup").args(["target", "add", target]).run()
 }
 
+/// Returns the command `llvm-profdata` that matches the compiler, installing it with rustup unless it is present.
+pub(crate) fn llvm_profdata() -> Result<Command> {
+    let libraries = Command::new("rustc").args(["--print", "target-libdir"]).read()?;
+    let program = Path::new(&libraries).with_file_name("bin").join("llvm-profdata");
+    if !program.exists() {
+        Command::new("rustup").args(["component", "add", "llvm-tools"]).run()?;
+    }
+    Ok(Command::new(program))
+}
+
 /// Returns the path of cargo-deny, installing it into the target directory if it is not on `PATH`.
 pub(crate) fn cargo_deny(workspace: &Workspace) -> Result<PathBuf> {
     if output("cargo-deny", &["--version"]).is_some() {

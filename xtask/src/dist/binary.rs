@@ -1,14 +1,14 @@
 //! Builds the binary of a release, and checks it.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use super::VERSION;
-use super::platform::Platform;
+use super::platform::{Platform, System};
+use super::test_cluster::TestCluster;
+use super::{VERSION, pgo, recreate_dir};
 use crate::process::Run as _;
 use crate::workspace::Workspace;
 use crate::{tools, web};
@@ -24,52 +24,65 @@ pub(super) fn build(workspace: &Workspace, platform: Platform, profile: &str) ->
     if web::is_stale(workspace) {
         web::build(workspace)?;
     }
+    // A profile fits only the target on which it was recorded, and training under emulation would distort it.
+    if profile != "release" || platform != Platform::host()? || platform.system != System::Glibc {
+        return compile(workspace, platform, profile, &[]);
+    }
+    let dir = workspace.target.join("pgo");
+    // Zig cannot link the profiler's runtime. All else must stay the same, or the names in the profile would differ.
+    let flags = [&format!("-Cprofile-generate={}", dir.display()), "-Clinker=cc"];
+    let instrumented = compile(workspace, platform, profile, &flags)?;
+    recreate_dir(&dir)?;
+    let merged = pgo::train(platform, &instrumented, &dir)?;
+    compile(workspace, platform, profile, &[&format!("-Cprofile-use={}", merged.display())])
+}
+
+fn compile(workspace: &Workspace, platform: Platform, profile: &str, rustc_flags: &[&str]) -> Result<PathBuf> {
     let target = platform.target();
     tools::require_rust_target(target)?;
     let mut build = workspace.command("cargo", &["build", "--target", target]);
-    if platform.is_linux() {
-        // Zig compiles the C libraries and links against any version of glibc, for any processor.
+    if platform.system != System::MacOs {
+        // Zig compiles the C libraries and links against musl or any version of glibc, for any processor.
         build = tools::cargo_zigbuild(workspace)?;
-        build.args(["--target", &format!("{target}.{GLIBC}")]);
+        let suffix = if platform.system == System::Glibc { format!(".{GLIBC}") } else { String::new() };
+        build.args(["--target", &format!("{target}{suffix}")]);
+    }
+    if !rustc_flags.is_empty() {
+        // Unlike RUSTFLAGS, this variable allows spaces in a path.
+        build.env("CARGO_ENCODED_RUSTFLAGS", rustc_flags.join("\x1f"));
     }
     build.args(["--locked", "--package", "ottla", "--profile", profile]).run()?;
     Ok(workspace.target.join(target).join(if profile == "dev" { "debug" } else { profile }).join("ottla"))
 }
 
-/// Rejects a binary that has another version, lacks the web pages, needs too new a glibc, or does not work.
+/// Rejects a binary that has another version, lacks the web pages, needs the wrong libraries, or does not work.
 pub(super) fn check(platform: Platform, binary: &Path) -> Result<()> {
     let path = binary.display();
     let version = platform.command(binary, &["--version"])?.read()?;
     ensure!(version == format!("ottla {VERSION}"), "{path} is {version}, but this checkout is ottla {VERSION}");
     let has_bundle = fs::read(binary)?.windows(BUNDLE_MARKER.len()).any(|bytes| bytes == BUNDLE_MARKER);
     ensure!(has_bundle, "{path} does not embed the web pages; run `cargo xtask web` before a release build");
-    if platform.is_linux() {
+    if platform.system == System::Musl {
+        let dynamic = Command::new("readelf").arg("--dynamic").arg(binary).read()?;
+        ensure!(!dynamic.contains("(NEEDED)"), "{path} needs shared libraries, but must be static");
+    }
+    if platform.system == System::Glibc {
         let versions = Command::new("readelf").args(["--version-info", "--wide"]).arg(binary).read()?;
         let needed = newest_glibc(&versions).with_context(|| format!("{path} is not linked against glibc"))?;
         ensure!(numbers(needed) <= numbers(GLIBC), "{path} needs glibc {needed}, but a release must run on {GLIBC}");
     }
 
-    let mut node =
-        platform.command(binary, &["start", "--test"])?.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
-    let result = produce_and_consume(platform, binary, &mut node);
-    Command::new("kill").arg(node.id().to_string()).run()?;
-    let status = node.wait()?;
-    result.with_context(|| format!("{path} does not work"))?;
-    ensure!(status.success(), "{path} did not shut down cleanly ({status})");
+    TestCluster::run(platform, binary, 1, produce_and_consume)?;
     println!("Checked {path}");
     Ok(())
 }
 
-fn produce_and_consume(platform: Platform, binary: &Path, node: &mut Child) -> Result<()> {
-    let ready = node.stdout.as_mut().and_then(|stdout| BufReader::new(stdout).lines().next());
-    let ready: serde_json::Value = serde_json::from_str(&ready.context("the node did not start")??)?;
-    let servers = ready["bootstrap_servers"].as_str().context("the node reported no address")?;
-    let ottla = |args: &[&str]| platform.command(binary, args)?.args(["-b", servers, "--quiet"]).read();
+fn produce_and_consume(cluster: &TestCluster<'_>) -> Result<()> {
     let values = CODECS.map(|codec| codec.repeat(100));
     for (codec, value) in CODECS.iter().zip(&values) {
-        ottla(&["produce", "check", "--create", "--compression", codec, value])?;
+        cluster.ottla(&format!("produce check --create --compression {codec} {value}"))?;
     }
-    let consumed = ottla(&["consume", "check", "--exit-at-end"])?;
+    let consumed = cluster.ottla("consume check --exit-at-end")?;
     ensure!(consumed == values.join("\n"), "it consumed other records than it produced:\n{consumed}");
     Ok(())
 }

@@ -18,12 +18,13 @@ const LICENSE_FILES: [&str; 5] = ["copying", "copyright", "licence", "license", 
 const SOURCE_DIRS: [&str; 2] = ["src", "third_party"];
 
 /// The code that is part of a package, but has other authors: the package, and the code's name, licence and origin.
-const EMBEDDED: [(&str, &str, &str, Origin); 11] = [
+const EMBEDDED: [(&str, &str, &str, Origin); 12] = [
     ("libmimalloc-sys", "mimalloc", "MIT", Origin::File("c_src/mimalloc/v3/LICENSE")),
     ("lz4-sys", "lz4", "BSD-2-Clause", Origin::File("liblz4/lib/LICENSE")),
     ("ring", "BoringSSL", "Apache-2.0", Origin::File("LICENSE-BoringSSL")),
     ("zstd-sys", "zstd", "BSD-3-Clause", Origin::File("zstd/LICENSE")),
     ("ottla", "Rust standard library", "MIT OR Apache-2.0", Origin::Authors("The Rust Project Developers")),
+    ("ottla", "musl", "MIT", Origin::Authors("Rich Felker, et al.")),
     ("ottla", "Zig compiler-rt", "MIT", Origin::Authors("Zig contributors")),
     ("ottla", "LLVM libunwind", "Apache-2.0 WITH LLVM-exception", Origin::Authors("The LLVM Project")),
     ("ottla-protocol", "Apache Kafka message definitions", "Apache-2.0", Origin::Authors(APACHE)),

@@ -8,7 +8,9 @@ mod binary;
 mod components;
 mod images;
 mod notices;
+mod pgo;
 mod platform;
+mod test_cluster;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
