@@ -66,9 +66,10 @@ impl Positions {
         self.disturbed.insert(group.to_owned());
     }
 
-    /// Makes the disturbed groups [resume](Self::resume) after this reset, until the next reset or action.
+    /// Makes the disturbed groups [resume](Self::resume) after this reset, until the next action on them.
     pub fn on_reset(&mut self) {
-        self.resuming = std::mem::take(&mut self.disturbed);
+        // A member can take longer to notice an action than the next test takes to run.
+        self.resuming.append(&mut self.disturbed);
     }
 
     /// Replaces the missing offsets in the response to a resuming group with the log start offsets of the reset.
