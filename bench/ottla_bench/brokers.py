@@ -153,13 +153,17 @@ class Ottla(Broker):
         return json.loads(self.ready_file.read_text())[listener]
 
     def metric(self, name):
-        """Returns the value of a metric without labels."""
-        return self.metrics()[name]
+        """Returns the value of one series."""
+        # Parsing every line would take enough CPU time to disturb a latency measurement.
+        return float(self.scrape().partition(f"\n{name} ")[2].partition("\n")[0])
+
+    def scrape(self):
+        with urllib.request.urlopen(f"http://{self.address('http')}/metrics") as page:
+            return page.read().decode()
 
     def metrics(self):
         """Returns the value of each series, by its name and labels."""
-        with urllib.request.urlopen(f"http://{self.address('http')}/metrics") as page:
-            lines = page.read().decode().splitlines()
+        lines = self.scrape().splitlines()
         series = (line.rsplit(" ", 1) for line in lines if line and not line.startswith("#"))
         return {name: float(value) for name, value in series}
 

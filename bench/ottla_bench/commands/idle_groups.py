@@ -78,7 +78,8 @@ def measure(cluster, interval_ms, expected_bytes, seconds):
 
 
 def add_options(parser):
-    add_shared(parser, rounds=3, seconds=30)
+    # A shorter round could miss the measurement of all monitored groups, which runs once a minute.
+    add_shared(parser, rounds=3, seconds=60)
     parser.add_argument("--groups", type=int, default=200_000, help="number of abandoned groups")
 
 

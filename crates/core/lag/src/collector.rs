@@ -31,9 +31,14 @@ use crate::steps::markers::{Markers, ScanPolicy};
 use crate::steps::scan::ScanQuery;
 use crate::steps::timestamps::Timestamps;
 use crate::steps::transactions::{self, CoordinatorQuery, ProducerQuery};
+use crate::topic::Topic;
 use crate::tracker::Tracker;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// How many of a coordinator's groups without members are priority groups.
+const PRIORITY_EMPTY_GROUPS: u32 = 20;
+/// The most measurements of only the priority groups that follow one of all monitored groups.
+const MAX_PARTIAL_MEASUREMENTS: u32 = 5;
 
 /// What outlives a measurement: the history from which trends and verdicts follow, and the results of fetches.
 #[derive(Debug)]
@@ -41,6 +46,10 @@ pub struct Collector {
     tracker: Tracker,
     markers: Markers,
     timestamps: Timestamps,
+    /// `__consumer_offsets` at the last measurement of all monitored groups, unless a group could not be read since.
+    measured_offsets_topic: Option<Topic>,
+    /// The number of partial measurements since then.
+    partial_measurements: u32,
 }
 
 /// One measurement in progress. The driver calls [`Collector::poll`] at the start and after each reply. Dropping a
@@ -80,7 +89,25 @@ impl Collector {
     /// Creates a collector that has no history.
     #[must_use]
     pub fn new(policy: ScanPolicy) -> Self {
-        Self { tracker: Tracker::default(), markers: Markers::new(policy), timestamps: Timestamps::default() }
+        Self {
+            tracker: Tracker::default(),
+            markers: Markers::new(policy),
+            timestamps: Timestamps::default(),
+            measured_offsets_topic: None,
+            partial_measurements: 0,
+        }
+    }
+
+    /// Starts a periodic measurement, leaving out the time lag.
+    ///
+    /// Most cover only the *priority groups*: those with members, and the first few others that each coordinator
+    /// selects. Every sixth covers all monitored groups, as does the first after a coordinator has changed.
+    #[must_use]
+    pub fn periodic(&self, cluster: &dyn Cluster) -> Collection {
+        let offsets_topic = cluster.topic(OFFSETS_TOPIC);
+        let needs_all =
+            self.partial_measurements >= MAX_PARTIAL_MEASUREMENTS || offsets_topic != self.measured_offsets_topic;
+        Collection::listed_groups(offsets_topic, if needs_all { None } else { Some(PRIORITY_EMPTY_GROUPS) })
     }
 
     /// Starts adding the time lag to a measurement.
@@ -111,12 +138,28 @@ impl Collector {
         }
     }
 
+    /// Records what [`Self::periodic`] needs to know about a measurement.
+    fn count(&mut self, measurement: &Measurement) {
+        if measurement.is_partial() {
+            self.partial_measurements += 1;
+        } else {
+            self.partial_measurements = 0;
+            self.measured_offsets_topic.clone_from(&measurement.offsets_topic);
+        }
+        if !measurement.has_all_monitored() {
+            self.measured_offsets_topic = None;
+        }
+    }
+
     /// Applies the results of a step whose queries have ended, and returns the next step.
     fn finish_step(&mut self, collection: &mut Collection, now: Now, cluster: &dyn Cluster) -> Step {
+        // A partial measurement does not show which groups are gone, so it must not evict anything.
+        let is_partial = collection.measurement.is_partial();
         let groups = &mut collection.measurement.groups;
         match replace(&mut collection.step, Step::Done) {
             Step::Groups(_) => {
                 collection.add_unreachable_groups(&self.tracker, cluster);
+                self.count(&collection.measurement);
                 Step::Bounds(bounds::queries(&mut collection.measurement.groups))
             }
             Step::Bounds(queries) => {
@@ -125,6 +168,9 @@ impl Collector {
             }
             Step::Deliveries(queries) => {
                 deliveries::apply(queries, groups);
+                if !is_partial {
+                    self.markers.retain(groups);
+                }
                 Step::Markers(self.markers.queries(groups))
             }
             Step::Markers(queries) => Step::UnstableMarkers(self.markers.unstable_queries(queries, groups)),
@@ -132,6 +178,10 @@ impl Collector {
                 self.markers.apply(queries, groups);
                 self.tracker.update(groups, cluster, (now.mono_us / 1000).cast_signed());
                 self.timestamps.update(groups, &self.markers);
+                if !is_partial {
+                    self.tracker.retain(groups);
+                    self.timestamps.retain(groups);
+                }
                 Step::Producers(transactions::find_producers(groups))
             }
             Step::Producers(queries) => {
@@ -160,13 +210,16 @@ impl Collection {
     /// Starts measuring the groups that the leaders of `__consumer_offsets` monitor, leaving out the time lag.
     #[must_use]
     pub fn monitored_groups(cluster: &dyn Cluster) -> Self {
-        let offsets_topic = cluster.topic(OFFSETS_TOPIC);
+        Self::listed_groups(cluster.topic(OFFSETS_TOPIC), None)
+    }
+
+    fn listed_groups(offsets_topic: Option<Topic>, max_empty: Option<u32>) -> Self {
         let mut queries = Queries::new();
         if let Some(topic) = &offsets_topic {
             let coordinators = topic.leaders.iter().filter_map(|it| it.node);
-            queries.extend(coordinators.map(|it| (it, GroupQuery::monitored(it, topic))));
+            queries.extend(coordinators.map(|it| (it, GroupQuery::monitored(it, topic, max_empty))));
         }
-        Self::new(Step::Groups(queries), Measurement { offsets_topic, ..Measurement::default() })
+        Self::new(Step::Groups(queries), Measurement { offsets_topic, max_empty, ..Measurement::default() })
     }
 
     /// Starts measuring groups on the given coordinators, leaving out the time lag. The collector forgets all other

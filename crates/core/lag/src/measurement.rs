@@ -24,6 +24,8 @@ pub struct Measurement {
     pub(crate) offsets_topic: Option<Topic>,
     /// The brokers that listed their groups, each with the number of groups that it does not monitor.
     pub(crate) listed: BTreeMap<NodeId, u64>,
+    /// The limit on groups without members that each coordinator was given, in addition to its own.
+    pub(crate) max_empty: Option<u32>,
 }
 
 impl Measurement {
@@ -39,6 +41,12 @@ impl Measurement {
     pub fn has_all_monitored(&self) -> bool {
         self.offsets_topic.iter().flat_map(|topic| &*topic.leaders).all(|leader| self.has_listed(leader.node))
             && !self.errors.keys().any(|id| self.is_unread(id))
+    }
+
+    /// Returns whether monitored groups may be missing because only the priority groups were requested.
+    #[must_use]
+    pub fn is_partial(&self) -> bool {
+        self.max_empty.is_some() && self.unmonitored() > 0
     }
 
     /// Returns the number of groups without members that their coordinators have left out.
@@ -72,7 +80,7 @@ impl Measurement {
     pub fn select(&self, filter: impl Fn(&str) -> bool) -> Self {
         let groups = self.groups.iter().filter(|lag| filter(&lag.group.id)).cloned().collect();
         let errors = self.errors.iter().filter(|(id, _)| filter(id)).map(|(id, error)| (id.clone(), *error)).collect();
-        Self { groups, errors, offsets_topic: self.offsets_topic.clone(), listed: self.listed.clone() }
+        Self { groups, errors, offsets_topic: self.offsets_topic.clone(), listed: self.listed.clone(), ..*self }
     }
 
     pub(crate) fn has_reached_coordinator(&self, group_id: &str) -> bool {

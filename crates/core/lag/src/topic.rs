@@ -6,7 +6,7 @@ use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 
 /// A topic and its leaders.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Topic {
     /// The topic name.
     pub name: Arc<str>,

@@ -2,7 +2,6 @@
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
-use core::mem::take;
 
 use ottla_client_core::TopicPartition;
 use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
@@ -15,7 +14,7 @@ use crate::history::PartitionHistory;
 use crate::partition::PartitionLag;
 use crate::verdict::{Observation, Verdict, diagnose, diagnose_share};
 
-/// The lag history of the groups of the last measurement.
+/// The lag history of the measured groups.
 #[derive(Debug, Default)]
 pub(crate) struct Tracker {
     groups: BTreeMap<Arc<str>, Tracked>,
@@ -34,11 +33,15 @@ impl Tracker {
         self.groups.values().map(|tracked| &tracked.group)
     }
 
-    /// Completes the partitions of `groups`, and forgets all other groups. `now_ms` is a reading of a monotonic clock.
+    /// Forgets all groups but these, which are sorted by id.
+    pub(crate) fn retain(&mut self, groups: &[GroupLag]) {
+        self.groups.retain(|id, _| groups.binary_search_by(|lag| lag.group.id.cmp(id)).is_ok());
+    }
+
+    /// Completes the partitions of `groups`. `now_ms` is a reading of a monotonic clock.
     pub(crate) fn update(&mut self, groups: &mut [GroupLag], cluster: &dyn Cluster, now_ms: i64) {
-        let mut earlier = take(&mut self.groups);
         for GroupLag { group, partitions, .. } in groups {
-            let (rebalances, mut histories) = earlier.remove(&group.id).map_or_else(Default::default, |it| {
+            let (rebalances, mut histories) = self.groups.remove(&group.id).map_or_else(Default::default, |it| {
                 (it.rebalances.wrapping_add(group.has_rebalanced_since(&it.group).into()), it.histories)
             });
             let mut tracked = Tracked { group: Arc::clone(group), rebalances, histories: BTreeMap::new() };

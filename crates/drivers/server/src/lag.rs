@@ -40,6 +40,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// A measurement of more partitions would delay the requests of a network thread by milliseconds.
 const MAX_INLINE_PARTITIONS: usize = 500;
 
+pub(crate) type LagByGroup = BTreeMap<Arc<str>, GroupLag>;
+
 /// The lag monitor of one node.
 #[derive(Debug)]
 pub struct LagMonitor {
@@ -48,15 +50,14 @@ pub struct LagMonitor {
     state: tokio::sync::Mutex<State>,
     /// When the next measurement of an unmonitored group may start. Locked during such a measurement.
     next_unmonitored: tokio::sync::Mutex<Instant>,
-    /// The groups that this node coordinated at the last periodic measurement.
-    coordinated: parking_lot::Mutex<Arc<Vec<GroupLag>>>,
-    measured: watch::Sender<()>,
+    coordinated: parking_lot::Mutex<Arc<LagByGroup>>,
+    measured: watch::Sender<Arc<Measurement>>,
 }
 
 #[derive(Debug)]
 struct State {
     collector: Collector,
-    /// The last measurement and its expiry time.
+    /// The last measurement of all monitored groups, and its expiry time.
     last: Option<(Arc<Measurement>, Instant)>,
 }
 
@@ -77,15 +78,22 @@ impl LagMonitor {
     /// Measures the lag of every monitored group in records only, leaving out the time lag. Concurrent callers share
     /// one measurement, and a recent one is reused (see `MAX_AGE`).
     pub async fn measure(&self) -> Arc<Measurement> {
+        self.measure_with(|_| Collection::monitored_groups(self)).await
+    }
+
+    async fn measure_with(&self, start: impl FnOnce(&Collector) -> Collection) -> Arc<Measurement> {
         let arrived = Instant::now();
         let mut state = self.state.lock().await;
         if let Some((last, _)) = state.last.as_ref().filter(|(_, until)| arrived <= *until) {
             return Arc::clone(last);
         }
         let started = Instant::now();
-        let measurement = Arc::new(self.collect(&mut state.collector, Collection::monitored_groups(self)).await);
-        // Rate limit: however often it is called, the monitor spends at most half of its time measuring.
-        state.last = Some((Arc::clone(&measurement), started + MAX_AGE.max(started.elapsed() * 2)));
+        let collection = start(&state.collector);
+        let measurement = Arc::new(self.collect(&mut state.collector, collection).await);
+        if !measurement.is_partial() {
+            // Rate limit: however often it is called, the monitor spends at most half of its time measuring.
+            state.last = Some((Arc::clone(&measurement), started + MAX_AGE.max(started.elapsed() * 2)));
+        }
         measurement
     }
 
@@ -105,14 +113,13 @@ impl LagMonitor {
         self.add_time_lag(monitored.select(|id| only.is_none_or(|only| only == id))).await
     }
 
-    /// The groups that this node coordinated at the last periodic measurement, sorted by id.
-    pub(crate) fn coordinated(&self) -> Arc<Vec<GroupLag>> {
+    /// Returns the last periodic measurement of each group that this node coordinated at that time.
+    pub(crate) fn coordinated(&self) -> Arc<LagByGroup> {
         Arc::clone(&self.coordinated.lock())
     }
 
-    /// Notifies the receiver after each periodic measurement. Calling [`Self::measure`] right afterwards reuses that
-    /// measurement.
-    pub fn subscribe(&self) -> watch::Receiver<()> {
+    /// Sends each periodic measurement to the receiver. It has no time lag, and may be partial.
+    pub fn subscribe(&self) -> watch::Receiver<Arc<Measurement>> {
         self.measured.subscribe()
     }
 
@@ -129,26 +136,34 @@ impl LagMonitor {
                 NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
             }
             let mut refresh = pin!(self.refresh());
-            partitions = if partitions < MAX_INLINE_PARTITIONS {
+            let measurement = if partitions < MAX_INLINE_PARTITIONS {
                 refresh.await
             } else {
                 // Another thread serves the connections meanwhile.
                 poll_fn(|cx| block_in_place(|| refresh.as_mut().poll(cx))).await
             };
-            self.measured.send_replace(());
+            if !measurement.is_partial() {
+                partitions = measurement.groups.iter().map(|group| group.partitions.len()).sum();
+            }
+            self.measured.send_replace(measurement);
         }
     }
 
-    /// Takes a periodic measurement, and returns the number of its partitions.
-    async fn refresh(&self) -> usize {
-        let measurement = self.measure().await;
+    /// Takes a periodic measurement, and updates the groups that this node coordinates.
+    async fn refresh(&self) -> Arc<Measurement> {
+        let measurement = self.measure_with(|collector| collector.periodic(self)).await;
         let own = BTreeSet::from_iter(self.driver.monitored_groups().into_ids());
         let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
-        *self.coordinated.lock() = Arc::new(groups);
-        measurement.groups.iter().map(|group| group.partitions.len()).sum()
+        let mut coordinated = self.coordinated.lock();
+        if !measurement.is_partial() {
+            *coordinated = Arc::default();
+        }
+        Arc::make_mut(&mut coordinated).extend(groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)));
+        measurement
     }
 
-    async fn add_time_lag(&self, measurement: Measurement) -> Measurement {
+    /// Adds the time lag to a measurement that this monitor has taken.
+    pub async fn add_time_lag(&self, measurement: Measurement) -> Measurement {
         let collector = &mut self.state.lock().await.collector;
         let collection = collector.time_lag(measurement);
         self.collect(collector, collection).await

@@ -36,7 +36,10 @@ pub(crate) struct GroupQuery {
 #[derive(Debug)]
 enum Task {
     /// Lists the monitored groups that the broker coordinates according to this `__consumer_offsets`.
-    List(Topic),
+    List {
+        offsets_topic: Topic,
+        max_empty: Option<u32>,
+    },
     /// Describes groups as the type at this index of [`GroupType::ALL`].
     Describe(usize, Vec<String>),
     FetchOffsets(BTreeMap<String, GroupDescription>),
@@ -44,8 +47,8 @@ enum Task {
 }
 
 impl GroupQuery {
-    pub(crate) fn monitored(broker: NodeId, offsets_topic: &Topic) -> Self {
-        let tasks = [Task::List(offsets_topic.clone())].into();
+    pub(crate) fn monitored(broker: NodeId, offsets_topic: &Topic, max_empty: Option<u32>) -> Self {
+        let tasks = [Task::List { offsets_topic: offsets_topic.clone(), max_empty }].into();
         Self { broker, tasks, unmonitored: None, results: Results::new() }
     }
 
@@ -135,9 +138,10 @@ impl GroupQuery {
 impl Query for GroupQuery {
     fn next_request(&mut self, _: Now) -> Option<VersionedRequest> {
         Some(match self.tasks.last()? {
-            Task::List(_) => {
+            Task::List { max_empty, .. } => {
+                let limit = max_empty.map_or_else(Vec::new, |max| max.to_be_bytes().to_vec());
                 let mut request = ListGroupsRequest::default();
-                request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Default::default());
+                request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, limit.into());
                 request.into()
             }
             Task::Describe(index, ids) => GroupType::ALL[*index].describe(ids.clone()),
@@ -150,7 +154,7 @@ impl Query for GroupQuery {
 
     fn on_reply(&mut self, reply: Reply) {
         match self.tasks.pop().expect("a task stays on the stack while its request is in flight") {
-            Task::List(offsets_topic) => self.on_listed(&offsets_topic, reply),
+            Task::List { offsets_topic, .. } => self.on_listed(&offsets_topic, reply),
             Task::Describe(index, ids) => self.on_described(index, ids, reply),
             Task::FetchOffsets(groups) => self.on_offsets(groups, reply),
             Task::FetchShareOffsets(groups) => self.on_share_offsets(groups, reply),

@@ -3,7 +3,7 @@
 //! Markers and aborted records occupy offsets, but no application receives them. A group that has consumed every record
 //! can therefore stay below the high watermark indefinitely.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::fetch::IsolationLevel;
 
@@ -26,11 +26,11 @@ pub enum ScanPolicy {
     Lazy,
 }
 
-/// One scan for each group position that was below the high watermark in the last measurement.
+/// One scan for each group position that was below the high watermark when it was last measured.
 #[derive(Debug)]
 pub(crate) struct Markers {
     policy: ScanPolicy,
-    pub(super) scans: BTreeMap<Position, Scan>,
+    scans: BTreeMap<Position, Scan>,
 }
 
 impl Markers {
@@ -38,10 +38,21 @@ impl Markers {
         Self { policy, scans: BTreeMap::new() }
     }
 
-    /// Evicts the scans that no group needs. Continues those that have found no records yet, starting with the ones
-    /// closest to the end of their log.
+    /// Evicts the scans that none of these groups needs.
+    pub(crate) fn retain(&mut self, groups: &mut [GroupLag]) {
+        let needed: BTreeSet<_> = current_partitions(groups).filter_map(|lag| position(lag)).collect();
+        self.scans.retain(|position, _| needed.contains(position));
+    }
+
+    /// Returns the scan from a group's position.
+    pub(super) fn scan_of(&self, lag: &PartitionLag) -> Option<&Scan> {
+        self.scans.get(&position(lag)?)
+    }
+
+    /// Continues the groups' scans that have found no records yet, starting with those closest to the end of their log.
     pub(crate) fn queries(&mut self, groups: &mut [GroupLag]) -> Queries<ScanQuery> {
-        let earlier = core::mem::take(&mut self.scans);
+        let earlier: BTreeMap<_, _> =
+            current_partitions(groups).filter_map(|lag| self.scans.remove_entry(&position(lag)?)).collect();
         let mut due = BTreeMap::new();
         for lag in current_partitions(groups) {
             let (Some(position), Some(bounds), Some(leader)) = (position(lag), lag.bounds, lag.leader.node) else {

@@ -24,14 +24,20 @@ pub(crate) struct Timestamps {
 }
 
 impl Timestamps {
-    /// Adds the timestamps that the scans for markers have found. Evicts the entries of failed fetches, and the entries
-    /// for positions that all groups have moved away from.
+    /// Adds the timestamps that the scans for markers have found, and evicts the entries of failed fetches.
     pub(crate) fn update(&mut self, groups: &mut [GroupLag], markers: &Markers) {
-        for (position, scan) in markers.scans.iter().filter(|(_, scan)| scan.has_found_records) {
-            self.known.insert(Position { offset: scan.offset, ..position.clone() }, scan.timestamp);
+        for lag in current_partitions(groups) {
+            if let Some(scan) = markers.scan_of(lag).filter(|scan| scan.has_found_records) {
+                self.known.insert(lag.position(scan.offset), scan.timestamp);
+            }
         }
+        self.known.retain(|_, timestamp| timestamp.is_some());
+    }
+
+    /// Evicts the entries that none of these groups needs.
+    pub(crate) fn retain(&mut self, groups: &mut [GroupLag]) {
         let needed: BTreeSet<_> = current_partitions(groups).filter_map(|lag| lag.next_record()).collect();
-        self.known.retain(|position, timestamp| timestamp.is_some() && needed.contains(position));
+        self.known.retain(|position, _| needed.contains(position));
     }
 
     /// Fetches the timestamps that these groups lack, starting with the largest lags.

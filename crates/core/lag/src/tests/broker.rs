@@ -90,6 +90,11 @@ impl Harness {
         self.run(Collection::monitored_groups(&self.broker))
     }
 
+    pub(super) fn periodic(&mut self) -> Measurement {
+        self.now_us += INTERVAL_US;
+        self.run(self.collector.periodic(&self.broker))
+    }
+
     pub(super) fn run(&mut self, mut collection: Collection) -> Measurement {
         self.sent.clear();
         loop {
@@ -135,13 +140,16 @@ impl Broker {
     fn respond(&self, request: RequestBody) -> Reply {
         Ok(match request {
             _ if self.failing == Some(request.api_key()) => return Err(ErrorCode::NetworkException),
-            RequestBody::ListGroups(_) => {
+            RequestBody::ListGroups(request) => {
+                let limit = request.unknown_tagged_fields.iter().find_map(|(_, it)| it[..].try_into().ok());
+                let listed = limit.map_or(usize::MAX, |it| u32::from_be_bytes(it) as usize).min(self.group_ids.len());
+                let left_out = limit.map(|_| ((self.group_ids.len() - listed) as u64).to_be_bytes().to_vec());
                 let group_type = if self.is_old { "" } else { self.group_type.name() };
                 let group =
                     |id| list_groups_response::ListedGroup { group_id: id, group_type: group_type.into(), ..default() };
-                let groups = self.group_ids.iter().cloned().map(group).collect();
+                let groups = self.group_ids[..listed].iter().cloned().map(group).collect();
                 let mut response = ListGroupsResponse { groups, ..default() };
-                if let Some(count) = self.unmonitored.clone() {
+                if let Some(count) = self.unmonitored.clone().or(left_out) {
                     response.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, count.into());
                 }
                 response.into()

@@ -5,10 +5,11 @@ use alloc::vec::Vec;
 
 use ottla_access::acl::ResourceType;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::ApiKey;
 
 use super::broker::{BROKER, Harness};
-use crate::{Collection, Collector, ScanPolicy, TransactionStatus, redact};
+use crate::{Collection, Collector, ScanPolicy, TransactionStatus, Trend, redact};
 
 /// Returns the time lag of partition 0, and the number of fetches that it took.
 fn time_lag(harness: &mut Harness) -> (Option<u64>, usize) {
@@ -102,6 +103,32 @@ fn groups_are_read_in_batches_and_a_failed_broker_gets_no_more_requests() {
     assert_eq!(harness.sent, [ApiKey::ListGroups, ApiKey::ConsumerGroupDescribe, ApiKey::OffsetFetch]);
     assert_eq!((measurement.errors.len(), measurement.groups.len()), (250, 250));
     assert!(measurement.groups.iter().all(|lag| lag.records().is_none()));
+}
+
+#[test]
+fn groups_without_priority_are_measured_every_sixth_time_and_keep_their_history() {
+    let mut harness = Harness::new(&[40, 100]);
+    harness.broker.group_ids = (100..200).map(|id| format!("{id}")).collect();
+    assert_eq!([(); 6].map(|()| harness.periodic().groups.len()), [100, 20, 20, 20, 20, 20]);
+    let measurement = harness.periodic();
+    assert!(measurement.is_complete() && !measurement.is_partial());
+    assert_eq!(measurement.groups[99].partitions[0].trend, Some(Trend::Stuck));
+    assert!(harness.periodic().is_partial());
+    harness.broker.group_ids.truncate(20);
+    assert!(!harness.periodic().is_partial());
+}
+
+#[test]
+fn all_groups_are_measured_after_a_failure_or_a_change_of_the_offsets_topic() {
+    let mut harness = Harness::new(&[40, 100]);
+    harness.broker.group_ids = (100..200).map(|id| format!("{id}")).collect();
+    harness.periodic();
+    harness.broker.topic_id = TopicId::from_u128(8);
+    assert_eq!([(); 2].map(|()| harness.periodic().groups.len()), [100, 20]);
+    harness.broker.failing = Some(ApiKey::OffsetFetch);
+    harness.periodic();
+    harness.broker.failing = None;
+    assert_eq!([(); 2].map(|()| harness.periodic().groups.len()), [100, 20]);
 }
 
 #[test]

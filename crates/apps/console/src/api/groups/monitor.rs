@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use ottla_client::Admin;
 use ottla_client::access::acl::{Operation, ResourceType};
+use ottla_lag::Measurement;
 use ottla_operations::Listing;
 use ottla_operations::lag::{GroupHistory, GroupLag, History, LagClient};
 use ottla_server::http::NodeView;
@@ -26,7 +27,7 @@ pub(super) const TRUNCATED: &str = "some groups without members are not listed, 
 #[derive(Debug)]
 pub(crate) struct GroupMonitor {
     history: parking_lot::Mutex<History>,
-    /// The last periodic measurement, with the Unix time of its start.
+    /// The last periodic measurement of all monitored groups, with the Unix time of its start.
     periodic: parking_lot::Mutex<Option<(i64, Arc<Listing<GroupLag>>)>>,
     /// The runtime that the node's lag monitor and its connections belong to.
     runtime: Handle,
@@ -58,7 +59,8 @@ impl GroupMonitor {
         // cancel the measurement.
         let task = self.runtime.spawn(async move {
             if let Some(node) = sender.node() {
-                return this.measure_on_node(node, only).await;
+                let measurement = node.lag.measure_with_time_lag(only.as_deref()).await;
+                return this.record_from_node(measurement, only).await;
             }
             let mut groups = this.measure_as_client(sender.admin()).await?;
             groups.items.retain(|it| only.as_ref().is_none_or(|only| **only == *it.group.id));
@@ -96,14 +98,18 @@ impl GroupMonitor {
         self.history.lock().get(group).cloned()
     }
 
-    async fn measure_on_node(self: Arc<Self>, node: &NodeView, only: Option<String>) -> Result<Listing<GroupLag>> {
-        let measurement = node.lag.measure_with_time_lag(only.as_deref()).await;
+    async fn record_from_node(
+        self: Arc<Self>,
+        measurement: Measurement,
+        only: Option<String>,
+    ) -> Result<Listing<GroupLag>> {
         let warning = match &only {
             Some(id) => (!measurement.covers(id)).then_some("the group's coordinator is unavailable"),
             None => (!measurement.has_all_monitored())
                 .then_some("a group coordinator is unavailable, so its groups are missing or their lag is unknown"),
         };
         let is_monitored = only.is_none() || measurement.is_of_monitored();
+        let is_whole_cluster = only.is_none() && !measurement.is_partial();
         let is_truncated = only.is_none() && measurement.unmonitored() > 0;
         let groups = Listing { items: measurement.groups, warnings: Vec::from_iter(warning.map(str::to_owned)) };
         if !is_monitored {
@@ -111,7 +117,7 @@ impl GroupMonitor {
         }
         // Record on a blocking thread. With thousands of groups, this would delay the Kafka requests on this thread.
         let recording = tokio::task::spawn_blocking(move || {
-            self.record(&groups, only.is_none());
+            self.record(&groups, is_whole_cluster);
             groups
         });
         let mut groups = recording.await.map_err(|_| shutting_down())?;
@@ -153,13 +159,18 @@ impl GroupMonitor {
 async fn follow_node(
     monitor: Weak<GroupMonitor>,
     node: Weak<NodeView>,
-    mut measured: tokio::sync::watch::Receiver<()>,
+    mut measured: tokio::sync::watch::Receiver<Arc<Measurement>>,
 ) {
     while measured.changed().await.is_ok() {
         let Some((monitor, node)) = monitor.upgrade().zip(node.upgrade()) else { return };
         let time_ms = ottla_operations::now_ms();
-        let Ok(groups) = Arc::clone(&monitor).measure_on_node(&node, None).await else { return };
-        *monitor.periodic.lock() = Some((time_ms, Arc::new(groups)));
+        let measurement = measured.borrow_and_update().select(|_| true);
+        let is_partial = measurement.is_partial();
+        let measurement = node.lag.add_time_lag(measurement).await;
+        let Ok(groups) = Arc::clone(&monitor).record_from_node(measurement, None).await else { return };
+        if !is_partial {
+            *monitor.periodic.lock() = Some((time_ms, Arc::new(groups)));
+        }
     }
 }
 

@@ -32,8 +32,13 @@ fn commit(m: &mut TestNode, group: &str, topic: &str) {
 
 #[track_caller]
 fn assert_monitors(m: &mut TestNode, expected: &[&str], unmonitored: u64) {
+    assert_lists(m, &[], expected, unmonitored);
+}
+
+#[track_caller]
+fn assert_lists(m: &mut TestNode, max_empty: &[u8], expected: &[&str], unmonitored: u64) {
     let mut request = ListGroupsRequest::default();
-    request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Bytes::new());
+    request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Bytes::copy_from_slice(max_empty));
     let response = m.call(5, request);
     let mut ids: Vec<String> = response.groups.into_iter().map(|group| group.group_id).collect();
     ids.sort();
@@ -53,6 +58,9 @@ fn abandoned_groups_do_not_displace_those_with_another_topic_or_kind_of_id() {
     }
     let expected = ["app-100", "app-105", "app-119", "billing"];
     assert_monitors(&mut m, &expected, 17);
+    // A request can lower the limit, but not raise it.
+    assert_lists(&mut m, &3_u32.to_be_bytes(), &expected[1..], 18);
+    assert_lists(&mut m, &5_u32.to_be_bytes(), &expected, 17);
     m.restart();
     assert_monitors(&mut m, &expected, 17);
     assert_eq!(m.call(5, ListGroupsRequest::default()).groups.len(), 21);

@@ -1,6 +1,6 @@
 //! Collects the samples of one scrape for `prometheus_client` to encode, and limits the number of series.
 
-use std::fmt::{self, Display};
+use std::fmt::{self, Display, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -50,7 +50,10 @@ struct Family {
     kind: MetricType,
     help: &'static str,
     labels: &'static [&'static str],
-    series: Vec<(Vec<(&'static str, String)>, Sample)>,
+    samples: Vec<Sample>,
+    /// The escaped label values of all samples, each followed by a line feed. One buffer saves several allocations
+    /// for each of many thousand series.
+    label_values: String,
     /// The number of series that exceeded the limit.
     omitted: u64,
 }
@@ -83,7 +86,15 @@ impl Page {
         help: &'static str,
         labels: &'static [&'static str],
     ) {
-        self.families.push(Family { name, kind, help, labels, series: Vec::new(), omitted: 0 });
+        self.families.push(Family {
+            name,
+            kind,
+            help,
+            labels,
+            samples: Vec::new(),
+            label_values: String::new(),
+            omitted: 0,
+        });
     }
 
     /// Adds the only sample of a metric without labels.
@@ -95,11 +106,15 @@ impl Page {
     pub(super) fn labeled(&mut self, labels: &[&dyn Display], value: impl Into<Sample>) {
         let family = self.families.last_mut().expect("`begin` precedes the samples");
         debug_assert_eq!(labels.len(), family.labels.len(), "the labels of {}", family.name);
-        if family.is_limited() && family.series.len() >= self.max_series {
+        if family.samples.len() >= self.max_series && family.is_limited() {
             family.omitted += 1;
-        } else {
-            family.series.push((family.labels.iter().copied().zip(labels.iter().map(escape)).collect(), value.into()));
+            return;
         }
+        for label in labels {
+            write!(Escaping(&mut family.label_values), "{label}").expect("writing to a string cannot fail");
+            family.label_values.push('\n');
+        }
+        family.samples.push(value.into());
     }
 
     /// For each earlier metric that is subject to the series limit, adds a sample with the number of omitted series.
@@ -124,7 +139,7 @@ impl Page {
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        for metric @ Family { series, .. } in &self.families {
+        for metric in &self.families {
             let family_type = match metric.kind {
                 MetricType::Counter => FamilyType::Counter,
                 MetricType::Gauge => FamilyType::Gauge,
@@ -132,11 +147,16 @@ impl Collector for Page {
             };
             let name = metric.name.trim_end_matches("_total");
             let mut family = encoder.encode_descriptor(name, metric.help, None, family_type)?;
-            match series.as_slice() {
-                [(labels, sample)] if labels.is_empty() => sample.encode(metric.kind, family)?,
-                _ => {
-                    series.iter().try_for_each(|(labels, it)| it.encode(metric.kind, family.encode_family(labels)?))?
-                }
+            if let ([], [sample]) = (metric.labels, &metric.samples[..]) {
+                sample.encode(metric.kind, family)?;
+                continue;
+            }
+            let mut values = metric.label_values.split('\n');
+            let mut labels = Vec::new();
+            for sample in &metric.samples {
+                labels.clear();
+                labels.extend(metric.labels.iter().copied().zip(&mut values));
+                sample.encode(metric.kind, family.encode_family(&labels)?)?;
             }
         }
         Ok(())
@@ -157,8 +177,19 @@ impl Sample {
 
 /// Escapes a label value, which the library does not do. Clients choose group ids, and one malformed line would fail
 /// the whole scrape.
-fn escape(value: impl Display) -> String {
-    value.to_string().replace('\\', r"\\").replace('"', r#"\""#).replace('\n', r"\n")
+struct Escaping<'a>(&'a mut String);
+
+impl Write for Escaping<'_> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        for character in text.chars() {
+            match character {
+                '\\' | '"' => self.0.extend(['\\', character]),
+                '\n' => self.0.push_str(r"\n"),
+                _ => self.0.push(character),
+            }
+        }
+        Ok(())
+    }
 }
 
 macro_rules! samples {

@@ -17,6 +17,7 @@ use ottla_protocol::log::{LogDirUsage, LogId};
 
 use crate::descriptors::Descriptors;
 use crate::driver::Driver;
+use crate::lag::LagByGroup;
 use crate::lag::LagMonitor;
 use crate::net::{Net, NetStats};
 use crate::observe::{Counters, Traffic};
@@ -63,7 +64,7 @@ pub(super) struct Scrape {
     /// The monitored groups that this node coordinates, in the order in which the series limit admits them.
     pub(super) groups: Vec<GroupReport>,
     pub(super) unmonitored_groups: usize,
-    measured_groups: Arc<Vec<GroupLag>>,
+    measured_groups: Arc<LagByGroup>,
     /// The share-partitions that this node has loaded, sorted by group and partition.
     pub(super) share_partitions: Vec<SharePartitionStatus>,
 }
@@ -116,10 +117,7 @@ impl Scrape {
 
     /// Returns the lag of the groups, except those that have moved to another coordinator since they were measured.
     pub(super) fn group_lags(&self) -> impl Iterator<Item = &GroupLag> {
-        let measured = &self.measured_groups;
-        self.groups
-            .iter()
-            .filter_map(|it| measured.get(measured.binary_search_by(|lag| lag.group.id.cmp(&it.id)).ok()?))
+        self.groups.iter().filter_map(|it| self.measured_groups.get(&it.id))
     }
 }
 

@@ -61,8 +61,10 @@ impl GroupCoordinator {
             |filter: &[String], name: &str| filter.is_empty() || filter.iter().any(|it| it.eq_ignore_ascii_case(name));
         let mut response = ListGroupsResponse::default();
         let find = |(_, id): (usize, Arc<str>)| self.find(&id, cx.image).ok()?.1.groups.get_key_value(&id);
-        let candidates: Vec<_> = if body.unknown_tagged_fields.iter().any(|(tag, _)| tag == MONITORED_GROUPS_TAG) {
-            let monitored = self.monitored(cx.config.groups.lag_max_empty_groups);
+        let monitoring = body.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MONITORED_GROUPS_TAG);
+        let candidates: Vec<_> = if let Some((_, max_empty)) = monitoring {
+            let max_empty = max_empty[..].try_into().map_or(u32::MAX, u32::from_be_bytes);
+            let monitored = self.monitored(max_empty.min(cx.config.groups.lag_max_empty_groups));
             let unmonitored = (monitored.unmonitored as u64).to_be_bytes();
             response.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Bytes::copy_from_slice(&unmonitored));
             monitored.groups.into_iter().filter_map(find).collect()
