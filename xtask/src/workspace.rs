@@ -38,7 +38,13 @@ impl Workspace {
     ///
     /// This uses `cargo test --no-run`, because `cargo build` would resolve features without the dev-dependencies and
     /// so compile everything a second time.
+    ///
+    /// `OTTLA_BINARY` replaces it, so that the suites can test a release candidate.
     pub(crate) fn test_binary(&self) -> Result<PathBuf> {
+        if let Some(binary) = std::env::var_os("OTTLA_BINARY") {
+            println!("Testing {}, which OTTLA_BINARY names", binary.display());
+            return Ok(std::path::absolute(binary)?);
+        }
         self.cargo(&["test", "--quiet", "--workspace", "--no-run", "--test", "node"])?;
         Ok(self.target.join("debug/ottla"))
     }
