@@ -111,8 +111,8 @@ impl Fetches for FaultApi {
         }
     }
 
-    fn has_fetched(&self, client_id: &str, topic: TopicId, partition: i32) -> bool {
-        self.faults.positions().is_some_and(|positions| positions.has_fetched(client_id, topic, partition))
+    fn fetchers(&self, client_id: &str, topic: TopicId, partition: i32) -> usize {
+        self.faults.positions().map_or(0, |positions| positions.fetchers(client_id, topic, partition))
     }
 }
 

@@ -36,6 +36,15 @@ impl TestContents<'_> {
 
     /// Removes the rules and the records, and keeps all state that open clients share with the cluster.
     pub(crate) async fn reset(&self, cluster: &mut Cluster) -> anyhow::Result<()> {
+        let result = self.try_reset(cluster).await;
+        if result.is_err() {
+            // One test's rules must not fail all later tests.
+            cluster.faults().clear();
+        }
+        result
+    }
+
+    async fn try_reset(&self, cluster: &mut Cluster) -> anyhow::Result<()> {
         for id in Vec::from_iter(cluster.configs().keys().copied()) {
             if cluster.node(id).is_none() {
                 cluster.restart(id).await?;
@@ -49,7 +58,14 @@ impl TestContents<'_> {
         let removal =
             ottla_cli::remove_records(self.own.cluster(), &self.members, self.declared, &skip_to, remove_rules);
         Box::pin(removal).await.map_err(anyhow::Error::msg)?;
-        self.create(cluster).await
+        self.create(cluster).await?;
+        if let Some(client_id) = positions().unaware_of_truncation() {
+            anyhow::bail!(
+                "the consumer {client_id} has not fetched since a log was truncated, so it or its group may miss the \
+                 next records; end the test only after it has recovered, or close it and use a full reset"
+            );
+        }
+        Ok(())
     }
 
     /// Replaces the cluster with a new one on the same ports.

@@ -131,10 +131,13 @@ async fn delete_compacted(admin: &Admin, topic: String, ends: Vec<(TopicPartitio
     let entries = admin.describe_configs([resource.clone()]).await.remove(&resource).transpose()?.unwrap_or_default();
     let own = entries.into_iter().find(|it| it.name == CLEANUP_POLICY && it.source == ConfigSource::Topic);
     admin.alter_configs(&resource, &[(CLEANUP_POLICY.to_owned(), Some("compact,delete".to_owned()))]).await?;
+    let deadline = Instant::now() + DELETE_TIMEOUT;
     let deleted = loop {
         match all(admin.delete_records(ends.clone()).await) {
             // The leader has not applied the new policy yet.
-            Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => sleep(POLL_INTERVAL).await,
+            Err(error) if error.code() == Some(ErrorCode::PolicyViolation) && Instant::now() < deadline => {
+                sleep(POLL_INTERVAL).await
+            }
             result => break result,
         }
     };

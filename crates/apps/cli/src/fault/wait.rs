@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use futures_util::FutureExt as _;
-use ottla_client::admin::{GroupDescription, GroupType, Metadata, OffsetSpec};
+use ottla_client::admin::{GroupDescription, GroupType, MemberDescription, Metadata, OffsetSpec};
 use ottla_client::{Admin, Offset, TopicPartition};
 use ottla_operations::records::next_record_offset;
 use ottla_protocol::ids::TopicId;
@@ -27,8 +27,8 @@ pub trait Fetches: Sync {
     /// Receives the client ids of a stable group by member id. If the group has changed, only later fetches count.
     fn on_stable(&self, group: &str, members: BTreeMap<String, String>);
 
-    /// Returns whether an open consumer with this client id has fetched from a partition.
-    fn has_fetched(&self, client_id: &str, topic: TopicId, partition: i32) -> bool;
+    /// Counts the open consumers with this client id that have fetched from a partition.
+    fn fetchers(&self, client_id: &str, topic: TopicId, partition: i32) -> usize;
 }
 
 /// A state of a group.
@@ -121,21 +121,38 @@ impl Snapshot<'_> {
         }
         fetches.on_stable(id, group.members.iter().map(|it| (it.id.clone(), it.client_id.clone())).collect());
         let partitions = self.remaining(&self.subscription()).await?;
+        let all_members = self.fetching_members().await?;
         for (partition, _, is_committed) in &partitions {
-            let owner = group.members.iter().find(|it| it.assignment.iter().flatten().any(|own| own == partition));
-            let owner = owner.ok_or_else(|| Error::usage(format!("no member of {id} has {partition}")))?;
-            let topic = metadata.topic(&partition.topic).and_then(|it| it.id).unwrap_or_default();
-            let is_fetching = group.group_type != GroupType::Share
-                && fetches.has_fetched(&owner.client_id, topic, partition.partition.get());
+            let is_owner = |it: &&MemberDescription| it.assignment.iter().flatten().any(|own| own == partition);
+            let owner = group.members.iter().find(is_owner);
+            let client_id = &owner.ok_or_else(|| Error::usage(format!("no member of {id} has {partition}")))?.client_id;
+            if *is_committed {
+                continue;
+            }
             // A consumer that has yet to look up the latest offset would miss the next record.
-            if !is_fetching && !is_committed {
+            let topic = metadata.topic(&partition.topic).and_then(|it| it.id).unwrap_or_default();
+            let fetchers = fetches.fetchers(client_id, topic, partition.partition.get());
+            if fetchers == 0 || group.group_type == GroupType::Share {
+                return Err(Error::usage(format!("{client_id} has not fetched from {partition}; does it poll?")));
+            }
+            // A Fetch names no group, so all owners with this client id must have fetched.
+            let owners = all_members.iter().filter(is_owner).filter(|it| it.client_id == *client_id).count();
+            if fetchers < owners {
                 return Err(Error::usage(format!(
-                    "{} has not fetched from {partition}; does it poll?",
-                    owner.client_id
+                    "{owners} groups read {partition} with the client id {client_id}, and not all have fetched; \
+                     give each its own client.id"
                 )));
             }
         }
         Ok(format!("The group {id} has {}.", plural(partitions.len(), "partition")))
+    }
+
+    /// Returns the members of all groups that use Fetch, as far as their coordinators respond.
+    async fn fetching_members(&self) -> Result<Vec<MemberDescription>> {
+        let listed = self.admin.list_groups().await?.into_values().flatten().flatten();
+        let ids = Vec::from_iter(listed.filter(|it| it.state.as_deref() != Some("Empty")).map(|it| it.id));
+        let groups = self.admin.describe_groups(ids).await.into_values().flatten();
+        Ok(groups.filter(|it| it.group_type != GroupType::Share).flat_map(|it| it.members).collect())
     }
 
     async fn check_caught_up(&self, topic: Option<&str>) -> Result<String> {

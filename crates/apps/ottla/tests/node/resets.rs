@@ -141,6 +141,25 @@ async fn open_clients_continue_after_a_reset_and_a_group_catches_up_despite_mark
     assert_ne!(cluster.try_fault("wait-caught-up g --timeout-ms 0").0, exit::SUCCESS);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_fetches_of_another_group_with_the_same_client_id_are_not_a_position() {
+    let cluster = TestCluster::start("orders", &[]);
+    let consume = async |group| {
+        let builder = Consumer::builder(cluster.field("bootstrap_servers")).group_id(group).auto_commit(false);
+        let mut consumer = builder.auto_offset_reset(AutoOffsetReset::Latest).connect().await.unwrap();
+        consumer.subscribe(["orders"]).unwrap();
+        tokio::spawn(async move { consumer.recv().await });
+    };
+    consume("first").await;
+    cluster.fault("wait-assigned first");
+    let rule = &cluster.fault("add hold --api ListOffsets")["id"];
+    consume("second").await;
+    assert_eq!(cluster.http(&format!("GET /rules/{rule}?hits=1"), &[], "").0, 200);
+    assert_ne!(cluster.try_fault("wait-assigned second --timeout-ms 2000").0, exit::SUCCESS);
+    cluster.http("DELETE /rules", &[], "");
+    cluster.fault("wait-assigned second");
+}
+
 #[test]
 fn a_consumed_record_gets_the_new_schema_id_and_keeps_its_protobuf_message() {
     let dir = TempDir::new("resets");

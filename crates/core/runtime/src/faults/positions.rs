@@ -16,6 +16,9 @@ use super::selection::TopicIds;
 /// A topic and a partition index. A topic that is created again has another id.
 type Partition = (TopicId, i32);
 
+/// The high watermark in the last Fetch response, by partition and client id.
+type HighWatermarks = BTreeMap<Partition, BTreeMap<String, i64>>;
+
 /// Which consumers have a position, and which offsets they must skip.
 #[derive(Debug, Default)]
 pub struct Positions {
@@ -28,6 +31,10 @@ pub struct Positions {
     resuming: BTreeSet<String>,
     /// By group, the argument of the last [`Self::on_stable`].
     members: BTreeMap<String, BTreeMap<String, String>>,
+    seen: HighWatermarks,
+    /// Only these can be compared with the end that a reset has looked up, because the log may have grown since.
+    seen_before_reset: HighWatermarks,
+    unaware_of_truncation: Option<String>,
 }
 
 #[derive(Debug, Default)]
@@ -48,15 +55,29 @@ pub struct FetchOffsets {
 }
 
 impl Positions {
-    /// Makes the fetches before `offset` continue at that offset. Call this before the records are deleted.
+    /// Makes the fetches before `offset` continue at that offset, which is the end of the log. Call this before the
+    /// records are deleted.
     pub fn skip_to(&mut self, topic: TopicId, partition: i32, offset: i64) {
         self.starts.insert((topic, partition), offset);
+        for (client_id, high_watermark) in self.seen_before_reset.remove(&(topic, partition)).unwrap_or_default() {
+            if high_watermark > offset {
+                self.unaware_of_truncation = Some(client_id);
+            }
+        }
     }
 
-    /// Returns whether an open connection with this client id has fetched from a partition, at an offset in its log.
+    /// Returns the id of a client that, before this reset, last saw a log that was longer than the reset has found it.
+    /// Its position may be beyond the end, in which case it misses the next records.
     #[must_use]
-    pub fn has_fetched(&self, client_id: &str, topic: TopicId, partition: i32) -> bool {
-        self.fetchers.values().any(|it| it.client_id == client_id && it.partitions.contains(&(topic, partition)))
+    pub fn unaware_of_truncation(&self) -> Option<&str> {
+        self.unaware_of_truncation.as_deref()
+    }
+
+    /// Counts the open connections with this client id that have fetched from a partition, at an offset in its log.
+    #[must_use]
+    pub fn fetchers(&self, client_id: &str, topic: TopicId, partition: i32) -> usize {
+        let of_client = self.fetchers.values().filter(|it| it.client_id == client_id);
+        of_client.filter(|it| it.partitions.contains(&(topic, partition))).count()
     }
 
     /// Records that an action has taken partitions or offsets from a group.
@@ -66,10 +87,12 @@ impl Positions {
         self.disturbed.insert(group.to_owned());
     }
 
-    /// Makes the disturbed groups [resume](Self::resume) after this reset, until the next action on them.
+    /// Starts a reset. The disturbed groups [resume](Self::resume) after it, until the next action on them.
     pub fn on_reset(&mut self) {
         // A member can take longer to notice an action than the next test takes to run.
         self.resuming.append(&mut self.disturbed);
+        self.seen_before_reset = std::mem::take(&mut self.seen);
+        self.unaware_of_truncation = None;
     }
 
     /// Replaces the missing offsets in the response to a resuming group with the log start offsets of the reset.
@@ -152,10 +175,15 @@ impl Positions {
         for topic in &mut response.responses {
             let id = listed.ids.get(&topic.topic).copied().unwrap_or(topic.topic_id);
             for partition in &mut topic.partitions {
+                let key = (id, partition.partition_index);
+                if partition.error_code == ErrorCode::None.code()
+                    && let Some(fetcher) = self.fetchers.get(&listed.connection)
+                {
+                    self.seen.entry(key).or_default().insert(fetcher.client_id.clone(), partition.high_watermark);
+                }
                 if partition.error_code != ErrorCode::OffsetOutOfRange.code() {
                     continue;
                 }
-                let key = (id, partition.partition_index);
                 if let Some(fetcher) = self.fetchers.get_mut(&listed.connection) {
                     fetcher.partitions.remove(&key);
                 }
@@ -180,19 +208,51 @@ mod tests {
 
     use super::*;
 
+    const TOPIC: TopicId = TopicId::from_u128(7);
+
+    /// Passes the response to a Fetch of the client `app` at `offset`, and returns its final error code.
+    fn respond(positions: &mut Positions, offset: i64, partition: PartitionData) -> i16 {
+        let connection = (NodeId::new(1), ConnectionId(1));
+        positions.fetchers.insert(connection, Fetcher { client_id: "app".into(), ..Default::default() });
+        let listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: [((TOPIC, 0), offset)].into() };
+        let topic = FetchableTopicResponse { topic_id: TOPIC, partitions: vec![partition], ..Default::default() };
+        let mut response = FetchResponse { responses: vec![topic], ..Default::default() };
+        positions.on_response(&listed, &mut response);
+        response.responses[0].partitions[0].error_code
+    }
+
+    #[test]
+    fn a_reset_finds_a_consumer_that_has_not_fetched_since_a_truncation() {
+        for (seen, expected) in [(&[5][..], None), (&[6], Some("app")), (&[6, 5], None)] {
+            let positions = &mut Positions::default();
+            for &high_watermark in seen {
+                respond(positions, 0, PartitionData { high_watermark, ..Default::default() });
+            }
+            positions.on_closed(NodeId::new(1), None);
+            positions.on_reset();
+            // A producer appends while the reset runs.
+            respond(positions, 0, PartitionData { high_watermark: 9, ..Default::default() });
+            positions.skip_to(TOPIC, 0, 5);
+            assert_eq!(positions.unaware_of_truncation(), expected);
+        }
+    }
+
+    #[test]
+    fn a_disturbed_group_resumes_after_several_resets() {
+        let mut positions = Positions::default();
+        positions.disturb("g");
+        positions.on_reset();
+        positions.on_reset();
+        assert!(positions.resuming.contains("g"));
+    }
+
     #[test]
     fn only_a_fetch_that_has_waited_during_a_reset_is_repeated() {
-        let topic_id = TopicId::from_u128(7);
         let mut positions = Positions::default();
-        positions.skip_to(topic_id, 0, 5);
+        positions.skip_to(TOPIC, 0, 5);
         for (offset, expected) in [(4, ErrorCode::NotLeaderOrFollower), (5, ErrorCode::OffsetOutOfRange)] {
-            let connection = (NodeId::new(1), ConnectionId(1));
-            let listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: [((topic_id, 0), offset)].into() };
             let partition = PartitionData { error_code: ErrorCode::OffsetOutOfRange.code(), ..Default::default() };
-            let topic = FetchableTopicResponse { topic_id, partitions: vec![partition], ..Default::default() };
-            let mut response = FetchResponse { responses: vec![topic], ..Default::default() };
-            positions.on_response(&listed, &mut response);
-            assert_eq!(response.responses[0].partitions[0].error_code, expected.code());
+            assert_eq!(respond(&mut positions, offset, partition), expected.code());
         }
     }
 }

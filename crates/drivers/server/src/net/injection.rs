@@ -79,7 +79,8 @@ impl Injector {
         // Look the names up first, because a response needs the positions and must not wait for the core lock.
         let look_up = |name: &String| (name.clone(), topic_id(driver, name));
         if let RequestBody::Fetch(fetch) = &request.body {
-            let ids = BTreeMap::from_iter(fetch.topics.iter().map(|it| look_up(&it.topic)));
+            let named = fetch.topics.iter().filter(|it| it.topic_id.is_zero());
+            let ids = BTreeMap::from_iter(named.map(|it| look_up(&it.topic)));
             let offsets = self.faults.positions()?.on_request(self.node, request, &|name| *ids.get(name)?);
             return offsets.map(Tracked::Fetch);
         }
