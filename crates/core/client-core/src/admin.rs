@@ -64,7 +64,7 @@ pub struct AdminEvent {
     ///
     /// | error | meaning |
     /// |---|---|
-    /// | `BROKER_NOT_AVAILABLE` | not sent: no connection within `request.timeout.ms`, or too many pending requests |
+    /// | `BROKER_NOT_AVAILABLE` | not sent: no such broker, no connection in time, or too many pending requests |
     /// | `UNSUPPORTED_VERSION` | not sent: no common version, or the request cannot be encoded in the highest one |
     /// | `INVALID_REQUIRED_ACKS` | not sent: a Produce with `acks=0` has no response |
     /// | `NETWORK_EXCEPTION`, `REQUEST_TIMED_OUT` | sent; the broker may have executed it |
@@ -209,6 +209,10 @@ impl Admin {
         }
         let peer = match request.target {
             Target::Any => self.network.any_broker(),
+            // No connection to a fenced broker is tried, so none would fail and let the caller find its successor.
+            Target::Broker(node) if self.network.is_absent(node, request.since_us) => {
+                return self.reject(request.token, ErrorCode::BrokerNotAvailable);
+            }
             Target::Broker(node) => self.network.connect(node).then_some(Peer::Broker(node)),
         };
         let Some(peer) = peer else { return self.pending.push_back(request) };

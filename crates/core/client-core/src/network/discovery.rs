@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, MetadataRequest, MetadataResponse};
 
 use super::connection::{Purpose, UNRESPONSIVE_MS};
@@ -46,6 +47,12 @@ impl<T> Network<T> {
             _ => self.connect_one(peers),
         }
         None
+    }
+
+    /// Returns whether a broker that was needed at `since_us` is missing from metadata that is recent enough to have a
+    /// broker that had just joined by then.
+    pub(crate) fn is_absent(&self, node: NodeId, since_us: u64) -> bool {
+        !self.metadata.brokers.contains_key(&node) && self.refresh.requested_us >= add_ms(since_us, UNRESPONSIVE_MS)
     }
 
     pub(super) fn refresh_metadata(&mut self) {

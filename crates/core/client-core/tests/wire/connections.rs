@@ -42,14 +42,23 @@ fn versions_are_negotiated_with_an_old_broker() {
 
 #[test]
 fn sent_and_unsent_requests_time_out() {
-    for (node, error) in [(1, ErrorCode::RequestTimedOut), (9, ErrorCode::BrokerNotAvailable)] {
-        let mut it = admin(1, Target::Broker(NodeId::new(node)));
+    for (is_down, error) in [(false, ErrorCode::RequestTimedOut), (true, ErrorCode::BrokerNotAvailable)] {
+        let mut it = Harness { is_down, ..admin(1, Target::Broker(NodeId::new(1))) };
         it.advance(29_999);
         assert_eq!(completed(&mut it), []);
         it.advance(1);
         assert_eq!(completed(&mut it), [(0, Some(error))]);
         assert_eq!(it.requests, [], "the connection is closed");
     }
+}
+
+#[test]
+fn a_request_for_a_broker_that_the_metadata_lacks_fails_in_time_for_a_retry() {
+    let mut it = admin(1, Target::Broker(NodeId::new(9)));
+    it.advance(999);
+    assert_eq!(completed(&mut it), [], "the broker may have just joined");
+    it.advance(2_000);
+    assert_eq!(completed(&mut it), [(0, Some(ErrorCode::BrokerNotAvailable))]);
 }
 
 #[test]

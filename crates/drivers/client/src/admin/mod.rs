@@ -158,7 +158,7 @@ impl Admin {
     /// | error | meaning |
     /// |---|---|
     /// | [`Error::Connection`] | Not sent: an attempt to connect to the target failed. |
-    /// | [`Error::TimedOut`] | Not sent: the target was still unknown or not ready after `request.timeout.ms`. |
+    /// | [`Error::TimedOut`] | Not sent: the target is not a live broker, or not ready after `request.timeout.ms`. |
     /// | [`Error::Unresponsive`] | This client [avoids](Self::avoiding) the target. |
     /// | `UNSUPPORTED_VERSION` | Not sent: no common version, or the request cannot be encoded in the highest one. |
     /// | [`Error::NoResponse`] | Sent. The broker may have executed it. |
