@@ -203,8 +203,8 @@ impl BackupHealth {
         match self.summary.laggard {
             Some(Laggard::Broker(id)) if !is_late => format!("broker {id} has not finished its uploads"),
             Some(Laggard::Broker(id)) if id != own && age_ms <= self.status.interval_ms / 2 => format!(
-                "broker {id} does not write to the store of broker {own}. Check that both run Ottla, with the same \
-                 {REMOTE_STORAGE_URL} and ottla.backup.interval.ms"
+                "broker {id} does not write to the store of broker {own}. Check that it is not overloaded, and that \
+                 both run Ottla with the same {REMOTE_STORAGE_URL} and ottla.backup.interval.ms"
             ),
             Some(Laggard::Partition(log)) => {
                 let topic = cx.image.topics.by_id(log.topic_id).map_or("a deleted topic", |topic| &topic.name);
