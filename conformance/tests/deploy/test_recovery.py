@@ -96,7 +96,7 @@ def test_compose(runtime):
     project.wait()
     records.write()
     guide = (ROOT / "docs" / "deploying.md").read_text().replace("OLD_ID", records.describe("info")["cluster_id"])
-    restore, save_id = re.search(r"docker compose run --rm (.*)\n(.*)", guide).groups()
+    restore, save_id = re.search(r"docker compose run --rm (\S+ restore .*)\n(.*)", guide).groups()
     first, *args = shlex.split(restore)
 
     # The containers restart on empty volumes before the operator arrives.
