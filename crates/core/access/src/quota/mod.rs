@@ -4,6 +4,7 @@ mod throttler;
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 use core::fmt;
 use core::net::IpAddr;
 
@@ -111,16 +112,18 @@ pub struct Limit {
 }
 
 /// All quotas of a cluster. Keys are stored by name, so that keys from a later version of Kafka are preserved.
+///
+/// Clones share their entries, because a node keeps the published version while it applies the next change.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct Quotas(BTreeMap<QuotaEntity, BTreeMap<String, f64>>);
+pub struct Quotas(BTreeMap<Arc<QuotaEntity>, Arc<BTreeMap<String, f64>>>);
 
 impl Quotas {
     /// Sets a quota, or removes it if `value` is `None`.
     pub fn set(&mut self, entity: QuotaEntity, key: &str, value: Option<f64>) {
         if let Some(value) = value {
-            self.0.entry(entity).or_default().insert(key.into(), value);
+            Arc::make_mut(self.0.entry(Arc::new(entity)).or_default()).insert(key.into(), value);
         } else if let Some(values) = self.0.get_mut(&entity) {
-            values.remove(key);
+            Arc::make_mut(values).remove(key);
             if values.is_empty() {
                 self.0.remove(&entity);
             }
@@ -135,7 +138,7 @@ impl Quotas {
 
     /// Returns each entity that has quotas, with its values by key.
     pub fn iter(&self) -> impl Iterator<Item = (&QuotaEntity, &BTreeMap<String, f64>)> {
-        self.0.iter()
+        self.0.iter().map(|(entity, values)| (&**entity, &**values))
     }
 
     /// Returns whether no quota is set.
