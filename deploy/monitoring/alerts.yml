@@ -297,7 +297,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Groups without members whose lag {{ $labels.instance }} does not monitor: {{ $value }}"
+          summary: "Groups whose lag {{ $labels.instance }} does not monitor: {{ $value }}"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagroupsunmonitored
       - alert: OttlaDeadLettersFailing
         expr: ottla_share_partitions_dead_letters_failing > 0

@@ -20,6 +20,7 @@ use core::mem::{replace, take};
 use ottla_client_core::Now;
 use ottla_protocol::ids::NodeId;
 
+use crate::budget::{self, Rank};
 use crate::cluster::{Cluster, Topics};
 use crate::group::GroupLag;
 use crate::measurement::Measurement;
@@ -46,6 +47,7 @@ pub struct Collector {
     tracker: Tracker,
     markers: Markers,
     timestamps: Timestamps,
+    max_bytes: u64,
     /// `__consumer_offsets` at the last measurement of all monitored groups, unless a group could not be read since.
     measured_offsets_topic: Option<Topic>,
     /// The number of partial measurements since then.
@@ -93,9 +95,16 @@ impl Collector {
             tracker: Tracker::default(),
             markers: Markers::new(policy),
             timestamps: Timestamps::default(),
+            max_bytes: u64::MAX,
             measured_offsets_topic: None,
             partial_measurements: 0,
         }
+    }
+
+    /// Limits the estimated memory of the measured groups. Those that do not fit count as unmonitored.
+    #[must_use]
+    pub fn limited_to(self, max_bytes: u64) -> Self {
+        Self { max_bytes, ..self }
     }
 
     /// Starts a periodic measurement, leaving out the time lag.
@@ -131,6 +140,7 @@ impl Collector {
                 Step::Done => return Progress::Done(take(&mut collection.measurement)),
             };
             collection.add_described_groups(cluster);
+            collection.remove_excess_groups(&self.tracker, self.max_bytes);
             if collection.calls.has_calls_in_flight() {
                 return Progress::Waiting(calls);
             }
@@ -244,7 +254,9 @@ impl Collection {
     fn add_described_groups(&mut self, cluster: &dyn Cluster) {
         let Self { step: Step::Groups(queries), topics, measurement, .. } = self else { return };
         for (&broker, query) in queries {
-            measurement.listed.extend(query.unmonitored.map(|count| (broker, count)));
+            if let Some(count) = query.unmonitored {
+                measurement.listed.entry(broker).or_insert(count);
+            }
             for (id, result) in take(&mut query.results) {
                 match result {
                     Ok((description, offsets)) => {
@@ -256,6 +268,21 @@ impl Collection {
                     Err(error) => _ = measurement.errors.insert(id, error),
                 }
             }
+        }
+    }
+
+    fn remove_excess_groups(&mut self, tracker: &Tracker, max_bytes: u64) {
+        let Self { step: Step::Groups(queries), measurement, .. } = self else { return };
+        let rank = |GroupLag { group, coordinator, .. }: &GroupLag| {
+            let index = coordinator.and_then(|it| queries.get(&it)?.indexes.get(&*group.id).copied()).unwrap_or(0);
+            let lacks_priority = group.members.is_empty() && index >= PRIORITY_EMPTY_GROUPS as usize;
+            Rank { lacks_priority, is_new: !tracker.contains(&group.id), index }
+        };
+        let excess = budget::remove_excess(&mut measurement.groups, max_bytes, rank);
+        for coordinator in excess.iter().filter_map(|lag| lag.coordinator) {
+            let unmonitored = measurement.listed.entry(coordinator).or_default();
+            *unmonitored = unmonitored.saturating_add(1);
+            measurement.is_over_budget = true;
         }
     }
 

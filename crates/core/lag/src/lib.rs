@@ -9,6 +9,7 @@
 
 extern crate alloc;
 
+mod budget;
 mod cluster;
 mod collector;
 mod commits;

@@ -20,6 +20,8 @@ pub struct Measurement {
     pub groups: Vec<GroupLag>,
     /// Why a group that was named or listed could not be read.
     pub errors: BTreeMap<String, ErrorCode>,
+    /// Whether groups were left out because of the collector's memory limit. They count as unmonitored.
+    pub is_over_budget: bool,
     /// `__consumer_offsets`, if it exists and its leaders were to list their groups.
     pub(crate) offsets_topic: Option<Topic>,
     /// The brokers that listed their groups, each with the number of groups that it does not monitor.
@@ -49,7 +51,7 @@ impl Measurement {
         self.max_empty.is_some() && self.unmonitored() > 0
     }
 
-    /// Returns the number of groups without members that their coordinators have left out.
+    /// Returns the number of groups that their coordinators or the memory limit have left out.
     #[must_use]
     pub fn unmonitored(&self) -> u64 {
         self.listed.values().copied().fold(0, u64::saturating_add)

@@ -33,6 +33,10 @@ impl Tracker {
         self.groups.values().map(|tracked| &tracked.group)
     }
 
+    pub(crate) fn contains(&self, id: &str) -> bool {
+        self.groups.contains_key(id)
+    }
+
     /// Forgets all groups but these, which are sorted by id.
     pub(crate) fn retain(&mut self, groups: &[GroupLag]) {
         self.groups.retain(|id, _| groups.binary_search_by(|lag| lag.group.id.cmp(id)).is_ok());

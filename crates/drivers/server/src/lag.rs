@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use ottla_client::admin::MemberDescription;
+use ottla_engine::config::NodeConfig;
 use ottla_lag::{
     Call, Cluster, Collection, Collector, GroupLag, Leader, Measurement, Now, PartitionLag, Progress, Reply,
     ScanPolicy, Topic,
@@ -40,7 +41,14 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// A measurement of more partitions would delay the requests of a network thread by milliseconds.
 const MAX_INLINE_PARTITIONS: usize = 500;
 
-pub(crate) type LagByGroup = BTreeMap<Arc<str>, GroupLag>;
+/// The groups that a node coordinates.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Coordinated {
+    /// The last periodic measurement of each.
+    pub(crate) groups: BTreeMap<Arc<str>, GroupLag>,
+    /// The number of others that the coordinator has selected, but that exceed the monitor's memory.
+    pub(crate) over_budget: usize,
+}
 
 /// The lag monitor of one node.
 #[derive(Debug)]
@@ -50,7 +58,7 @@ pub struct LagMonitor {
     state: tokio::sync::Mutex<State>,
     /// When the next measurement of an unmonitored group may start. Locked during such a measurement.
     next_unmonitored: tokio::sync::Mutex<Instant>,
-    coordinated: parking_lot::Mutex<Arc<LagByGroup>>,
+    coordinated: parking_lot::Mutex<Arc<Coordinated>>,
     measured: watch::Sender<Arc<Measurement>>,
 }
 
@@ -62,15 +70,16 @@ struct State {
 }
 
 impl LagMonitor {
-    /// Starts measuring every `interval_ms` until the node stops. This runs on every node with an HTTP port, because
+    /// Starts measuring periodically until the node stops. This runs on every node with an HTTP port, because
     /// any of them may receive a request, and verdicts depend on earlier measurements.
-    pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, interval_ms: i64) -> Arc<Self> {
-        let state = State { collector: Collector::new(ScanPolicy::Lazy), last: None };
+    pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, config: &NodeConfig) -> Arc<Self> {
+        let collector = Collector::new(ScanPolicy::Lazy).limited_to(config.memory.lag_monitor_bytes);
+        let state = State { collector, last: None };
         let (coordinated, measured) = Default::default();
         let next_unmonitored = Instant::now().into();
         let monitor =
             Arc::new(Self { driver, endpoints, state: state.into(), next_unmonitored, coordinated, measured });
-        let interval = Duration::from_millis(interval_ms.unsigned_abs());
+        let interval = Duration::from_millis(config.groups.lag_interval_ms.unsigned_abs());
         tokio::spawn(Arc::clone(&monitor).run(interval).in_current_span());
         monitor
     }
@@ -113,8 +122,7 @@ impl LagMonitor {
         self.add_time_lag(monitored.select(|id| only.is_none_or(|only| only == id))).await
     }
 
-    /// Returns the last periodic measurement of each group that this node coordinated at that time.
-    pub(crate) fn coordinated(&self) -> Arc<LagByGroup> {
+    pub(crate) fn coordinated(&self) -> Arc<Coordinated> {
         Arc::clone(&self.coordinated.lock())
     }
 
@@ -156,9 +164,10 @@ impl LagMonitor {
         let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
         let mut coordinated = self.coordinated.lock();
         if !measurement.is_partial() {
-            *coordinated = Arc::default();
+            let over_budget = if measurement.is_over_budget { own.len().saturating_sub(groups.len()) } else { 0 };
+            *coordinated = Arc::new(Coordinated { groups: BTreeMap::new(), over_budget });
         }
-        Arc::make_mut(&mut coordinated).extend(groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)));
+        Arc::make_mut(&mut coordinated).groups.extend(groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)));
         measurement
     }
 

@@ -240,7 +240,7 @@ impl BoundNode {
         }
         if let Some((bound, port)) = http.zip(security.http.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
-            let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), config.groups.lag_interval_ms);
+            let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), &config);
             let view = NodeView {
                 config,
                 addresses: addresses.clone(),

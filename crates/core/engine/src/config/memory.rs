@@ -123,6 +123,8 @@ pub struct MemoryConfig {
     pub remote_cache_bytes: u64,
     /// The records that share-partitions keep for later requests.
     pub share_cache_bytes: u64,
+    /// The limit on the estimated memory of the groups that the lag monitor measures.
+    pub lag_monitor_bytes: u64,
     /// The size of a produced batch after decompression, unless `max.decompressed.message.bytes` is set. Compaction
     /// holds a whole batch in memory.
     pub decompressed_batch_bytes: u64,
@@ -176,6 +178,7 @@ impl Reader<'_> {
             dedupe_buffer_bytes: self.budget("log.cleaner.dedupe.buffer.size", max_bytes / 32),
             remote_cache_bytes: self.budget("ottla.remote.storage.cache.bytes", max_bytes / 16),
             share_cache_bytes: MAX_SHARE_CACHE_BYTES.min(max_bytes / 32),
+            lag_monitor_bytes: max_bytes / 16,
             decompressed_batch_bytes: max_bytes / 16,
             client_tracking_bytes: self.budget("ottla.client.tracking.max.bytes", max_bytes / 128),
             event_history_bytes: self.budget("ottla.event.history.max.bytes", max_bytes / 128),

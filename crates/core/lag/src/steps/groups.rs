@@ -28,6 +28,8 @@ pub(crate) struct GroupQuery {
     /// The number of groups that the broker has left out of its list. `None` if it has not responded to ListGroups, or
     /// is still loading its groups.
     pub(crate) unmonitored: Option<u64>,
+    /// The index of each listed group. Ottla lists the groups without members first, in the order of their priority.
+    pub(crate) indexes: BTreeMap<String, usize>,
     /// The groups that are finished. Each named or listed group gets a result.
     pub(crate) results: Results<(GroupDescription, Offsets)>,
 }
@@ -49,12 +51,12 @@ enum Task {
 impl GroupQuery {
     pub(crate) fn monitored(broker: NodeId, offsets_topic: &Topic, max_empty: Option<u32>) -> Self {
         let tasks = [Task::List { offsets_topic: offsets_topic.clone(), max_empty }].into();
-        Self { broker, tasks, unmonitored: None, results: Results::new() }
+        Self { broker, tasks, unmonitored: None, indexes: BTreeMap::new(), results: Results::new() }
     }
 
     pub(crate) fn named(broker: NodeId, ids: &[String]) -> Self {
         let tasks = describe(0, ids).collect();
-        Self { broker, tasks, unmonitored: None, results: Results::new() }
+        Self { broker, tasks, unmonitored: None, indexes: BTreeMap::new(), results: Results::new() }
     }
 
     fn on_listed(&mut self, offsets_topic: &Topic, reply: Reply) {
@@ -70,6 +72,7 @@ impl GroupQuery {
         let mut groups = Vec::from_iter(response.groups.into_iter().map(GroupListing::from));
         // Skip the groups that another broker coordinates now, because a former coordinator may still list them.
         groups.retain(|group| self.unmonitored.is_some() && offsets_topic.coordinator(&group.id) == Some(self.broker));
+        self.indexes = groups.iter().map(|group| group.id.clone()).zip(0..).collect();
         for (index, group_type) in GroupType::ALL.into_iter().enumerate() {
             let ids = groups.extract_if(.., |group| group.group_type == group_type.name()).map(|group| group.id);
             self.tasks.extend(describe(index, &Vec::from_iter(BTreeSet::from_iter(ids))));

@@ -132,6 +132,19 @@ fn all_groups_are_measured_after_a_failure_or_a_change_of_the_offsets_topic() {
 }
 
 #[test]
+fn new_groups_beyond_the_memory_limit_are_unmonitored_and_displace_no_established_group() {
+    let mut harness = Harness::new(&[40, 100]);
+    harness.collector = Collector::new(ScanPolicy::Lazy).limited_to(1 << 20);
+    assert!(!harness.measure().is_over_budget);
+    harness.broker.group_ids.splice(..0, (100..400).map(|id| format!("{id}")));
+    let measurement = harness.measure();
+    assert!(measurement.is_over_budget && measurement.has_all_monitored());
+    assert!((10..100).contains(&measurement.groups.len()));
+    assert_eq!(measurement.groups.len() as u64 + measurement.unmonitored(), 301);
+    assert_eq!(["billing", "399"].map(|id| measurement.unmonitored_on(id)), [None, Some(BROKER)]);
+}
+
+#[test]
 fn unmonitored_group_is_forgotten_but_not_reported_as_deleted() {
     let mut harness = Harness::new(&[40, 100]);
     assert!(harness.measure().is_complete());

@@ -20,8 +20,8 @@ use crate::api::{ApiError, Code, Result, User};
 const CLIENT_INTERVAL: Duration = Duration::from_secs(10);
 /// How long `ottla console` reuses a measurement for later requests.
 const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
-pub(super) const TRUNCATED: &str = "some groups without members are not listed, because there are more than \
-    ottla.group.lag.max.empty.groups; the command `ottla group list` shows them all";
+pub(super) const TRUNCATED: &str = "some groups are not listed, because they exceed ottla.group.lag.max.empty.groups \
+    or the lag monitor's memory; the command `ottla group list` shows them all";
 
 /// The source of lag measurements, and their history.
 #[derive(Debug)]

@@ -86,3 +86,16 @@ fn selection_follows_commits_members_and_deletions() {
     assert_eq!(deleted(&mut m, request), [ErrorCode::None; 2]);
     assert_monitors(&mut m, &["app-2"], 0);
 }
+
+#[test]
+fn a_cohort_far_above_the_limit_is_only_sampled() {
+    let mut m = test_node("25");
+    commit(&mut m, "billing", "orders");
+    for number in 100..350 {
+        commit(&mut m, &format!("app-{number}"), "orders");
+    }
+    assert_eq!(m.node.monitored_groups().into_ids().len(), 25);
+    commit(&mut m, "app-350", "orders");
+    let sample = Vec::from_iter((100..110).chain(341..=350).map(|number| format!("app-{number}")));
+    assert_monitors(&mut m, &Vec::from_iter(sample.iter().map(String::as_str).chain(["billing"])), 231);
+}

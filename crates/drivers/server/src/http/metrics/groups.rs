@@ -15,8 +15,8 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.coordinator.group:type=GroupMetadataManager,name=NumGroups"),
     gauge(
         "ottla_groups_unmonitored",
-        "Groups without members that have no metrics because of ottla.group.lag.max.empty.groups",
-        |s, out| out.value(s.unmonitored_groups),
+        "Groups that have no lag metrics because of ottla.group.lag.max.empty.groups or the lag monitor's memory",
+        |s, out| out.value(s.unmonitored_groups + s.measured.over_budget),
     ),
     gauge(
         "ottla_groups_rebalancing",

@@ -17,7 +17,7 @@ use ottla_protocol::log::{LogDirUsage, LogId};
 
 use crate::descriptors::Descriptors;
 use crate::driver::Driver;
-use crate::lag::LagByGroup;
+use crate::lag::Coordinated;
 use crate::lag::LagMonitor;
 use crate::net::{Net, NetStats};
 use crate::observe::{Counters, Traffic};
@@ -64,7 +64,7 @@ pub(super) struct Scrape {
     /// The monitored groups that this node coordinates, in the order in which the series limit admits them.
     pub(super) groups: Vec<GroupReport>,
     pub(super) unmonitored_groups: usize,
-    measured_groups: Arc<LagByGroup>,
+    pub(super) measured: Arc<Coordinated>,
     /// The share-partitions that this node has loaded, sorted by group and partition.
     pub(super) share_partitions: Vec<SharePartitionStatus>,
 }
@@ -104,7 +104,7 @@ impl Scrape {
             transactions: node.driver.transactions(),
             unmonitored_groups: monitored.unmonitored,
             groups: node.driver.groups(&monitored.into_ids()),
-            measured_groups: node.lag.coordinated(),
+            measured: node.lag.coordinated(),
             share_partitions: node.driver.share_partitions(),
             node,
         }
@@ -117,7 +117,7 @@ impl Scrape {
 
     /// Returns the lag of the groups, except those that have moved to another coordinator since they were measured.
     pub(super) fn group_lags(&self) -> impl Iterator<Item = &GroupLag> {
-        self.groups.iter().filter_map(|it| self.measured_groups.get(&it.id))
+        self.groups.iter().filter_map(|it| self.measured.groups.get(&it.id))
     }
 }
 

@@ -16,6 +16,10 @@ use crate::coordinators::group::modern::hash_bytes;
 const COHORTS: u64 = 1_021;
 /// The number of topics that determine a cohort, which bounds the work for each offset commit.
 const COHORT_TOPICS: usize = 8;
+/// A cohort with more than this many times the limit is mostly unmonitored in any case, so it gets only a sample.
+const OVERSIZED_FACTOR: usize = 10;
+/// The number of groups in that sample.
+const SAMPLE_ROUNDS: usize = 20;
 
 /// A group's place in the index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,15 +96,20 @@ impl ActivityIndex {
 /// A round takes one group from every cohort. Even rounds take the group that was active last, which may have just
 /// failed. Odd rounds take the one that has been idle longest, which is likely to be furthest behind.
 pub(super) fn select_empty<'a>(shards: impl Iterator<Item = &'a ActivityIndex>, max: usize) -> Vec<(usize, Arc<str>)> {
-    let mut cohorts = OrdMap::<Cohort, Vec<_>>::new();
+    let mut cohorts = OrdMap::<Cohort, (usize, Vec<_>)>::new();
     for (cohort, groups) in shards.flat_map(|index| &index.empty) {
-        cohorts.entry(*cohort).or_default().push(groups.iter());
+        let (size, shards) = cohorts.entry(*cohort).or_default();
+        *size += groups.len();
+        shards.push(groups.iter());
     }
     let mut selected = Vec::new();
     let mut round = 0;
     while selected.len() < max && !cohorts.is_empty() {
         let mut taken = Vec::new();
-        cohorts.retain(|_, shards| {
+        cohorts.retain(|_, (size, shards)| {
+            if round >= SAMPLE_ROUNDS && *size > max.saturating_mul(OVERSIZED_FACTOR) {
+                return false;
+            }
             let group = if round % 2 == 0 { take_last(shards) } else { take_first(shards) };
             taken.extend(group);
             group.is_some()
