@@ -82,6 +82,11 @@ impl Budget {
         self.limit_bytes
     }
 
+    /// Whether at least a quarter of the limit is in use, so that buffers must not occupy more than they are charged.
+    pub(super) fn is_busy(&self) -> bool {
+        self.used_bytes() >= self.limit_bytes / 4
+    }
+
     /// Whether at least three quarters of the limit is in use. Once a connection has had to wait for memory, stalled
     /// connections are closed for as long as this is true.
     #[must_use]

@@ -5,6 +5,9 @@
 //! OS allocates pages as they are written, so a frame that merely declares 100 MiB uses address space but no memory. A
 //! page fault costs several times more than filling the page. To cause fewer faults, a very large frame uses huge pages
 //! after its first 8 MiB.
+//!
+//! Many heap buffers that grow at once occupy three to four times their bytes, because of their spare capacity and the
+//! holes that they leave. So while the budget is busy, frames of a medium size get mappings too.
 
 use std::ops::Deref;
 
@@ -70,9 +73,8 @@ impl Buffer {
             && total > MMAP_THRESHOLD
             && capacity > bytes.capacity()
             && capacity > MMAP_THRESHOLD / 2
-            && let Some(pages) = Self::pages(total, bytes)
         {
-            *self = pages;
+            self.move_to_pages(total);
         }
         match self {
             Self::Heap(bytes) => {
@@ -87,6 +89,16 @@ impl Buffer {
                 let end = map.len().min(upper);
                 read(&mut map.get_mut(*filled..end).unwrap_or_default())
             }
+        }
+    }
+
+    /// Moves the start of a frame of `total` bytes into a mapping, unless it already has one.
+    pub(super) fn move_to_pages(&mut self, total: usize) {
+        if let Self::Heap(bytes) = self
+            && bytes.len() < total
+            && let Some(pages) = Self::pages(total, bytes)
+        {
+            *self = pages;
         }
     }
 

@@ -148,6 +148,9 @@ impl FrameReader {
         let limit = have.saturating_add(if self.is_large() { MAX_LARGE_READ } else { MAX_READ });
         match self.declared_total() {
             Some(total) => {
+                if total as u64 > SMALL_REQUEST_BYTES && self.budget.is_busy() {
+                    self.buffer.move_to_pages(total);
+                }
                 let trusted = self.expected.max(MIN_READ).max(have.saturating_mul(2));
                 let upper = if total > EXACT_READ_THRESHOLD { total.min(limit) } else { limit };
                 self.buffer.fill(trusted.min(total), total, upper, read)
@@ -287,6 +290,23 @@ mod tests {
             }
             assert!(frames.len() == 2 && frames[0] == payload && *frames[1] == *b"next");
             assert_eq!(budget.used_bytes(), 0);
+        }
+    }
+
+    #[test]
+    fn a_busy_budget_keeps_all_but_small_frames_off_the_heap() {
+        for (used_bytes, size, is_mapped) in [(0, 900_000, false), (1 << 28, 900_000, true), (1 << 28, 60_000, false)] {
+            let (mut reader, budget) = reader();
+            let mut others = Charge::empty(budget, SizeClass::Large);
+            others.add(used_bytes);
+            let payload = vec![7; size];
+            let mut rest: &[u8] = &[framed(&payload), framed(b"next")].concat();
+            while reader.received() < PREFIX + size {
+                assert_ne!(feed(&mut reader, &mut rest), 0);
+            }
+            assert_eq!(matches!(reader.buffer, Buffer::Pages { .. }), is_mapped);
+            assert_eq!(reader.next_frame().unwrap().unwrap().bytes, payload);
+            assert_eq!(rest, framed(b"next"));
         }
     }
 
