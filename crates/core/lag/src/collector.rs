@@ -48,7 +48,7 @@ pub struct Collector {
     markers: Markers,
     timestamps: Timestamps,
     max_bytes: u64,
-    /// `__consumer_offsets` at the last measurement of all monitored groups, unless a group could not be read since.
+    /// `__consumer_offsets` at the last periodic measurement of all groups, unless a group could not be read since.
     measured_offsets_topic: Option<Topic>,
     /// The number of partial measurements since then.
     partial_measurements: u32,
@@ -62,6 +62,8 @@ pub struct Collection {
     calls: Calls,
     topics: Topics,
     measurement: Measurement,
+    /// Other measurements do not reach the metrics, so they must not postpone the next periodic one of all groups.
+    is_periodic: bool,
 }
 
 /// The state of a collection after a poll.
@@ -116,7 +118,8 @@ impl Collector {
         let offsets_topic = cluster.topic(OFFSETS_TOPIC);
         let needs_all =
             self.partial_measurements >= MAX_PARTIAL_MEASUREMENTS || offsets_topic != self.measured_offsets_topic;
-        Collection::listed_groups(offsets_topic, if needs_all { None } else { Some(PRIORITY_EMPTY_GROUPS) })
+        let max_empty = if needs_all { None } else { Some(PRIORITY_EMPTY_GROUPS) };
+        Collection { is_periodic: true, ..Collection::listed_groups(offsets_topic, max_empty) }
     }
 
     /// Starts adding the time lag to a measurement.
@@ -169,7 +172,9 @@ impl Collector {
         match replace(&mut collection.step, Step::Done) {
             Step::Groups(_) => {
                 collection.add_unreachable_groups(&self.tracker, cluster);
-                self.count(&collection.measurement);
+                if collection.is_periodic {
+                    self.count(&collection.measurement);
+                }
                 Step::Bounds(bounds::queries(&mut collection.measurement.groups))
             }
             Step::Bounds(queries) => {
@@ -247,7 +252,7 @@ impl Collection {
     }
 
     fn new(step: Step, measurement: Measurement) -> Self {
-        Self { step, calls: Calls::default(), topics: Topics::default(), measurement }
+        Self { step, calls: Calls::default(), topics: Topics::default(), measurement, is_periodic: false }
     }
 
     /// Takes the results of the group queries as they arrive, so that only their existing partitions stay in memory.

@@ -110,6 +110,8 @@ fn groups_without_priority_are_measured_every_sixth_time_and_keep_their_history(
     let mut harness = Harness::new(&[40, 100]);
     harness.broker.group_ids = (100..200).map(|id| format!("{id}")).collect();
     assert_eq!([(); 6].map(|()| harness.periodic().groups.len()), [100, 20, 20, 20, 20, 20]);
+    // A measurement on request does not take its place.
+    harness.measure();
     let measurement = harness.periodic();
     assert!(measurement.is_complete() && !measurement.is_partial());
     assert_eq!(measurement.groups[99].partitions[0].trend, Some(Trend::Stuck));
