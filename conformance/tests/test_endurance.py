@@ -39,6 +39,8 @@ SETTINGS = {
     "log.segment.delete.delay.ms": 1000,
     "offsets.retention.check.interval.ms": 5000,
     "offsets.topic.segment.bytes": usage.MIB,
+    "ottla.client.tracking.max.bytes": usage.MIB // 4,
+    "ottla.event.history.max.bytes": usage.MIB // 4,
     "producer.id.expiration.ms": 60_000,
     "transaction.state.log.num.partitions": 3,
     "transaction.state.log.segment.bytes": usage.MIB,
