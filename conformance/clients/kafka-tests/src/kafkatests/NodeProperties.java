@@ -56,6 +56,8 @@ final class NodeProperties {
             "ottla.http.anonymous.access", "metrics",
             // Some tests delete __consumer_offsets, which Ottla rejects by default.
             "ottla.delete.internal.topic.enable", "true",
+            // Tests list the reassignments, and would find those that add replicas to __consumer_offsets.
+            "ottla.offsets.topic.auto.replication.enable", "false",
             // Tests list the topics, and would find the registry's.
             "ottla.registry.enable", "false"));
         if (CurrentTest.isRequestTest()) {
