@@ -121,7 +121,8 @@ impl Snapshot<'_> {
         }
         fetches.on_stable(id, group.members.iter().map(|it| (it.id.clone(), it.client_id.clone())).collect());
         let partitions = self.remaining(&self.subscription()).await?;
-        let all_members = self.fetching_members().await?;
+        let is_all_committed = partitions.iter().all(|(_, _, is_committed)| *is_committed);
+        let all_members = if is_all_committed { Vec::new() } else { self.fetching_members().await? };
         for (partition, _, is_committed) in &partitions {
             let is_owner = |it: &&MemberDescription| it.assignment.iter().flatten().any(|own| own == partition);
             let owner = group.members.iter().find(is_owner);
@@ -147,12 +148,21 @@ impl Snapshot<'_> {
         Ok(format!("The group {id} has {}.", plural(partitions.len(), "partition")))
     }
 
-    /// Returns the members of all groups that use Fetch, as far as their coordinators respond.
+    /// Returns the members of all groups that use Fetch. Fails if a group cannot be read, because its fetches would
+    /// then count for this group.
     async fn fetching_members(&self) -> Result<Vec<MemberDescription>> {
-        let listed = self.admin.list_groups().await?.into_values().flatten().flatten();
-        let ids = Vec::from_iter(listed.filter(|it| it.state.as_deref() != Some("Empty")).map(|it| it.id));
-        let groups = self.admin.describe_groups(ids).await.into_values().flatten();
-        Ok(groups.filter(|it| it.group_type != GroupType::Share).flat_map(|it| it.members).collect())
+        let mut ids = Vec::new();
+        for listed in self.admin.list_groups().await?.into_values() {
+            ids.extend(listed?.into_iter().filter(|it| it.state.as_deref() != Some("Empty")).map(|it| it.id));
+        }
+        let mut members = Vec::new();
+        for (id, group) in self.admin.describe_groups(ids).await {
+            let group = group.map_err(|error| Error::from(error).context(format!("cannot describe the group {id}")))?;
+            if group.group_type != GroupType::Share {
+                members.extend(group.members);
+            }
+        }
+        Ok(members)
     }
 
     async fn check_caught_up(&self, topic: Option<&str>) -> Result<String> {

@@ -16,15 +16,17 @@ use super::selection::TopicIds;
 /// A topic and a partition index. A topic that is created again has another id.
 type Partition = (TopicId, i32);
 
-/// The high watermark in the last Fetch response, by partition and client id.
-type HighWatermarks = BTreeMap<Partition, BTreeMap<String, i64>>;
+type Connection = (NodeId, ConnectionId);
+
+/// The high watermark in each consumer's last Fetch response, by partition, client id and its latest connection.
+type HighWatermarks = BTreeMap<Partition, BTreeMap<String, BTreeMap<Connection, i64>>>;
 
 /// Which consumers have a position, and which offsets they must skip.
 #[derive(Debug, Default)]
 pub struct Positions {
     /// The log start offsets after the last reset.
     starts: BTreeMap<Partition, i64>,
-    fetchers: BTreeMap<(NodeId, ConnectionId), Fetcher>,
+    fetchers: BTreeMap<Connection, Fetcher>,
     /// The groups that have lost partitions or offsets to an action since the last reset.
     disturbed: BTreeSet<String>,
     /// The groups that had done so before that reset.
@@ -48,7 +50,7 @@ struct Fetcher {
 /// The offsets that one Fetch has listed.
 #[derive(Debug)]
 pub struct FetchOffsets {
-    connection: (NodeId, ConnectionId),
+    connection: Connection,
     /// Before version 13, messages refer to a topic by its name.
     ids: BTreeMap<String, TopicId>,
     offsets: BTreeMap<Partition, i64>,
@@ -59,8 +61,8 @@ impl Positions {
     /// records are deleted.
     pub fn skip_to(&mut self, topic: TopicId, partition: i32, offset: i64) {
         self.starts.insert((topic, partition), offset);
-        for (client_id, high_watermark) in self.seen_before_reset.remove(&(topic, partition)).unwrap_or_default() {
-            if high_watermark > offset {
+        for (client_id, consumers) in self.seen_before_reset.remove(&(topic, partition)).unwrap_or_default() {
+            if consumers.values().any(|high_watermark| *high_watermark > offset) {
                 self.unaware_of_truncation = Some(client_id);
             }
         }
@@ -176,10 +178,8 @@ impl Positions {
             let id = listed.ids.get(&topic.topic).copied().unwrap_or(topic.topic_id);
             for partition in &mut topic.partitions {
                 let key = (id, partition.partition_index);
-                if partition.error_code == ErrorCode::None.code()
-                    && let Some(fetcher) = self.fetchers.get(&listed.connection)
-                {
-                    self.seen.entry(key).or_default().insert(fetcher.client_id.clone(), partition.high_watermark);
+                if partition.error_code == ErrorCode::None.code() {
+                    self.record_high_watermark(listed.connection, key, partition.high_watermark);
                 }
                 if partition.error_code != ErrorCode::OffsetOutOfRange.code() {
                     continue;
@@ -200,6 +200,21 @@ impl Positions {
             *response = FetchResponse { error_code: ErrorCode::FetchSessionIdNotFound.code(), ..Default::default() };
         }
     }
+
+    fn record_high_watermark(&mut self, connection: Connection, partition: Partition, high_watermark: i64) {
+        let Some(fetcher) = self.fetchers.get(&connection) else { return };
+        let consumers = self.seen.entry(partition).or_default().entry(fetcher.client_id.clone()).or_default();
+        if !consumers.contains_key(&connection) {
+            // One of the consumers with this client id has moved here, and a Fetch does not say which. Assume the one
+            // that has seen the least, so that no other is taken to have noticed a truncation.
+            let may_have_moved = |from: &Connection| from.0 != connection.0 || !self.fetchers.contains_key(from);
+            let candidates = consumers.iter().filter(|(from, _)| may_have_moved(from));
+            if let Some((&from, _)) = candidates.min_by_key(|(_, seen)| **seen) {
+                consumers.remove(&from);
+            }
+        }
+        consumers.insert(connection, high_watermark);
+    }
 }
 
 #[cfg(test)]
@@ -212,7 +227,10 @@ mod tests {
 
     /// Passes the response to a Fetch of the client `app` at `offset`, and returns its final error code.
     fn respond(positions: &mut Positions, offset: i64, partition: PartitionData) -> i16 {
-        let connection = (NodeId::new(1), ConnectionId(1));
+        respond_on(positions, (NodeId::new(1), ConnectionId(1)), offset, partition)
+    }
+
+    fn respond_on(positions: &mut Positions, connection: Connection, offset: i64, partition: PartitionData) -> i16 {
         positions.fetchers.insert(connection, Fetcher { client_id: "app".into(), ..Default::default() });
         let listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: [((TOPIC, 0), offset)].into() };
         let topic = FetchableTopicResponse { topic_id: TOPIC, partitions: vec![partition], ..Default::default() };
@@ -234,6 +252,25 @@ mod tests {
             respond(positions, 0, PartitionData { high_watermark: 9, ..Default::default() });
             positions.skip_to(TOPIC, 0, 5);
             assert_eq!(positions.unaware_of_truncation(), expected);
+        }
+    }
+
+    #[test]
+    fn each_consumer_with_the_same_client_id_must_notice_a_truncation() {
+        // The node, the connection and the high watermark of each response.
+        let before = [(1, 1, 6), (1, 2, 6)];
+        let one = &[(2, 1, 5)][..];
+        let one_on_two_leaders = &[(2, 1, 5), (3, 1, 5)][..];
+        let both = &[(2, 1, 5), (2, 2, 5)][..];
+        for (after, expected) in [(one, Some("app")), (one_on_two_leaders, Some("app")), (both, None)] {
+            let positions = &mut Positions::default();
+            for &(node, id, high_watermark) in before.iter().chain(after) {
+                let partition = PartitionData { high_watermark, ..Default::default() };
+                respond_on(positions, (NodeId::new(node), ConnectionId(id)), 0, partition);
+            }
+            positions.on_reset();
+            positions.skip_to(TOPIC, 0, 5);
+            assert_eq!(positions.unaware_of_truncation(), expected, "{after:?}");
         }
     }
 
