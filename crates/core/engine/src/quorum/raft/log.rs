@@ -62,6 +62,8 @@ pub(super) struct MetadataLog {
     last_epoch: i32,
     /// The epoch of the snapshot that precedes the log, or 0 if there is none.
     epoch_before: i32,
+    /// The snapshot of the last [`Self::trim`].
+    trimmed_to: Option<SnapshotId>,
     start_offset: Offset,
     /// The offset of the next record to append.
     end_offset: Offset,
@@ -90,6 +92,7 @@ impl MetadataLog {
             derived: DerivedState::default(),
             last_epoch: 0,
             epoch_before: 0,
+            trimmed_to: None,
             start_offset: Offset::ZERO,
             end_offset: Offset::ZERO,
             written_offset: Offset::ZERO,
@@ -375,7 +378,8 @@ impl MetadataLog {
         newest: Option<SnapshotId>,
     ) -> LogComparison {
         let is_at = |id: SnapshotId| (id.epoch, id.end_offset) == (epoch, end_offset);
-        if (end_offset == Offset::ZERO && self.start_offset == Offset::ZERO) || newest.is_some_and(is_at) {
+        let is_start_known = end_offset == Offset::ZERO || self.trimmed_to.is_some_and(is_at);
+        if (end_offset == self.start_offset && is_start_known) || newest.is_some_and(is_at) {
             return LogComparison::Prefix;
         }
         let (first, found) = self.derived.with_epochs(|epochs| {
@@ -430,10 +434,11 @@ impl MetadataLog {
         effects.push(Effect::Disk(DiskJob::TruncateFully(LogId::METADATA, at)));
     }
 
-    /// Advances the log start offset to `below`, the end offset of a snapshot.
-    pub(super) fn trim(&mut self, below: Offset, effects: &mut Effects) {
-        self.start_offset = self.start_offset.max(below);
-        effects.push(Effect::Disk(DiskJob::TrimMetadata(below)));
+    /// Advances the log start offset to the end offset of a snapshot.
+    pub(super) fn trim(&mut self, snapshot: SnapshotId, effects: &mut Effects) {
+        self.start_offset = self.start_offset.max(snapshot.end_offset);
+        self.trimmed_to = Some(snapshot);
+        effects.push(Effect::Disk(DiskJob::TrimMetadata(snapshot.end_offset)));
     }
 
     fn set_end_offset(&mut self, end_offset: Offset) {

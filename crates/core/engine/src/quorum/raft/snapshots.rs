@@ -187,7 +187,7 @@ impl Raft {
             if let Some(before) = before
                 && !self.is_log_damaged()
             {
-                self.log.trim(before.end_offset, effects);
+                self.log.trim(before, effects);
             }
             self.events.push_back(RaftEvent::SnapshotWritten(id));
         }

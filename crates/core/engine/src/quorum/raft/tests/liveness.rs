@@ -14,6 +14,7 @@ use super::member::{CLUSTER, Member, batch, endpoint, key, led_by, listener, sta
 use crate::interface::effect::Effects;
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::batches::VersionedRecord;
+use crate::quorum::raft::log::LogComparison;
 use crate::quorum::raft::messages::{self, FetchPosition, FetchResult, LeaderAndEpoch};
 use crate::quorum::raft::{RaftEvent, Role};
 
@@ -87,6 +88,22 @@ fn parked_fetch_gets_new_records_before_the_leader_has_flushed_them() {
     }
     assert!(matches!(fetch_result(member.take_responses().pop()), FetchResult::Records(it) if it != Records::EMPTY));
     assert_eq!((member.raft.log.flushed_offset(), member.raft.high_watermark), (end, end));
+}
+
+#[test]
+fn replica_at_the_log_start_needs_a_snapshot_only_if_its_epoch_differs() {
+    let disk = Disk { quorum_state: state(3, None, None), log: [batch(0, 3)].into(), ..Disk::default() };
+    let mut member = leader(disk);
+    let (epoch, end_offset) = member.raft.log.end();
+    let start = SnapshotId { end_offset: Offset::new(1), epoch: 3 };
+    let newest = SnapshotId { end_offset, epoch };
+    member.raft.log.trim(start, &mut Effects::new());
+    member.jobs.extend([DiskJob::TrimMetadata(start.end_offset)]);
+    member.run_disk_jobs();
+    let compare = |log_end| member.raft.log.compare(log_end, (epoch, start.end_offset), Some(newest));
+    assert!(matches!(compare((3, start.end_offset)), LogComparison::Prefix));
+    assert!(matches!(compare((2, start.end_offset)), LogComparison::NeedsSnapshot(_)));
+    assert!(matches!(compare((0, Offset::ZERO)), LogComparison::NeedsSnapshot(_)));
 }
 
 #[test]
