@@ -132,15 +132,20 @@ impl MetadataTracker {
     /// Advances `committed_at_shrink` for leaders that have not applied an ISR shrink yet. As in Apache Kafka
     /// (KIP-497), a leader keeps committing with its former ISR until it learns that the controller has committed a
     /// shrink. The records that it commits in the meantime are on every replica of the former ISR, so acknowledging
-    /// them is correct.
+    /// them is correct. That includes a leader that the same change has deposed.
     fn track_unapplied_shrinks(&mut self, machines: &[Machine]) {
         self.unapplied_shrinks.retain(|log, shrunk_at| {
-            let leader = self.partitions.get(log).and_then(|(_, partition)| partition.leader);
-            let Some(leader) = machines.iter().find(|machine| Some(machine.node_id()) == leader) else { return false };
-            let is_unapplied = leader.node().is_some_and(|node| node.image().end_offset < *shrunk_at);
-            if is_unapplied {
-                let committed = self.committed_at_shrink.entry(*log).or_default();
-                *committed = leader.node_high_watermark(*log).max(*committed);
+            let newest_leader = self.partitions.get(log).and_then(|(_, partition)| partition.leader);
+            let mut is_unapplied = false;
+            for machine in machines {
+                let Some(image) = machine.node().map(|node| node.image()) else { continue };
+                let known = image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
+                let known_leader = known.and_then(|partition| partition.leader);
+                if image.end_offset < *shrunk_at && [newest_leader, known_leader].contains(&Some(machine.node_id())) {
+                    let committed = self.committed_at_shrink.entry(*log).or_default();
+                    *committed = machine.node_high_watermark(*log).max(*committed);
+                    is_unapplied = true;
+                }
             }
             is_unapplied
         });
