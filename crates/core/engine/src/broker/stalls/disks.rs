@@ -236,6 +236,11 @@ impl Disks {
         self.logs.get(&log).is_some_and(|watch| now - watch.since >= SUSPECT_SAMPLES)
     }
 
+    /// Returns whether a job of the metadata log has waited for a whole interval. The node's metadata may be outdated.
+    pub(super) fn is_metadata_log_late(&self, now: u64) -> bool {
+        self.metadata.iter().flatten().any(|watch| watch.since < now)
+    }
+
     /// Returns whether the metadata log's directory hangs, and one of its jobs has waited for a whole interval.
     pub(super) fn is_metadata_log_hung(&self, now: u64) -> bool {
         self.metadata.iter().flatten().any(|watch| watch.since < now && self.is_hung(watch.progress.log_dir))

@@ -1,7 +1,8 @@
 //! Finds out that this broker is slow, from the ISRs that other leaders remove it from.
 //!
 //! A broker cannot compare its own speed with that of the others, but their leaders can compare their followers. One
-//! leader's verdict may be due to the link between the two, so it takes two.
+//! leader's verdict may be due to the link between the two, so it takes two, unless the broker's own work is
+//! often delayed too. Some brokers follow only one leader.
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Uuid};
@@ -51,6 +52,7 @@ impl Evictions {
         sample: Sample,
         log_dir_of: impl Fn(LogId) -> Option<Uuid>,
         is_inconclusive: impl Fn(LogId) -> bool,
+        is_often_delayed: bool,
     ) {
         let mut evidence = Evidence::default();
         self.evicted_by.retain(|log, leader| {
@@ -61,7 +63,8 @@ impl Evictions {
             }
             true
         });
-        self.is_slow = evidence.leaders.len() > 1;
+        let min_leaders = if is_often_delayed { 1 } else { 2 };
+        self.is_slow = evidence.leaders.len() >= min_leaders;
         self.only_leader = if self.is_slow { None } else { evidence.leaders.first().copied() };
         if self.is_slow {
             self.evidence = evidence;

@@ -180,12 +180,15 @@ impl Followers {
 
     /// Returns whether most of the followers' brokers are late for reasons of their own: they keep sending requests,
     /// and are not `waiting` for a read on this broker.
-    pub(super) fn are_most_late(&self, sample: Sample, waiting: &[NodeId]) -> bool {
+    ///
+    /// If this broker `may_be_deposed` without knowing it, a follower that does not advance may have another leader.
+    pub(super) fn are_most_late(&self, sample: Sample, waiting: &[NodeId], may_be_deposed: bool) -> bool {
         let mut brokers = OrdMap::<NodeId, bool>::new();
         for (node, it) in self.partitions.values().flat_map(|partition| &partition.followers) {
             let has_fetched =
                 self.fetched_at.get(node).is_some_and(|at| sample.number - at < it.stalled_samples.max(1));
-            *brokers.entry(*node).or_default() |= it.is_late && has_fetched && !waiting.contains(node);
+            let is_following = !may_be_deposed || it.stalled_samples == 0;
+            *brokers.entry(*node).or_default() |= it.is_late && is_following && has_fetched && !waiting.contains(node);
         }
         2 * brokers.values().filter(|is_late| **is_late).count() > brokers.len()
     }

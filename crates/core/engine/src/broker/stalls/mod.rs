@@ -5,7 +5,7 @@
 //! | finding | evidence | action |
 //! |---|---|---|
 //! | a log directory hangs | its jobs are not reported ([`disks`]) | its leaders withdraw |
-//! | this broker is slow | two leaders have removed it from ISRs ([`evictions`]) | its leaders withdraw |
+//! | this broker is slow | leaders have removed it from ISRs ([`evictions`]) | its leaders withdraw |
 //! | this broker is unreachable | two followers send no requests ([`followers`]) | their leaders withdraw |
 //! | a link is broken | a leader has evicted this broker, and does not respond ([`links`]) | its leaders withdraw |
 //! | a follower is stalled or slow | it falls behind the others ([`followers`]) | the leader removes it from the ISR |
@@ -172,9 +172,10 @@ impl Stalls {
         self.disks.sample(sample, progress_of, reads);
         self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
         let exclusions = self.sample_followers(sample, shared, cx);
+        let may_be_deposed = self.disks.is_metadata_log_late(sample.number);
         // A node that gets no CPU makes its followers late too.
-        let are_followers_late = !was_paused && self.followers.are_most_late(sample, &waiting);
-        self.saturation.sample(self.disks.has_late_write(sample.number), are_followers_late);
+        let are_followers_late = !was_paused && self.followers.are_most_late(sample, &waiting, may_be_deposed);
+        self.saturation.sample(self.disks.has_late_write(sample.number), was_paused, are_followers_late);
         self.disks.is_saturated = self.saturation.is_shared();
         self.followers.is_leader_saturated = self.saturation.is_local();
         self.sample_evictions(sample, shared, cx);
@@ -223,7 +224,7 @@ impl Stalls {
         };
         // A hung disk is no reason to give up the other disks.
         let is_inconclusive = |log| self.disks.may_hang(log, sample.number) || self.saturation.is_shared();
-        self.evictions.sample(sample, log_dir_of, is_inconclusive);
+        self.evictions.sample(sample, log_dir_of, is_inconclusive, self.saturation.is_often_delayed());
     }
 
     /// Lists everything that is held down.

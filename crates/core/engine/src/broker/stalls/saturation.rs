@@ -15,6 +15,8 @@ pub(super) struct Saturation {
     local: u64,
     /// So were most of its followers.
     shared: u64,
+    /// A disk job or the sample itself was late.
+    delayed: u64,
 }
 
 impl Saturation {
@@ -24,10 +26,11 @@ impl Saturation {
     const SHARED_WINDOW: u64 = (1 << (6 * SAMPLES_PER_TIMEOUT)) - 1;
 
     pub(super) const fn is_idle(&self) -> bool {
-        self.local == 0 && self.shared == 0
+        self.local == 0 && self.shared == 0 && self.delayed == 0
     }
 
-    pub(super) fn sample(&mut self, is_disk_late: bool, are_followers_late: bool) {
+    pub(super) fn sample(&mut self, is_disk_late: bool, was_paused: bool, are_followers_late: bool) {
+        self.delayed = ((self.delayed << 1) | u64::from(is_disk_late || was_paused)) & Self::SHARED_WINDOW;
         self.local = ((self.local << 1) | u64::from(is_disk_late)) & Self::LOCAL_WINDOW;
         self.shared = ((self.shared << 1) | u64::from(is_disk_late && are_followers_late)) & Self::SHARED_WINDOW;
     }
@@ -35,6 +38,12 @@ impl Saturation {
     /// Returns whether this node's disks are too busy for it to blame a follower for being late.
     pub(super) const fn is_local(&self) -> bool {
         self.local.count_ones() >= MIN_SAMPLES || self.is_shared()
+    }
+
+    /// Returns whether this node has waited for its disks or for the CPU in each of the last four stall timeouts. A
+    /// disk that hangs is found sooner, and then no longer counts.
+    pub(super) fn is_often_delayed(&self) -> bool {
+        (0..4).all(|timeout| (self.delayed >> (timeout * SAMPLES_PER_TIMEOUT)) & Self::LOCAL_WINDOW != 0)
     }
 
     /// Returns whether its followers are as busy, so that none of them would be a better leader.

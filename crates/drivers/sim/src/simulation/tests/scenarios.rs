@@ -142,7 +142,7 @@ impl Simulation {
         self.metadata.partition(self.log()).unwrap().leader_epoch.get()
     }
 
-    fn elect_preferred_leaders(&mut self) {
+    pub(super) fn elect_preferred_leaders(&mut self) {
         self.send_setup_request(
             2,
             ElectLeadersRequest { topic_partitions: None, timeout_ms: 10_000, ..Default::default() }.into(),

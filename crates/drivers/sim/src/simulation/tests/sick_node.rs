@@ -160,6 +160,47 @@ fn writes_stop_waiting_for_a_slow_node() {
 }
 
 #[test]
+fn a_slow_node_that_follows_only_one_leader_hands_over() {
+    for sickness in [Sickness::Starved, Sickness::Disk(DiskStall { period_us: Some(1_500_000), ..HANG })] {
+        let mut sim = Simulation::quiet();
+        sim.create_liveness_topic();
+        let [controller, at] = sim.controller_and_other();
+        let third = 3 - controller - at;
+        let replicas = [controller, at, third].map(|it| sim.machines[it].node_id());
+        let of_third = sim.metadata.partitions().filter(|(.., partition)| partition.replicas[0] == replicas[2]);
+        for log in Vec::from_iter(of_third.map(|(log, ..)| log)) {
+            sim.reassign(log, &replicas);
+        }
+        sim.run_for(SECOND_US);
+        sim.elect_preferred_leaders();
+        sim.run_for(SECOND_US);
+        assert!(sim.metadata.partitions().all(|(.., partition)| partition.leader != Some(replicas[2])));
+        sim.endure(at, sickness);
+        assert_eq!(sim.anomalies, []);
+    }
+}
+
+#[test]
+fn a_hung_disk_is_found_although_its_node_has_missed_a_leader_change() {
+    let mut sim = Simulation::quiet();
+    sim.create_liveness_topic();
+    let [controller, at] = sim.controller_and_other();
+    let replicas = [controller, at, 3 - controller - at].map(|it| sim.machines[it].node_id());
+    let is_led = |sim: &Simulation, log| sim.metadata.partition(log).unwrap().leader == Some(replicas[1]);
+    let moved = sim.liveness_logs().into_iter().find(|log| is_led(&sim, *log)).unwrap();
+    sim.keep_writing(SECOND_US);
+    sim.machines[at].stall_disk(sim.now, DiskStall { calls: Calls::Flushes, ..HANG });
+    sim.reassign(moved, &replicas);
+    sim.run_for(SECOND_US / 10);
+    sim.elect_preferred_leaders();
+    sim.run_for(SECOND_US / 10);
+    assert!(!is_led(&sim, moved));
+    // The node still appends to the partition that has moved, and no follower fetches those records.
+    sim.keep_writing(12 * SECOND_US);
+    assert!(sim.reports(at, StallKind::HungLogDir));
+}
+
+#[test]
 fn a_lookup_that_hangs_ends_with_the_handover() {
     let mut sim = Simulation::quiet();
     sim.create_liveness_topic();
