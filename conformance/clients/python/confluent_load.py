@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import subprocess
 import sys
 import threading
 import time
@@ -70,15 +71,29 @@ def produce(name):
     client.flush()
 
 
-def consume(group, protocol, name):
-    """Runs a series of short-lived members, so that the group keeps rebalancing."""
+def consume(group, name):
+    """Runs a series of short-lived members, so that the group keeps rebalancing.
+
+    A consumer can deadlock if a partition leader fails at the wrong moment (librdkafka issue 5476). If it holds the
+    interpreter lock, all threads stop. So each member gets a process of its own.
+    """
     rng, incarnation = random.Random(name), 0
     while not stop_consuming.is_set():
         incarnation += 1
-        run_member(group, protocol, f"{name}.{incarnation}", time.monotonic() + rng.uniform(5, 20))
+        member = f"{name}.{incarnation}"
+        with subprocess.Popen([sys.executable, *sys.argv, group, member], stdin=subprocess.PIPE) as process:
+            stop_consuming.wait(rng.uniform(5, 20))
+            process.stdin.close()
+            try:
+                if process.wait(CLOSE_TIMEOUT) != 0:
+                    raise RuntimeError(f"{member} exited with status {process.returncode}")
+            except subprocess.TimeoutExpired:
+                emit("note", member, "did not shut down")
+                process.kill()
 
 
-def run_member(group, protocol, name, deadline):
+def run_member(group, name):
+    protocol = PLAN["groups"][group]
     client = Consumer(
         {
             **COMMON,
@@ -119,7 +134,7 @@ def run_member(group, protocol, name, deadline):
 
     client.subscribe(list(PLAN["topics"]), on_assign=assigned, on_revoke=revoked, on_lost=lost)
     next_commit = time.monotonic()
-    while time.monotonic() < deadline and not stop_consuming.is_set():
+    while not stop_consuming.is_set():
         message = client.poll(0.2)
         if message is not None and message.error():
             emit("note", name, "cannot read:", message.error().name())
@@ -190,11 +205,16 @@ def start(action, *arguments):
 
 
 threading.excepthook = exit_on_failure
+if member_arguments := sys.argv[3:]:
+    member_thread = start(run_member, *member_arguments)
+    sys.stdin.read()
+    stop_consuming.set()
+    # The parent kills this process sooner, unless it has been killed itself.
+    member_thread.join(2 * CLOSE_TIMEOUT)
+    os._exit(0)
 names = [f"{PLAN['name']}-{i}" for i in range(PLAN["count"])]
 producers = [start(produce, name) for name in names]
-readers = [
-    start(consume, group, protocol, f"{group}.{name}") for group, protocol in PLAN["groups"].items() for name in names
-]
+readers = [start(consume, group, f"{group}.{name}") for group in PLAN["groups"] for name in names]
 readers += [start(watch_offsets, group) for group in PLAN["groups"] if PLAN["watches"]]
 sys.stdin.readline()
 stop_producing.set()
@@ -204,11 +224,9 @@ emit("produced")
 sys.stdin.readline()
 stop_consuming.set()
 for thread in readers:
-    # Limit the wait, because a consumer can deadlock if a partition leader fails at the wrong moment (librdkafka issue
-    # 5476).
-    thread.join(CLOSE_TIMEOUT)
+    thread.join(2 * CLOSE_TIMEOUT)
     if thread.is_alive():
-        emit("note", "a member did not shut down")
+        emit("note", "a consumer did not shut down")
 if PLAN["watches"]:
     read_all()
 os._exit(0)  # exit even if a consumer is deadlocked
