@@ -299,6 +299,20 @@ fn delete_records_does_not_wait_for_fenced_follower() {
 }
 
 #[test]
+fn delete_records_is_not_confirmed_while_an_eligible_leader_replica_has_the_records() {
+    let mut f = Fixture::unopened(&[1, 2], &[("min.insync.replicas", "2")]);
+    f.opened();
+    fetch_as(&mut f.cluster, 2, f.log.topic_id, 10);
+    let waiting = f.delete_up_to(5);
+    f.report(DiskReport::LogStartAdvanced(f.log, Ok(Offset::new(5))));
+    f.fence(2);
+    assert!(f.cluster.partition("orders", 0).eligible_leader_replicas.contains(&NodeId::new(2)));
+    let repeated = f.delete_up_to(5);
+    f.cluster.node.advance(1000);
+    assert_eq!([waiting, repeated].map(|id| f.low_watermark(id)), [Some(-1); 2]);
+}
+
+#[test]
 fn follower_that_delete_records_does_not_wait_for_serves_no_consumer() {
     for (replicas, want_shut_down, expected) in
         [([2, 1], false, ErrorCode::None), ([1, 2], true, ErrorCode::NotLeaderOrFollower)]

@@ -9,6 +9,7 @@ use super::state::bounds::{BoundsReport, Conditions, Proposer, RetentionBy};
 use super::state::leadership::Followers;
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::event::{Cause, EventKind, Events, ExpiryReason};
+use crate::metadata::Partition;
 
 impl Replica {
     pub(crate) const fn log_start_offset(&self) -> Offset {
@@ -30,6 +31,20 @@ impl Replica {
         }
         let own = self.bounds.start();
         leadership.lowest_log_start(among).map_or(own, |lowest| lowest.min(own))
+    }
+
+    /// Returns the low watermark that DeleteRecords confirms. Below `min.insync.replicas`, it includes the eligible
+    /// leader replicas that are down, because a clean election of one must not bring the records back (KIP-966).
+    pub(crate) fn confirmed_log_start(&self, partition: Option<&Partition>, may_be_fenced: bool) -> Offset {
+        let low_watermark = self.low_watermark(Followers::Live, may_be_fenced);
+        if !self.has_min_isr()
+            && let Some((leadership, partition)) = self.role.leadership().zip(partition)
+        {
+            // The metadata may not have the latest ISR shrink yet.
+            let electable = partition.isr.iter().chain(partition.eligible_leader_replicas.iter());
+            return electable.filter_map(|node| leadership.log_start_of(*node)).fold(low_watermark, Offset::min);
+        }
+        low_watermark
     }
 
     /// Returns the lowest log start offset among the live followers, if this replica leads any.

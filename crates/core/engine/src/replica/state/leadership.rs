@@ -324,6 +324,11 @@ impl Leadership {
         self.followers.iter().filter(counts).map(|(_, follower)| follower.log_start_offset).min()
     }
 
+    /// Returns the log start offset that a follower has last reported.
+    pub(crate) fn log_start_of(&self, node: NodeId) -> Option<Offset> {
+        self.followers.get(&node).map(|follower| follower.log_start_offset)
+    }
+
     /// Returns whether the controller may count `node` as in sync, and may therefore have elected it. Whatever waits
     /// for all such followers cannot complete on a deposed leader (ADR 0031).
     fn is_in_maximal_isr(&self, node: NodeId) -> bool {
