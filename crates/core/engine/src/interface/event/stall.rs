@@ -9,7 +9,7 @@ use ottla_protocol::ids::NodeId;
 pub enum StallKind {
     /// Disk jobs in one of the node's log directories do not complete.
     HungLogDir,
-    /// Several leaders have removed the node's replicas from their ISRs.
+    /// Other leaders have removed the node's replicas from their ISRs.
     Slow,
     /// Several followers are alive, but send no requests to the node.
     Unreachable,
