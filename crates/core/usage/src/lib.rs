@@ -1,7 +1,7 @@
 //! What each client of a cluster does: its topics, rates, settings and errors (ADR 0035).
 //!
 //! A broker shows its [`Tracker`] every request and response, so clients need no change. A reader collects one
-//! [`Report`] per broker, and [`merge`]s their clients.
+//! [`Report`] per broker, and [merges](merge()) their clients.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

@@ -111,7 +111,11 @@ impl Contents {
     }
 
     fn try_read(path: &Path) -> Result<Self> {
-        let text = if path == "-" { std::io::read_to_string(std::io::stdin()) } else { std::fs::read_to_string(path) };
+        let text = if path.as_os_str() == "-" {
+            std::io::read_to_string(std::io::stdin())
+        } else {
+            std::fs::read_to_string(path)
+        };
         let text = text.map_err(|error| Error::file("read", path, &error))?;
         let invalid = |why| Error::usage(format!("{} is invalid", path.display())).why(why);
         Ok(Self { file: ClusterFile::parse(&text).map_err(invalid)?, path: path.to_owned() })
