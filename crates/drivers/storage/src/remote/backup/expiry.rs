@@ -10,8 +10,8 @@ use super::catalog::{Catalog, Checkpoint, HeldSegment, Point};
 pub(super) const CHECKPOINT_ENTRIES: u64 = 64;
 /// Objects expire only at checkpoints, so there are at least this many per retention period.
 const CHECKPOINTS_PER_RETENTION: i64 = 16;
-/// The most by which restore points outlast their retention. A broker sets its catalog clock from entries that were
-/// dated before their upload, so it can lag behind the others' clocks, and date a checkpoint too early.
+/// The largest margin on the retention. A broker sets its catalog clock from entries that were dated before their
+/// upload, so the catalog's clock jumps ahead when a broker that has a later one is unfenced.
 const MAX_CLOCK_LAG_MS: i64 = 60_000;
 
 impl Catalog {
@@ -32,14 +32,23 @@ impl Catalog {
         let margin_ms = MAX_CLOCK_LAG_MS.min(retention_ms / 4);
         let horizon_ms = self.point.clock_ms.saturating_sub(retention_ms).saturating_sub(margin_ms);
         if let Some(commit_point) = self.commit_point() {
-            let at_horizon = self.checkpoints.iter().rfind(|it| it.point.clock_ms <= horizon_ms);
-            let by_age = at_horizon.and_then(|it| it.commit_point).unwrap_or(0);
+            let by_age = self.checkpoint_written_by(horizon_ms).and_then(|it| it.commit_point).unwrap_or(0);
             let by_purge = self.purge_floor().unwrap_or(0);
             let floor = by_age.max(by_purge).min(commit_point);
             self.floor = self.floor.max(floor);
         }
         let below = self.checkpoints.partition_point(|it| it.point.number <= self.floor);
         self.checkpoints.drain(..below.saturating_sub(1));
+    }
+
+    /// Returns the latest checkpoint that is known to have been in the store at `clock_ms`.
+    ///
+    /// An entry is dated before its upload, which can hang for any time, so its own date proves nothing. But its commit
+    /// point had been read by every unfenced broker before that date.
+    fn checkpoint_written_by(&self, clock_ms: i64) -> Option<&Checkpoint> {
+        let dated = self.checkpoints.iter().rfind(|it| it.point.clock_ms <= clock_ms)?;
+        let last_read = dated.commit_point?;
+        self.checkpoints.iter().rfind(|it| it.point.number <= last_read)
     }
 
     /// Makes this the content of a checkpoint at `point`, and notes which objects it no longer uses.

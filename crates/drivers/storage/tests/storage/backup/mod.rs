@@ -144,9 +144,24 @@ fn restore_points_expire_by_elapsed_time_whatever_the_wall_clock_does() {
         // The last round is within the margin for a lagging catalog clock.
         broker.rounds(11);
         assert_eq!(broker.restored(LOG, before).len(), 3);
-        broker.rounds(2);
+        broker.rounds(3);
         assert!(matches!(at_once(broker.backup().load(before)), Err(SelectError::NotFound(_))));
         assert!(broker.bucket.0.lock().objects.keys().all(|key| !key.contains("/logs/")));
+    }
+}
+
+#[test]
+fn a_restore_point_does_not_age_while_the_upload_of_the_next_one_hangs() {
+    for hung_rounds in [1, 5, 100] {
+        let mut broker = with_records(3);
+        broker.retention_ms = 10 * ROUND_MS;
+        let before = At::Point(broker.rounds(1).entry);
+        broker.logs.clear();
+        // This round's entries have the time of its start, but arrive only after the hang.
+        broker.rounds(1);
+        broker.now.clock_ms += hung_rounds * ROUND_MS;
+        broker.rounds(10);
+        assert_eq!(broker.restored(LOG, before).len(), 3);
     }
 }
 
