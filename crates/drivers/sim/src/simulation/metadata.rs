@@ -132,15 +132,14 @@ impl MetadataTracker {
     /// Advances `committed_at_shrink` for leaders that have not applied an ISR shrink yet. As in Apache Kafka
     /// (KIP-497), a leader keeps committing with its former ISR until it learns that the controller has committed a
     /// shrink. The records that it commits in the meantime are on every replica of the former ISR, so acknowledging
-    /// them is correct. That includes a leader that the same change has deposed.
+    /// them is correct. That includes a leader that has been deposed and does not know it yet.
     fn track_unapplied_shrinks(&mut self, machines: &[Machine]) {
         self.unapplied_shrinks.retain(|log, shrunk_at| {
             let newest_leader = self.partitions.get(log).and_then(|(_, partition)| partition.leader);
             let mut is_unapplied = false;
             for machine in machines {
                 let Some(image) = machine.node().map(|node| node.image()) else { continue };
-                let known = image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
-                let known_leader = known.and_then(|partition| partition.leader);
+                let known_leader = image.partition(*log).and_then(|partition| partition.leader);
                 if image.end_offset < *shrunk_at && [newest_leader, known_leader].contains(&Some(machine.node_id())) {
                     let committed = self.committed_at_shrink.entry(*log).or_default();
                     *committed = machine.node_high_watermark(*log).max(*committed);
@@ -153,7 +152,7 @@ impl MetadataTracker {
 
     /// Returns whether a machine leads a partition according to its own metadata, although the topic has been deleted.
     fn leads_deleted(&self, machine: &Machine, log: LogId) -> bool {
-        let known = machine.node().and_then(|node| node.image().topics.by_id(log.topic_id)?.partition(log.partition));
+        let known = machine.node().and_then(|node| node.image().partition(log));
         !self.has_topic(log.topic_id) && known.is_some_and(|partition| partition.leader == Some(machine.node_id()))
     }
 
@@ -235,7 +234,7 @@ impl Simulation {
     pub(super) fn group_coordinator(&self) -> Option<(usize, LeaderEpoch)> {
         let (log, _, newest) = self.metadata.partitions().find(|(_, topic, _)| *topic == OFFSETS_TOPIC)?;
         let at = self.leader_of(log.topic_id, log.partition.get())?;
-        let known = self.machines[at].node()?.image().topics.by_id(log.topic_id)?.partition(log.partition)?;
+        let known = self.machines[at].node()?.image().partition(log)?;
         (known.leader_epoch == newest.leader_epoch).then_some((at, newest.leader_epoch))
     }
 

@@ -73,7 +73,8 @@ pub struct ProducerIds {
 
 impl Image {
     /// Returns the partition that a log belongs to.
-    pub(crate) fn partition(&self, log: LogId) -> Option<&Partition> {
+    #[must_use]
+    pub fn partition(&self, log: LogId) -> Option<&Partition> {
         self.topics.by_id(log.topic_id)?.partition(log.partition)
     }
 

@@ -73,9 +73,7 @@ impl Simulation {
         }
         for (log, until) in self.history.added_partitions.iter_mut().filter(|(_, until)| *until == u64::MAX) {
             let mut brokers = self.machines[self.plan.brokers()].iter().filter_map(Machine::node);
-            if brokers.all(|node| {
-                node.image().topics.by_id(log.topic_id).and_then(|it| it.partition(log.partition)).is_some()
-            }) {
+            if brokers.all(|node| node.image().partition(*log).is_some()) {
                 *until = self.now;
             }
         }

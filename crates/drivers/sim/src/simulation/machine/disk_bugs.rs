@@ -89,8 +89,7 @@ impl Machine {
             }
             (bug, _, DiskReport::Opened(_, Ok(state))) => tamper_with_state(bug, state),
             (InjectedBug::FollowersForgetProducers, _, DiskReport::Appended(log, Ok(_))) => {
-                let topic = process.node.image().topics.by_id(log.topic_id);
-                let leader = topic.and_then(|topic| topic.partition(log.partition)?.leader);
+                let leader = process.node.image().partition(*log).and_then(|partition| partition.leader);
                 if leader != Some(node) {
                     process.manager.expire_producers(*log, Timestamp::new(i64::MAX), 0);
                 }
