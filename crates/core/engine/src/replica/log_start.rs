@@ -23,28 +23,23 @@ impl Replica {
 
     /// Returns the offset below which this leader and its followers have deleted all records. A leader confirms a
     /// deletion, and deletes remote segments, only below this offset (ADR 0031).
-    pub(crate) fn low_watermark(&self, among: Followers, may_be_fenced: bool) -> Offset {
+    ///
+    /// Below `min.insync.replicas`, the successor can be an eligible leader replica outside the ISR (KIP-966). Those
+    /// of `partition` therefore count too, even if they are down.
+    pub(crate) fn low_watermark(&self, among: Followers, partition: Option<&Partition>, may_be_fenced: bool) -> Offset {
         let Some(leadership) = self.role.leadership() else { return Offset::ZERO };
-        // Below `min.insync.replicas`, the successor can be an eligible leader replica outside the ISR (KIP-966).
-        if !self.has_min_isr() && self.may_have_successor(may_be_fenced) {
+        let own = self.bounds.start();
+        let lowest = leadership.lowest_log_start(among).map_or(own, |lowest| lowest.min(own));
+        if self.has_min_isr() {
+            return lowest;
+        }
+        if self.may_have_successor(may_be_fenced) {
             return Offset::ZERO;
         }
-        let own = self.bounds.start();
-        leadership.lowest_log_start(among).map_or(own, |lowest| lowest.min(own))
-    }
-
-    /// Returns the low watermark that DeleteRecords confirms. Below `min.insync.replicas`, it includes the eligible
-    /// leader replicas that are down, because a clean election of one must not bring the records back (KIP-966).
-    pub(crate) fn confirmed_log_start(&self, partition: Option<&Partition>, may_be_fenced: bool) -> Offset {
-        let low_watermark = self.low_watermark(Followers::Live, may_be_fenced);
-        if !self.has_min_isr()
-            && let Some((leadership, partition)) = self.role.leadership().zip(partition)
-        {
-            // The metadata may not have the latest ISR shrink yet.
-            let electable = partition.isr.iter().chain(partition.eligible_leader_replicas.iter());
-            return electable.filter_map(|node| leadership.log_start_of(*node)).fold(low_watermark, Offset::min);
-        }
-        low_watermark
+        let Some(partition) = partition else { return lowest };
+        // The metadata may not have the latest ISR shrink yet.
+        let electable = partition.isr.iter().chain(partition.eligible_leader_replicas.iter());
+        electable.filter_map(|node| leadership.log_start_of(*node)).fold(lowest, Offset::min)
     }
 
     /// Returns the lowest log start offset among the live followers, if this replica leads any.

@@ -87,7 +87,7 @@ impl Remote {
     /// Touches a partition whose segments wait for the low watermark, if that has advanced.
     pub(in crate::broker) fn check_low_watermark(&mut self, log: LogId, replicas: &Replicas, cx: &Context<'_>) {
         if let Some(previous) = self.lagging_low_watermarks.get(&log)
-            && replicas.get(log).is_some_and(|it| it.low_watermark(Followers::InSync, cx.may_be_fenced) > *previous)
+            && replicas.get(log).is_some_and(|it| low_watermark(it, cx) > *previous)
         {
             self.touch(log);
         }
@@ -124,7 +124,7 @@ impl Remote {
         if is_deleted && task.deletion.is_none() && segments.iter().next().is_none() {
             return self.topic.segments.remove(log);
         }
-        let low_watermark = leader.map_or(Offset::ZERO, |it| it.low_watermark(Followers::InSync, cx.may_be_fenced));
+        let low_watermark = leader.map_or(Offset::ZERO, |it| low_watermark(it, cx));
         if leader.is_some_and(|leader| low_watermark < leader.log_start_offset()) {
             self.lagging_low_watermarks.insert(log, low_watermark);
         }
@@ -191,6 +191,11 @@ impl Remote {
     }
 }
 
+/// Returns the offset below which no possible successor of `leader` needs a record.
+fn low_watermark(leader: &Replica, cx: &Context<'_>) -> Offset {
+    leader.low_watermark(Followers::InSync, cx.image.partition(leader.log), cx.may_be_fenced)
+}
+
 /// Returns whether a leader may delete a segment.
 fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica, low_watermark: Offset) -> bool {
     if segment.epochs.latest().is_some_and(|epoch| epoch > leader.leader_epoch()) {
@@ -240,7 +245,7 @@ mod tests {
             created_at: Timestamp::new(1),
         };
         for state in [SegmentState::CopyStarted, SegmentState::CopyFinished] {
-            assert!(!is_obsolete(&segment, state, &leader, leader.low_watermark(Followers::InSync, false)));
+            assert!(!is_obsolete(&segment, state, &leader, leader.low_watermark(Followers::InSync, None, false)));
             assert!(is_obsolete(&segment, state, &leader, end));
         }
     }

@@ -22,7 +22,7 @@ use crate::context::Context;
 use crate::interface::input::{Request, RequestId};
 use crate::metadata::{InternalTopic, TopicRef, Viewer, locate_for};
 use crate::primitives::time::Mono;
-use crate::replica::{Proposer, Replicas};
+use crate::replica::{Followers, Proposer, Replicas};
 
 /// The offset that a client sends to delete all records below the high watermark.
 const HIGH_WATERMARK: i64 = -1;
@@ -94,7 +94,7 @@ impl Queries {
         for deletion in deletions {
             deletion.is_saved = deletion.to <= replica.log_start_offset();
         }
-        let low_watermark = replica.confirmed_log_start(cx.image.partition(log), cx.may_be_fenced);
+        let low_watermark = replica.low_watermark(Followers::Live, cx.image.partition(log), cx.may_be_fenced);
         self.complete_deletions(log, |it| it.to <= low_watermark, Ok(low_watermark), cx);
         let now = cx.now.mono;
         self.complete_deletions(log, |it| it.is_saved && it.deadline <= now, Err(ErrorCode::RequestTimedOut), cx);
@@ -162,7 +162,7 @@ fn plan_deletion(
         HIGH_WATERMARK => high_watermark,
         offset => Offset::from_wire(offset).ok_or(ErrorCode::OffsetOutOfRange)?,
     };
-    let low_watermark = replica.confirmed_log_start(cx.image.partition(log), cx.may_be_fenced);
+    let low_watermark = replica.low_watermark(Followers::Live, cx.image.partition(log), cx.may_be_fenced);
     // No follower confirms these two results, and a successor may have a higher high watermark.
     let depends_on_high_watermark = to > high_watermark || (partition.offset == HIGH_WATERMARK && to <= low_watermark);
     if depends_on_high_watermark && replica.may_have_successor(cx.may_be_fenced) {

@@ -11,7 +11,7 @@ use ottla_protocol::records::ProducerBatch;
 
 use super::{Advance, Harness, ME, empty_log, hosted, summary};
 use crate::interface::event::{Cause, Events};
-use crate::metadata::HostedPartition;
+use crate::metadata::{HostedPartition, Partition};
 use crate::primitives::time::{Mono, Now};
 use crate::replica::{FollowerPosition, Followers, IsrOutcome, ReplicationReport};
 
@@ -369,7 +369,7 @@ fn low_watermark_includes_an_ineligible_follower_that_is_proposed_for_the_isr() 
     h.fetched_by(2, 1, false, after(0));
     h.deleted_up_to(1);
     for among in [Followers::Live, Followers::InSync] {
-        assert_eq!(h.replica.low_watermark(among, false), Offset::ZERO);
+        assert_eq!(h.replica.low_watermark(among, None, false), Offset::ZERO);
     }
 }
 
@@ -379,7 +379,10 @@ fn lagging_follower_outside_the_isr_holds_back_only_delete_records() {
     h.write_one(1);
     h.fetched(2, 0, after(0));
     h.deleted_up_to(1);
-    assert_eq!([Followers::Live, Followers::InSync].map(|among| h.replica.low_watermark(among, false).get()), [0, 1]);
+    assert_eq!(
+        [Followers::Live, Followers::InSync].map(|among| h.replica.low_watermark(among, None, false).get()),
+        [0, 1]
+    );
 }
 
 #[test]
@@ -389,6 +392,32 @@ fn leader_that_an_eligible_leader_replica_may_have_replaced_confirms_no_deletion
         h.write_one(1);
         h.deleted_up_to(1);
         h.replica.config.min_insync_replicas = min_insync_replicas;
-        assert_eq!(h.replica.low_watermark(Followers::Live, may_be_fenced).get(), expected);
+        assert_eq!(h.replica.low_watermark(Followers::Live, None, may_be_fenced).get(), expected);
+    }
+}
+
+#[test]
+fn eligible_leader_replica_holds_back_every_kind_of_deletion() {
+    for (eligible, expected) in [(&[2][..], 0), (&[], 1)] {
+        let mut h = leader(&[1], 1);
+        h.write_one(1);
+        h.deleted_up_to(1);
+        h.replica.config.min_insync_replicas = 2;
+        let partition = Partition {
+            replicas: nodes(&[1, 2]),
+            directories: Vec::new(),
+            isr: vec![ME],
+            removing: Vec::new(),
+            adding: Vec::new(),
+            leader: Some(ME),
+            leader_recovery_state: 0,
+            leader_epoch: LeaderEpoch::new(LEADER_EPOCH),
+            partition_epoch: PartitionEpoch::new(0),
+            eligible_leader_replicas: nodes(eligible),
+            last_known_elr: Vec::new(),
+        };
+        for among in [Followers::Live, Followers::InSync] {
+            assert_eq!(h.replica.low_watermark(among, Some(&partition), false).get(), expected);
+        }
     }
 }
