@@ -118,7 +118,7 @@ export class Cluster {
    * After `timeoutMs` (default 30,000), it rejects with what is missing.
    */
   async waitUntilAssigned(options: { group: string; members?: number; timeoutMs?: number }): Promise<void> {
-    await request("POST", `${this.faultUrl}/wait`, { until: "assigned", ...options });
+    await request("POST", `${this.faultUrl}/wait`, { until: "assigned", ...options }, options.timeoutMs);
   }
 
   /**
@@ -127,7 +127,7 @@ export class Cluster {
    * After `timeoutMs` (default 30,000), it rejects with what is missing.
    */
   async waitUntilCaughtUp(options: { group: string; topic?: string; timeoutMs?: number }): Promise<void> {
-    await request("POST", `${this.faultUrl}/wait`, { until: "caught_up", ...options });
+    await request("POST", `${this.faultUrl}/wait`, { until: "caught_up", ...options }, options.timeoutMs);
   }
 
   /** Applies an effect to the requests that match all selectors. */

@@ -1,6 +1,9 @@
 import { OttlaError } from "./error";
 import { type HttpRequest, type HttpResponse, send } from "./http";
 
+// How long a call may take beyond its own wait. Longer than the limits of the server, whose errors say more.
+const TIMEOUT_MS = 120_000;
+
 /** An effect, and the requests that it applies to. These are the fault API's fields, in camel case. */
 export type RuleOptions = (
   | { effect: "error"; api: string; error: string }
@@ -49,7 +52,7 @@ export class Rule {
 
   /** Waits until the rule has fired this often. Rejects after the timeout. */
   async waitForHits(hits: number, { timeoutMs = 10_000 } = {}): Promise<void> {
-    await request("GET", `${this.#url}?hits=${hits}&timeout_ms=${timeoutMs}`);
+    await request("GET", `${this.#url}?hits=${hits}&timeout_ms=${timeoutMs}`, undefined, timeoutMs);
   }
 
   /** Removes the rule. Its delayed and held requests continue. */
@@ -58,12 +61,12 @@ export class Rule {
   }
 }
 
-/** Calls the fault API. */
-export async function request<T>(method: HttpRequest["method"], url: string, fields?: object): Promise<T> {
+/** Calls the fault API, which may wait for `waitMs` before it responds. */
+export async function request<T>(method: HttpRequest["method"], url: string, fields?: object, waitMs = 0): Promise<T> {
   const body = fields && JSON.stringify(withSnakeCaseKeys(fields));
   let response: HttpResponse;
   try {
-    response = await send({ method, url, body });
+    response = await send({ method, url, body, timeoutMs: TIMEOUT_MS + waitMs });
   } catch (cause) {
     throw new OttlaError(`cannot reach the fault API at ${url}`, { cause });
   }

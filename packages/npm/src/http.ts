@@ -6,6 +6,7 @@ export interface HttpRequest {
   method: "GET" | "POST" | "DELETE";
   url: string;
   body?: string;
+  timeoutMs: number;
 }
 
 export interface HttpResponse {

@@ -7,18 +7,21 @@ from typing import Any
 from ._error import OttlaError
 from ._http import send
 
+# How long a call may take beyond its own wait. Longer than the limits of the server, whose errors say more.
+TIMEOUT_MS = 120_000
+
 
 class FaultApi:
     def __init__(self, url: str) -> None:
         self._url = url
 
-    def post(self, path: str, **fields: object) -> Any:
+    def post(self, path: str, **fields: Any) -> Any:
         body = {name: value for name, value in fields.items() if value is not None}
-        return self.request("POST", path, json.dumps(body).encode())
+        return self.request("POST", path, json.dumps(body).encode(), wait_ms=body.get("timeout_ms", 0))
 
-    def request(self, method: str, path: str, body: bytes = b"") -> Any:
+    def request(self, method: str, path: str, body: bytes = b"", *, wait_ms: int = 0) -> Any:
         try:
-            status, text = send(method, self._url + path, body)
+            status, text = send(method, self._url + path, body, (TIMEOUT_MS + wait_ms) / 1000)
         except (OSError, ValueError) as error:
             raise OttlaError(f"cannot reach the fault API at {self._url}: {error}") from error
         try:
@@ -48,7 +51,7 @@ class Rule:
 
     def wait_for_hits(self, hits: int, *, timeout_ms: int = 10_000) -> None:
         """Waits until the rule has fired this often. Raises `OttlaError` after the timeout."""
-        self._api.request("GET", f"{self._path}?hits={hits}&timeout_ms={timeout_ms}")
+        self._api.request("GET", f"{self._path}?hits={hits}&timeout_ms={timeout_ms}", wait_ms=timeout_ms)
 
     async def wait_for_hits_async(self, hits: int, *, timeout_ms: int = 10_000) -> None:
         """Like `wait_for_hits`, but lets the event loop run."""

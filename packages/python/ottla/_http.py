@@ -9,7 +9,7 @@ from contextlib import closing
 from urllib.parse import urlsplit
 
 
-def send(method: str, url: str, body: bytes) -> tuple[int, bytes]:
+def send(method: str, url: str, body: bytes, timeout_s: float) -> tuple[int, bytes]:
     """Returns the response's status and body. Raises `OSError`, or `ValueError` for an invalid URL or response."""
     parts = urlsplit(url)
     if parts.scheme != "http" or parts.hostname is None:
@@ -23,7 +23,7 @@ def send(method: str, url: str, body: bytes) -> tuple[int, bytes]:
         f"Content-Length: {len(body)}\r\n\r\n"
     )
     response = b""
-    with closing(connect(parts.hostname, parts.port or 80)) as connection:
+    with closing(connect(parts.hostname, parts.port or 80, timeout_s)) as connection:
         connection.sendall(head.encode() + body)
         while chunk := connection.recv(65536):
             response += chunk
@@ -33,14 +33,13 @@ def send(method: str, url: str, body: bytes) -> tuple[int, bytes]:
     return int(match[1]), match[2]
 
 
-def connect(host: str, port: int) -> _socket.socket:
+def connect(host: str, port: int, timeout_s: float) -> _socket.socket:
     failure = OSError(f"{host} has no address")
     for family, kind, _, _, address in _socket.getaddrinfo(host, port, 0, _socket.SOCK_STREAM):
         connection = None
         try:
             connection = _socket.socket(family, kind)
-            # The fault API limits its own waits, which may be longer than the application's default timeout.
-            connection.settimeout(None)
+            connection.settimeout(timeout_s)
             connection.connect(address)
             return connection
         except OSError as error:

@@ -318,7 +318,7 @@ public final class Cluster implements AutoCloseable {
         Map<String, Object> body = new HashMap<>(fields);
         body.put("until", until);
         body.put("timeout_ms", timeout.toMillis());
-        api.post("/wait", body);
+        api.waitingFor(timeout).post("/wait", body);
     }
 
     private void act(String action, Map<String, ?> fields) {

@@ -8,12 +8,25 @@ import java.net.http.HttpRequest.BodyPublisher;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
 import java.util.Map;
 
 /** The client of the fault API. */
-record FaultApi(String url) {
+record FaultApi(String url, Duration timeout) {
+    /** Longer than the limits of the server, whose errors say more. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
     private static final HttpClient HTTP =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY).build();
+
+    FaultApi(String url) {
+        this(url, TIMEOUT);
+    }
+
+    /** Returns a client for a call that asks the server to wait. */
+    FaultApi waitingFor(Duration wait) {
+        return new FaultApi(url, timeout.plus(wait));
+    }
 
     Json get(String path) {
         return send("GET", path, BodyPublishers.noBody());
@@ -30,6 +43,7 @@ record FaultApi(String url) {
     private Json send(String method, String path, BodyPublisher body) {
         HttpRequest request = HttpRequest.newBuilder(URI.create(url + path))
                 .method(method, body)
+                .timeout(timeout)
                 .header("Content-Type", "application/json")
                 .build();
         try {

@@ -29,7 +29,7 @@ public final class Rule {
 
     /** Waits until the rule has fired this often. Throws {@link OttlaException} after the timeout. */
     public void awaitHits(long hits, Duration timeout) {
-        api.get(path + "?hits=" + hits + "&timeout_ms=" + timeout.toMillis());
+        api.waitingFor(timeout).get(path + "?hits=" + hits + "&timeout_ms=" + timeout.toMillis());
     }
 
     /** Removes the rule. Its delayed and held requests continue. */
