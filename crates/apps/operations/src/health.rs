@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use futures_util::future::{join, join_all, join3};
+use futures_util::future::{join, join_all, join4};
 use ottla_client::admin::{Metadata, PartitionDescription, Quorum, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
@@ -16,7 +16,7 @@ use crate::problems::{self, KINDS, Kind, Problem, Problems, UNKNOWN};
 use crate::quorum::{QuorumStatus, Role};
 use crate::reassign::{BalancerMode, BalancerStatus, read_moves};
 use crate::topics::{min_insync_replicas, replication};
-use crate::{DETAIL_TIMEOUT, Listing};
+use crate::{DETAIL_TIMEOUT, Listing, broker_settings};
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -87,9 +87,16 @@ pub async fn check_with(
     let at_risk = Vec::from_iter(at_risk.map(|topic| &*topic.name));
     let Listing { items: brokers, mut warnings } = brokers;
     let responding = brokers.iter().filter(|it| it.state == BrokerState::Up).map(|it| NodeId::new(it.id));
+    let responding = Vec::from_iter(responding);
     let fenced = problems_of_fenced(&admin, &metadata, &brokers);
-    let (configs, mut problems, fenced) =
-        join3(min_insync_replicas(&admin, at_risk.into_iter()), problems::read(&admin, responding), fenced).await;
+    let (configs, mut problems, fenced, settings) = join4(
+        min_insync_replicas(&admin, at_risk.into_iter()),
+        problems::read(&admin, responding.iter().copied()),
+        fenced,
+        Box::pin(broker_settings::differences(&admin, &responding)),
+    )
+    .await;
+    warnings.extend(settings.warnings);
     let running_fenced = fenced.keys().copied().collect();
     problems.items.extend(fenced.into_values().flatten());
     problems.items.sort_by_key(|it| it.broker);
@@ -105,16 +112,25 @@ pub async fn check_with(
     warnings.extend(errors.map(|(what, error)| format!("cannot check {what}: {error}")));
     let min_isr = configs.into_iter().filter_map(|(topic, value)| Some((topic, value.ok()?))).collect();
     let (reassignments, balancer) = reassignments.unwrap_or_default();
-    let mut healing = Vec::new();
+    let mut notices = Vec::from_iter(check_settings(settings.items));
     if let Some(status) = balancer {
-        healing.extend(check_restrictions(&status));
+        notices.extend(check_restrictions(&status));
         if status.mode != BalancerMode::Off && brokers.len() > 1 {
             let recommendation = Box::pin(Recommendation::plan(&admin, &metadata, &reassignments, status)).await;
-            healing.extend(check_healing(&recommendation));
+            notices.extend(check_healing(&recommendation));
         }
     }
     let snapshot = Snapshot { metadata, brokers, problems, running_fenced, quorum, reassignments, min_isr };
-    Listing { items: [snapshot.evaluate(), healing].concat(), warnings }
+    Listing { items: [snapshot.evaluate(), notices].concat(), warnings }
+}
+
+/// Only a notice, because a rolling restart that changes a setting waits for a healthy cluster between its steps.
+fn check_settings(differences: Vec<String>) -> Option<Check> {
+    let check = Check::new("settings", Status::Notice, "not the same on all brokers", differences).advise(
+        "Give all brokers the same settings, or finish the rolling restart. Until then, one broker can delete records \
+         that the others would keep, or reject clients and other brokers.",
+    );
+    (check.status != Status::Ok).then_some(check)
 }
 
 /// Reminds of the operations that have begun, but not ended.

@@ -10,6 +10,7 @@ pub mod abort;
 pub mod acls;
 pub mod activity;
 pub mod backup;
+mod broker_settings;
 pub mod brokers;
 pub mod configs;
 pub mod connect;

@@ -96,7 +96,7 @@ function causeOf({ check, subjects: [first = ""], subject_count }: HealthCheck):
   // A subject is a partition, a broker, or something on a broker.
   const topic = /^([\w.-]+)-\d+(?: on |$)/.exec(first)?.[1];
   const broker = /\bbroker (\d+)/.exec(first)?.[1];
-  if (check === "preferred_leaders" || check === "reassignments") return ["brokers", "Open the brokers"];
+  if (["preferred_leaders", "reassignments", "settings"].includes(check)) return ["brokers", "Open the brokers"];
   if (check.startsWith("healing")) return ["brokers", "Open the plan"];
   if (check === "redundancy") return ["topics?internal=true", "Open the topics"];
   if (topic && subject_count === 1) return [url`topics/${topic}/partitions`, `Open ${topic}`];

@@ -3,7 +3,7 @@
 use ottla_protocol::ErrorCode;
 use serde_json::{Value, json};
 
-use super::cluster::{create_topic, join, start_first_node};
+use super::cluster::{create_topic, join, join_as, start_first_node};
 use crate::testkit::{Client, Node, TempDir, batch, command, error_codes, exit, fetch_request, run_json, wait_until};
 
 /// Returns one check of `ottla cluster health`, which must fail.
@@ -41,6 +41,27 @@ fn health_check_names_the_broker_that_has_lost_the_controller() {
     let check = failed_check(&second, "controller_contact");
     assert_eq!((&check["status"], &check["subjects"][0]), (&"failing".into(), &"broker 2".into()));
     assert!(check["next_step"].is_string());
+}
+
+#[test]
+fn health_check_names_the_broker_with_other_settings() {
+    let dir = TempDir::new("health");
+    let first = start_first_node(&dir);
+    for (setting, expected) in [
+        ("log.retention.minutes=10080", Value::Null),
+        ("log.retention.hours=1", json!(["log.retention.ms (3600000 on broker 2; 604800000 on broker 1)"])),
+        (
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            json!(["access for this user (allowed on broker 1; denied on broker 2)"]),
+        ),
+    ] {
+        let second = join_as(&["--set", setting], &first, &dir, "2");
+        wait_until(|| Client::connect(first.kafka).metadata().unwrap().brokers.len() == 2);
+        let (_, checks) = run_json(&["cluster", "health", "-b", &first.kafka.to_string()]);
+        let check = checks.as_array().unwrap().iter().find(|it| it["check"] == "settings");
+        assert_eq!(check.unwrap_or(&Value::Null)["subjects"], expected, "{checks}");
+        assert_eq!(second.stop().code(), Some(exit::SUCCESS));
+    }
 }
 
 #[test]

@@ -1,0 +1,87 @@
+//! Finds the settings on which the brokers disagree. Each broker applies its own `server.properties`, so one of them
+//! can delete records that the others would keep, or reject requests that they would accept.
+
+use std::collections::BTreeMap;
+
+use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_client::{Admin, ErrorCode, NodeId};
+
+use crate::Listing;
+
+const RETENTION_MS: &str = "log.retention.ms";
+/// The properties that set the retention time, in order of precedence, with their units in ms.
+const RETENTION_TIMES: [(&str, i64); 3] =
+    [(RETENTION_MS, 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)];
+const OTHER_SETTINGS: [&str; 9] = [
+    "authorizer.class.name",
+    "log.cleaner.delete.retention.ms",
+    "log.cleaner.min.compaction.lag.ms",
+    "log.cleanup.policy",
+    "log.message.timestamp.type",
+    "log.retention.bytes",
+    "message.max.bytes",
+    "offsets.retention.minutes",
+    "unclean.leader.election.enable",
+];
+/// Compared like a setting, because a broker with another authorizer may not reveal it.
+const ACCESS: &str = "access for this user";
+
+/// Describes each difference between the `brokers`, as in `message.max.bytes (10 on broker 1; 20 on brokers 2, 3)`.
+pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<String> {
+    let mut found = Listing { items: Vec::new(), warnings: Vec::new() };
+    if brokers.len() < 2 {
+        return found;
+    }
+    let names = RETENTION_TIMES.iter().map(|(name, _)| *name).chain(OTHER_SETTINGS);
+    let names = Vec::from_iter(names.map(str::to_owned));
+    let resources = Vec::from_iter(brokers.iter().copied().map(ConfigResource::Broker));
+    let mut brokers_by_value = BTreeMap::<&str, BTreeMap<String, Vec<NodeId>>>::new();
+    for (resource, described) in admin.describe_named_configs(resources, &names).await {
+        let ConfigResource::Broker(broker) = resource else { continue };
+        let mut add = |name, value| brokers_by_value.entry(name).or_default().entry(value).or_default().push(broker);
+        match described {
+            Ok(entries) => {
+                add(ACCESS, "allowed".to_owned());
+                if let Some(ms) = retention_ms(&entries) {
+                    add(RETENTION_MS, ms.to_string());
+                }
+                for name in OTHER_SETTINGS {
+                    add(name, value_of(&entries, name).unwrap_or("not set").to_owned());
+                }
+            }
+            Err(error) => {
+                if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) {
+                    add(ACCESS, "denied".to_owned());
+                }
+                if found.warnings.is_empty() && error.code() != Some(ErrorCode::UnsupportedVersion) {
+                    found.warnings.push(format!("cannot compare the settings of all brokers: {error}"));
+                }
+            }
+        }
+    }
+    for (name, values) in brokers_by_value {
+        if values.len() > 1 {
+            let values = Vec::from_iter(values.iter().map(|(value, ids)| format!("{value} on {}", name_brokers(ids))));
+            found.items.push(format!("{name} ({})", values.join("; ")));
+        }
+    }
+    found
+}
+
+fn value_of<'a>(entries: &'a [ConfigEntry], name: &str) -> Option<&'a str> {
+    let entry = entries.iter().find(|entry| entry.name == name)?;
+    entry.value.as_deref().filter(|value| !value.is_empty())
+}
+
+/// Returns -1 for an unlimited retention.
+fn retention_ms(entries: &[ConfigEntry]) -> Option<i64> {
+    RETENTION_TIMES.iter().find_map(|(name, unit_ms)| {
+        let value: i64 = value_of(entries, name)?.parse().ok()?;
+        Some(value.saturating_mul(*unit_ms).max(-1))
+    })
+}
+
+fn name_brokers(ids: &[NodeId]) -> String {
+    let noun = if ids.len() == 1 { "broker" } else { "brokers" };
+    format!("{noun} {}", Vec::from_iter(ids.iter().map(ToString::to_string)).join(", "))
+}
