@@ -114,6 +114,10 @@ impl Fetches for FaultApi {
     fn fetchers(&self, client_id: &str, topic: TopicId, partition: i32) -> usize {
         self.faults.positions().map_or(0, |positions| positions.fetchers(client_id, topic, partition))
     }
+
+    fn is_out_of_range(&self, client_id: &str, topic: TopicId, partition: i32) -> bool {
+        self.faults.positions().is_some_and(|positions| positions.is_out_of_range(client_id, topic, partition))
+    }
 }
 
 async fn list_rules(State(api): Api) -> Json<Vec<ActiveRule>> {

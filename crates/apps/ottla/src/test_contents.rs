@@ -27,8 +27,28 @@ pub(crate) struct TestContents<'a> {
 struct OwnRegistry(Arc<ottla_server::registry::Registry>);
 
 impl TestContents<'_> {
-    /// Creates what is missing, and produces the declared records.
+    /// Fills a new cluster.
     pub(crate) async fn create(&self, cluster: &Cluster) -> anyhow::Result<()> {
+        self.apply(cluster).await?;
+        // A full reset promises nothing to open consumers.
+        self.track_topics(cluster).await.map(drop)
+    }
+
+    /// Returns a declared topic that has been created again under an open consumer, and that consumer's client id.
+    async fn track_topics(&self, cluster: &Cluster) -> anyhow::Result<Option<(String, String)>> {
+        let ids = Box::pin(self.declared.topic_ids(self.own.cluster())).await.map_err(anyhow::Error::msg)?;
+        let mut positions = cluster.faults().positions().expect("test mode tracks the positions");
+        let mut recreated = None;
+        for (topic, id) in ids {
+            if let Some(client_id) = positions.on_declared(&topic, id) {
+                recreated = Some((topic, client_id.to_owned()));
+            }
+        }
+        Ok(recreated)
+    }
+
+    /// Creates what is missing, and produces the declared records.
+    async fn apply(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let registry = cluster.configs().keys().find_map(|id| cluster.node(*id)?.registry());
         let registry = registry.map(|registry| Registry::in_process(Box::new(OwnRegistry(registry))));
         Box::pin(self.declared.create(self.own.cluster(), registry)).await.map_err(anyhow::Error::msg)
@@ -58,7 +78,15 @@ impl TestContents<'_> {
         let removal =
             ottla_cli::remove_records(self.own.cluster(), &self.members, self.declared, &skip_to, remove_rules);
         Box::pin(removal).await.map_err(anyhow::Error::msg)?;
-        self.create(cluster).await?;
+        if let Err(error) = self.apply(cluster).await {
+            anyhow::bail!("{error}; if a test has changed a config, change it back or use a full reset");
+        }
+        if let Some((topic, client_id)) = self.track_topics(cluster).await? {
+            anyhow::bail!(
+                "the topic {topic} was deleted and starts at offset 0 again, so the open consumer {client_id} may miss \
+                 the next records; close the consumers of a topic before you delete it"
+            );
+        }
         if let Some(client_id) = positions().unaware_of_truncation() {
             anyhow::bail!(
                 "the consumer {client_id} has not fetched since a log was truncated, so it or its group may miss the \

@@ -16,10 +16,12 @@ mod schemas;
 mod scope;
 mod topics;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ottla_client::ProducerConfig;
 use ottla_operations::registry::Registry;
+use ottla_protocol::ids::TopicId;
 
 use self::access::Passwords;
 use self::file::{ClusterFile, ConfigValue, Topic};
@@ -106,6 +108,20 @@ impl Contents {
         Ok(())
     }
 
+    /// Returns the ids of the declared topics, by name.
+    ///
+    /// # Errors
+    /// The cluster does not respond.
+    pub async fn topic_ids(&self, cluster: OwnCluster<'_>) -> Result<BTreeMap<String, TopicId>, String> {
+        if self.file.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let admin = cluster.admin().await.map_err(|error| error.to_string())?;
+        let metadata = admin.metadata().await.map_err(|error| error.to_string())?;
+        let declared = metadata.topics.iter().filter(|it| self.declares(&it.name));
+        Ok(declared.filter_map(|it| Some((it.name.to_string(), it.id?))).collect())
+    }
+
     pub(crate) fn declares(&self, topic: &str) -> bool {
         self.file.topics.iter().flatten().any(|it| it.name == topic)
     }
@@ -136,7 +152,10 @@ impl Contents {
         plan.add_schemas(file, target, scopes).await?;
         plan.add_cluster_configs(file, &target.admin, scopes).await?;
         plan.add_topics(file, &target.admin, scopes, existing).await?;
-        plan.check_retention_changes()?;
+        // A reset has just deleted the records anyway.
+        if existing == ExistingTopics::Compare {
+            plan.check_retention_changes()?;
+        }
         plan.add_users(file, &target.admin, scopes, passwords).await?;
         plan.add_quotas(file, &target.admin, scopes).await?;
         plan.add_acls(file, &target.admin, scopes).await?;

@@ -48,7 +48,8 @@ pub async fn remove_records(
         empty(admin, &topics, skip_to).await?;
         remove_rules();
         end_transactions(admin).await?;
-        empty(admin, &topics, skip_to).await
+        empty(admin, &topics, skip_to).await?;
+        rewind_groups(admin, &topics).await
     })
     .await
 }
@@ -105,6 +106,37 @@ async fn empty(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>, skip_t
     }
     ends.retain(|partition, end| starts.get(partition) != Some(end));
     delete(&admin.limited_to(DELETE_TIMEOUT), ends).await
+}
+
+/// Moves the offsets that a truncation has left beyond the end of a log back to it, in the groups without members.
+/// Their next consumer would otherwise skip the records up to that offset.
+async fn rewind_groups(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>) -> Result<()> {
+    let mut ids = Vec::new();
+    for listed in admin.list_groups().await?.into_values() {
+        for group in listed? {
+            if group.state.as_deref() == Some("Empty") && group.group_type != "share" {
+                ids.push(group.id);
+            }
+        }
+    }
+    // Read the offsets first, so that a commit in between cannot seem to be beyond the end.
+    let committed = admin.list_group_offsets(ids).await;
+    let partitions = Vec::from_iter(topics.values().flat_map(|it| it.topic_partitions()));
+    let ends = list_offsets(admin, &partitions, OffsetSpec::Latest).await?;
+    for (id, offsets) in committed {
+        let mut rewound = Vec::new();
+        for (partition, offset) in offsets? {
+            if let Some(&end) = ends.get(&partition)
+                && offset > end
+            {
+                rewound.push((partition, end));
+            }
+        }
+        if !rewound.is_empty() {
+            all(admin.alter_group_offsets(&id, rewound).await)?;
+        }
+    }
+    Ok(())
 }
 
 async fn delete(admin: &Admin, ends: BTreeMap<TopicPartition, Offset>) -> Result<()> {

@@ -29,6 +29,9 @@ pub trait Fetches: Sync {
 
     /// Counts the open consumers with this client id that have fetched from a partition.
     fn fetchers(&self, client_id: &str, topic: TopicId, partition: i32) -> usize;
+
+    /// Returns whether such a consumer has not fetched from the partition since it got OFFSET_OUT_OF_RANGE.
+    fn is_out_of_range(&self, client_id: &str, topic: TopicId, partition: i32) -> bool;
 }
 
 /// A state of a group.
@@ -121,20 +124,22 @@ impl Snapshot<'_> {
         }
         fetches.on_stable(id, group.members.iter().map(|it| (it.id.clone(), it.client_id.clone())).collect());
         let partitions = self.remaining(&self.subscription()).await?;
-        let is_all_committed = partitions.iter().all(|(_, _, is_committed)| *is_committed);
-        let all_members = if is_all_committed { Vec::new() } else { self.fetching_members().await? };
+        let mut all_members = Vec::new();
         for (partition, _, is_committed) in &partitions {
             let is_owner = |it: &&MemberDescription| it.assignment.iter().flatten().any(|own| own == partition);
             let owner = group.members.iter().find(is_owner);
             let client_id = &owner.ok_or_else(|| Error::usage(format!("no member of {id} has {partition}")))?.client_id;
-            if *is_committed {
+            let topic = metadata.topic(&partition.topic).and_then(|it| it.id).unwrap_or_default();
+            if *is_committed && !fetches.is_out_of_range(client_id, topic, partition.partition.get()) {
                 continue;
             }
             // A consumer that has yet to look up the latest offset would miss the next record.
-            let topic = metadata.topic(&partition.topic).and_then(|it| it.id).unwrap_or_default();
             let fetchers = fetches.fetchers(client_id, topic, partition.partition.get());
             if fetchers == 0 || group.group_type == GroupType::Share {
                 return Err(Error::usage(format!("{client_id} has not fetched from {partition}; does it poll?")));
+            }
+            if all_members.is_empty() {
+                all_members = self.fetching_members().await?;
             }
             // A Fetch names no group, so all owners with this client id must have fetched.
             let owners = all_members.iter().filter(is_owner).filter(|it| it.client_id == *client_id).count();

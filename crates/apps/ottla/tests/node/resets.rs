@@ -1,6 +1,7 @@
 //! The default reset of test mode, and the waits for a group.
 
 use std::fs;
+use std::net::TcpStream;
 
 use ottla_client::{
     Admin, AutoOffsetReset, Consumer, GroupProtocol, IsolationLevel, Offset, Producer, Record, TopicPartition,
@@ -11,7 +12,7 @@ use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 use serde_json::json;
 
 use crate::test_cluster::TestCluster;
-use crate::testkit::{Client, TEST_TIMEOUT, TempDir, exit, run_json};
+use crate::testkit::{Client, TEST_TIMEOUT, TempDir, exit, http, run_json};
 
 /// Declares a compacted topic `orders` with a schema and one record.
 fn write_init(dir: &TempDir) -> String {
@@ -26,6 +27,12 @@ fn write_init(dir: &TempDir) -> String {
     });
     fs::write(dir.join("init.json"), contents.to_string()).unwrap();
     format!("--init={}", dir.join("init.json"))
+}
+
+/// Runs a command, which must succeed.
+fn run(cluster: &TestCluster, line: &str) {
+    let (code, _) = run_json(&Vec::from_iter(line.split(' ').chain(["-b", cluster.field("bootstrap_servers")])));
+    assert_eq!(code, exit::SUCCESS, "{line}");
 }
 
 /// Fetches from the partition 0 of `orders`. Without an offset, the fetch session supplies it.
@@ -57,13 +64,7 @@ fn a_consumer_that_is_behind_skips_only_what_a_reset_has_deleted() {
 fn a_reset_starts_the_nodes_and_refills_a_compacted_topic_that_has_grown() {
     let dir = TempDir::new("resets");
     let cluster = TestCluster::start("", &["--nodes=3", &write_init(&dir)]);
-    let run = |line: &str| {
-        let (code, items) =
-            run_json(&Vec::from_iter(line.split(' ').chain(["-b", cluster.field("bootstrap_servers")])));
-        assert_eq!(code, exit::SUCCESS, "{line}");
-        items
-    };
-    run("topic add-partitions orders --total 2 --yes");
+    run(&cluster, "topic add-partitions orders --total 2 --yes");
     cluster.fault("stop-node 1");
     cluster.fault("add hold");
     cluster.fault("reset");
@@ -139,6 +140,9 @@ async fn open_clients_continue_after_a_reset_and_a_group_catches_up_despite_mark
     let results = admin.alter_group_offsets("g", [(TopicPartition::new("orders", 0), Offset::new(1000))]).await;
     results.into_values().for_each(Result::unwrap);
     assert_ne!(cluster.try_fault("wait-caught-up g --timeout-ms 0").0, exit::SUCCESS);
+    cluster.fault("reset");
+    let committed = admin.list_group_offsets(["g".to_owned()]).await.remove("g").unwrap().unwrap();
+    assert_eq!(committed[&TopicPartition::new("orders", 0)].get(), cluster.append(0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -199,4 +203,53 @@ async fn an_evicted_consumer_without_a_commit_gets_only_the_records_after_the_re
     cluster.fault("reset");
     let offset = cluster.append(0);
     assert_eq!(tokio::time::timeout(TEST_TIMEOUT, record).await.unwrap().unwrap().offset.get(), offset);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_is_no_position_for_a_consumer_that_is_out_of_range() {
+    // The first rule fails the whole Fetch, and the second only a part.
+    for selector in ["--topic orders", "--topic orders --partition 0"] {
+        let cluster = TestCluster::start("orders:2", &[]);
+        run(&cluster, "produce orders first -p 0");
+        run(&cluster, "produce orders second -p 1");
+        run(&cluster, "consume orders --group g --limit 2");
+        let builder = Consumer::builder(cluster.field("bootstrap_servers")).group_id("g");
+        let mut consumer = builder.auto_offset_reset(AutoOffsetReset::Latest).connect().await.unwrap();
+        let lookups = &cluster.fault("add hold --api ListOffsets")["id"];
+        cluster.fault(&format!("add error --api Fetch --error OFFSET_OUT_OF_RANGE --times 1 {selector}"));
+        consumer.subscribe(["orders"]).unwrap();
+        let record = tokio::spawn(async move { consumer.recv().await.unwrap() });
+        assert_eq!(cluster.http(&format!("GET /rules/{lookups}?hits=1"), &[], "").0, 200);
+        assert_ne!(cluster.try_fault("wait-assigned g --timeout-ms 0").0, exit::SUCCESS);
+        cluster.http("DELETE /rules", &[], "");
+        cluster.fault("wait-assigned g");
+        let offset = cluster.append(0);
+        assert_eq!(tokio::time::timeout(TEST_TIMEOUT, record).await.unwrap().unwrap().offset.get(), offset);
+    }
+}
+
+#[test]
+fn a_reset_fails_if_a_topic_is_recreated_under_an_open_consumer() {
+    for commands in [&["topic delete orders --yes"][..], &["topic delete orders --yes", "topic create orders"]] {
+        let cluster = TestCluster::start("orders", &[]);
+        commands.iter().for_each(|line| run(&cluster, line));
+        cluster.fault("reset");
+        let client = &mut cluster.connect(0);
+        fetch(client, 0, 0, Some(0));
+        commands.iter().for_each(|line| run(&cluster, line));
+        assert_ne!(cluster.try_fault("reset").0, exit::SUCCESS);
+    }
+}
+
+#[test]
+fn the_quotas_of_the_application_do_not_apply_to_a_reset() {
+    let dir = TempDir::new("resets");
+    let topics = ["a", "b"].map(|name| json!({ "name": name, "records": [{ "value": "x".repeat(500_000) }] }));
+    fs::write(dir.join("init.json"), json!({ "topics": topics }).to_string()).unwrap();
+    let cluster = TestCluster::start("", &["--init", &dir.join("init.json")]);
+    run(&cluster, "quota set --default-user --produce 1KiB");
+    cluster.fault("reset");
+    let stream = TcpStream::connect(cluster.field("http_url").trim_start_matches("http://")).unwrap();
+    let (_, _, metrics) = http::exchange(stream, "GET /metrics", &[], "").unwrap();
+    assert!(metrics.contains("\nottla_requests_throttled_total 0\n"), "{metrics}");
 }

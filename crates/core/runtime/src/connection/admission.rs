@@ -70,6 +70,8 @@ pub struct Received {
     pub correlation_id: i32,
     /// The number of bytes after its body, which are ignored.
     pub extra_bytes: usize,
+    /// Whether the quotas apply to it. They do, unless the driver clears this.
+    pub has_quotas: bool,
     listener_type: ListenerType,
     size_bytes: usize,
 }
@@ -131,7 +133,14 @@ impl Admission {
                 let version = header.version;
                 let client_id = header.client_id;
                 let request = Box::new(Request { id: next_id(), origin: Arc::clone(origin), client_id, version, body });
-                Ok(Decoded::Request(Received { request, correlation_id, extra_bytes, listener_type, size_bytes }))
+                Ok(Decoded::Request(Received {
+                    request,
+                    correlation_id,
+                    extra_bytes,
+                    has_quotas: true,
+                    listener_type,
+                    size_bytes,
+                }))
             }
             Err(RequestError::Body { error: DecodeError::Budget { .. }, .. }) if budget_bytes.is_some() => {
                 Ok(Decoded::Expensive)
@@ -151,8 +160,9 @@ impl Admission {
     /// Charges a request to its client's quotas, and splits it if it is too large for one step. The clock is read only
     /// if there are quotas.
     pub fn admit(&self, received: Received, throttle: &Throttle, clock: impl FnOnce() -> Mono) -> Admitted {
-        let Received { mut request, correlation_id, listener_type, size_bytes, .. } = received;
-        let meter = self.quotas.begin(listener_type, throttle, &mut request, size_bytes, clock);
+        let Received { mut request, correlation_id, has_quotas, listener_type, size_bytes, .. } = received;
+        let meter =
+            if has_quotas { self.quotas.begin(listener_type, throttle, &mut request, size_bytes, clock) } else { None };
         let id = request.id;
         let version = request.version;
         let api = request.body.api_key();

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_engine::input::{ConnectionId, Request};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, TopicId};
+use ottla_protocol::messages::fetch_response::FetchableTopicResponse;
 use ottla_protocol::messages::{FetchResponse, OffsetFetchResponse, RequestBody};
 
 use super::selection::TopicIds;
@@ -26,6 +27,8 @@ type HighWatermarks = BTreeMap<Partition, BTreeMap<String, BTreeMap<Connection, 
 pub struct Positions {
     /// The log start offsets after the last reset.
     starts: BTreeMap<Partition, i64>,
+    /// The ids of the declared topics after the last reset, by name.
+    declared: BTreeMap<String, TopicId>,
     fetchers: BTreeMap<Connection, Fetcher>,
     /// The groups that have lost partitions or offsets to an action since the last reset.
     disturbed: BTreeSet<String>,
@@ -43,6 +46,8 @@ pub struct Positions {
 struct Fetcher {
     client_id: String,
     partitions: BTreeSet<Partition>,
+    /// The partitions for which it has got OFFSET_OUT_OF_RANGE, and which it has not listed since.
+    out_of_range: BTreeSet<Partition>,
     /// Whether its fetch session must end, so that it lists its partitions again.
     must_list: bool,
 }
@@ -54,6 +59,12 @@ pub struct FetchOffsets {
     /// Before version 13, messages refer to a topic by its name.
     ids: BTreeMap<String, TopicId>,
     offsets: BTreeMap<Partition, i64>,
+}
+
+impl FetchOffsets {
+    fn topic_id(&self, topic: &FetchableTopicResponse) -> TopicId {
+        self.ids.get(&topic.topic).copied().unwrap_or(topic.topic_id)
+    }
 }
 
 impl Positions {
@@ -80,6 +91,24 @@ impl Positions {
     pub fn fetchers(&self, client_id: &str, topic: TopicId, partition: i32) -> usize {
         let of_client = self.fetchers.values().filter(|it| it.client_id == client_id);
         of_client.filter(|it| it.partitions.contains(&(topic, partition))).count()
+    }
+
+    /// Returns whether an open consumer with this client id has lost its position in a partition. It then follows its
+    /// `auto.offset.reset`, whatever its group has committed.
+    #[must_use]
+    pub fn is_out_of_range(&self, client_id: &str, topic: TopicId, partition: i32) -> bool {
+        self.fetchers.values().any(|it| it.client_id == client_id && it.out_of_range.contains(&(topic, partition)))
+    }
+
+    /// Takes the current id of a declared topic. If the topic has been created again since the last call, returns the
+    /// client id of an open consumer of the old one. Most clients keep their position, and so miss the new records.
+    pub fn on_declared(&mut self, topic: &str, id: TopicId) -> Option<&str> {
+        let old_id = self.declared.insert(topic.to_owned(), id)?;
+        if old_id == id {
+            return None;
+        }
+        let has_read_old = |it: &&Fetcher| it.partitions.iter().any(|(topic, _)| *topic == old_id);
+        self.fetchers.values().find(has_read_old).map(|it| it.client_id.as_str())
     }
 
     /// Records that an action has taken partitions or offsets from a group.
@@ -164,6 +193,7 @@ impl Positions {
                     partition.fetch_offset = *start;
                 }
                 fetcher.partitions.insert(key);
+                fetcher.out_of_range.remove(&key);
                 listed.offsets.insert(key, partition.fetch_offset);
             }
         }
@@ -173,9 +203,10 @@ impl Positions {
     /// Makes the consumer repeat a Fetch whose offsets are older than the last reset: it was waiting for records, or
     /// its fetch session has supplied them (KIP-227).
     pub fn on_response(&mut self, listed: &FetchOffsets, response: &mut FetchResponse) {
+        self.on_errors(listed, response);
         let mut ends_session = false;
         for topic in &mut response.responses {
-            let id = listed.ids.get(&topic.topic).copied().unwrap_or(topic.topic_id);
+            let id = listed.topic_id(topic);
             for partition in &mut topic.partitions {
                 let key = (id, partition.partition_index);
                 if partition.error_code == ErrorCode::None.code() {
@@ -183,9 +214,6 @@ impl Positions {
                 }
                 if partition.error_code != ErrorCode::OffsetOutOfRange.code() {
                     continue;
-                }
-                if let Some(fetcher) = self.fetchers.get_mut(&listed.connection) {
-                    fetcher.partitions.remove(&key);
                 }
                 match listed.offsets.get(&key) {
                     Some(offset) if self.starts.get(&key).is_some_and(|start| (0..*start).contains(offset)) => {
@@ -198,6 +226,18 @@ impl Positions {
         }
         if ends_session {
             *response = FetchResponse { error_code: ErrorCode::FetchSessionIdNotFound.code(), ..Default::default() };
+        }
+    }
+
+    /// Notes the partitions that are out of range in a response, or in the part of one that a rule is going to inject.
+    pub fn on_errors(&mut self, listed: &FetchOffsets, response: &FetchResponse) {
+        let Some(fetcher) = self.fetchers.get_mut(&listed.connection) else { return };
+        for topic in &response.responses {
+            for partition in topic.partitions.iter().filter(|it| it.error_code == ErrorCode::OffsetOutOfRange.code()) {
+                let key = (listed.topic_id(topic), partition.partition_index);
+                fetcher.partitions.remove(&key);
+                fetcher.out_of_range.insert(key);
+            }
         }
     }
 
@@ -219,7 +259,7 @@ impl Positions {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
+    use ottla_protocol::messages::fetch_response::PartitionData;
 
     use super::*;
 

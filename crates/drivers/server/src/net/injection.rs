@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 
 use super::peer::Peer;
 use crate::driver::{Clock, Driver, Responder};
-use crate::faults::{Faults, is_exempt};
+use crate::faults::{EXEMPT_CLIENT_ID, Faults, is_exempt};
 
 /// The rules of a node that belongs to a [`Cluster`](crate::Cluster).
 #[derive(Debug)]
@@ -91,6 +91,23 @@ impl Injector {
             _ => return None,
         };
         Some(Tracked::OffsetFetch(group.clone(), names.into_iter().map(look_up).collect()))
+    }
+
+    /// Tracks the errors that a fault injects into a Fetch. Its rule already counts as hit, while the response may
+    /// still wait for records.
+    pub(super) fn track_fault(&self, tracked: &Tracked, fault: &Fault) {
+        if let Tracked::Fetch(offsets) = tracked
+            && let Fault::Amend(Amendment::Fail(failed)) = fault
+            && let ResponseBody::Fetch(failed) = &**failed
+            && let Some(mut positions) = self.faults.positions()
+        {
+            positions.on_errors(offsets, failed);
+        }
+    }
+
+    /// Returns whether a request is one of test mode itself, which the application's quotas must not delay.
+    pub(super) fn is_from_test_mode(&self, request: &Request) -> bool {
+        request.client_id.as_deref() == Some(EXEMPT_CLIENT_ID) && self.faults.positions().is_some()
     }
 
     /// Returns the responder that completes a tracked request.

@@ -87,6 +87,10 @@ pub(super) fn decode(
     let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
     let position = injector.and_then(|it| Some((it, it.track(&net.driver, &mut received.request)?)));
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
+    if let (Some((injector, position)), Some((_, fault))) = (&position, &fault) {
+        injector.track_fault(position, fault);
+    }
+    received.has_quotas = !injector.is_some_and(|it| it.is_from_test_mode(&received.request));
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
     let is_split = matches!(split, Split::Parts(_));
     if fault.is_some() {
