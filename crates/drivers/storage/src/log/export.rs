@@ -67,8 +67,9 @@ impl Log {
                 UploadBacklog { size_bytes: newer_bytes.saturating_sub(start.position), ..Default::default() };
             for (segment, next) in segments.iter().zip(segments.iter().skip(1)) {
                 newer_bytes = newer_bytes.saturating_sub(segment.size_bytes());
-                let age_ms = segment.age_ms(segment.largest_timestamp()?, query.now)?;
-                let is_due = tiering.copy_lag_ms.is_some_and(|lag| age_ms.max(0) >= lag)
+                let age_ms = query.now.get().saturating_sub(segment.largest_timestamp()?.get());
+                // As in Apache Kafka, a segment that is dated in the future is due, or it would hold back all others.
+                let is_due = tiering.copy_lag_ms.is_some_and(|lag| age_ms < 0 || age_ms >= lag)
                     || tiering.copy_lag_bytes.is_some_and(|lag| newer_bytes >= lag);
                 if !is_due {
                     break;

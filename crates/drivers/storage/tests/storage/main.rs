@@ -7,6 +7,7 @@ mod backup;
 mod case_insensitive;
 mod clean;
 mod concurrency;
+mod copy_lag;
 mod corruption;
 mod crash;
 mod crash_script;
