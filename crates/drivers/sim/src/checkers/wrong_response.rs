@@ -54,9 +54,9 @@ fn spurious_corruption_errors(history: &History) -> Vec<Anomaly> {
 fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
     let failed = history.operations.iter().filter(|op| match op.error {
         Some("KAFKA_STORAGE_ERROR") => !may_be_offline(op, history),
-        // `NOT_COORDINATOR` indicates a storage error, except in two normal cases: a join or heartbeat was pending at
-        // shutdown, or the request went to the wrong node of a cluster.
-        Some("NOT_COORDINATOR") => !history.is_cluster && !matches!(op.kind, OpKind::JoinOrHeartbeat { .. }),
+        // `NOT_COORDINATOR` indicates a storage error, except in two normal cases: the request went to the wrong node
+        // of a cluster, or it was pending at shutdown, like a join or a commit that is queued behind a slow write.
+        Some("NOT_COORDINATOR") => !history.is_cluster && !overlaps_shutdown(op, history),
         _ => false,
     });
     failed
@@ -66,6 +66,10 @@ fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
             Anomaly { name: "wrong-response", detail }
         })
         .collect()
+}
+
+fn overlaps_shutdown(op: &Operation, history: &History) -> bool {
+    history.fault_windows.iter().any(|window| window.kind == MachineFault::Down && window.overlaps(op))
 }
 
 /// Returns whether the partition may be offline. A replica corrupted by a dropped fsync may be elected leader before it

@@ -32,6 +32,21 @@ fn anomalies_of(operations: Vec<Operation>) -> Vec<&'static str> {
 }
 
 #[test]
+fn single_node_stops_coordinating_only_at_shutdown() {
+    let join = op(50, Outcome::Unknown, OpKind::JoinOrHeartbeat { group: group(), member: "m".into(), epoch: None });
+    for request in [join, commit(50, Outcome::Unknown, 0)] {
+        let failed = Operation { error: Some("NOT_COORDINATOR"), ..request };
+        let check = |kind, from| {
+            let fault_windows = vec![FaultWindow { machine: 0, kind, from, until: 100 }];
+            anomalies(&History { fault_windows, ..history(vec![failed.clone()], vec![]) })
+        };
+        assert_eq!(check(MachineFault::Down, failed.completed), [""; 0]);
+        assert_eq!(check(MachineFault::Down, failed.completed + 1), ["wrong-response"]);
+        assert_eq!(check(MachineFault::DiskStalled, 0), ["wrong-response"]);
+    }
+}
+
+#[test]
 fn record_is_skipped() {
     let first = || record(0, 1);
     let last = || record(2, 3);
