@@ -222,7 +222,9 @@ impl Partition {
             let is_late = it.log_end_offset.unwrap_or(progress.high_watermark) < target;
             follower.is_late = is_late;
             if it.is_in_sync || follower.hold_down.is_running(sample.now) {
-                let is_stalled = is_late && it.log_end_offset == follower.log_end_offset;
+                // The first request in a leader epoch shows only where the follower is.
+                let has_advanced = follower.log_end_offset.is_some() && it.log_end_offset != follower.log_end_offset;
+                let is_stalled = is_late && !has_advanced;
                 follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
                 // Under full load, the backlog collects at the slowest follower, however small the difference. That
                 // follower is always late, but keeps advancing.
@@ -299,29 +301,42 @@ mod tests {
     use crate::primitives::time::Mono;
     use crate::replica::FollowerProgress;
 
-    /// Returns whether a follower is ever excluded that has a backlog, and advances once in `period` samples.
-    fn is_excluded(period: i64) -> bool {
+    /// Returns whether a follower is ever excluded. `ends_at` returns the known log end offsets of both followers in a
+    /// sample. The leader's is the number of the sample plus 10.
+    fn is_any_excluded(ends_at: impl Fn(i64) -> [Option<i64>; 2]) -> bool {
         let mut followers = Followers::default();
         followers.watch(LogId::METADATA);
         (0..200_i64).any(|number| {
-            let ahead = Offset::new(number + 10);
-            let behind = Offset::new(number - number % period);
+            let [first, second] = ends_at(number).map(|end| end.map(Offset::new));
             let follower =
-                |(node, end)| FollowerProgress { node: NodeId::new(node), is_in_sync: true, log_end_offset: Some(end) };
+                |(node, log_end_offset)| FollowerProgress { node: NodeId::new(node), is_in_sync: true, log_end_offset };
             let progress = || ReplicationProgress {
                 leader: NodeId::new(1),
-                log_end_offset: ahead,
-                high_watermark: behind,
+                log_end_offset: Offset::new(number + 10),
+                high_watermark: first.min(second).unwrap_or(Offset::ZERO),
                 min_kept_isr: 2,
-                followers: [(2, ahead), (3, behind)].map(follower).into(),
+                followers: [(2, first), (3, second)].map(follower).into(),
             };
             let sample = Sample { number: number.unsigned_abs(), now: Mono::default(), timeout_ms: 5000 };
+            for node in [2, 3] {
+                followers.on_fetch(NodeId::new(node), sample.number);
+            }
             !followers.sample(sample, |_| Some((progress(), true)), None)[0].1.is_empty()
         })
     }
 
     #[test]
     fn a_follower_with_a_backlog_is_slow_only_if_it_pauses() {
+        let is_excluded = |period: i64| is_any_excluded(|number| [Some(number + 10), Some(number - number % period)]);
         assert_eq!([1, 2, 4].map(is_excluded), [false, true, true]);
+    }
+
+    /// The leader's reads may hang, and it then needs both followers to hand the partition over.
+    #[test]
+    fn no_follower_is_excluded_while_none_gets_records() {
+        for first_request in 0..40 {
+            let ends_at = |number| [Some(0), (number >= first_request).then_some(0)];
+            assert!(!is_any_excluded(ends_at), "with the first request in sample {first_request}");
+        }
     }
 }
