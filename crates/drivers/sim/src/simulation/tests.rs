@@ -63,6 +63,16 @@ fn cluster(seed: u64, machines: usize) -> Simulation {
 }
 
 #[test]
+fn a_fault_is_logged_as_json_whatever_its_description() {
+    let description = "\"quoted\"\n\\";
+    let mut sim = Simulation::new(0, Plan { keeps_events: true, ..Plan::of_scenario(0) });
+    sim.machines[0].log_fault(0, format_args!("{description}"));
+    sim.run_until("the node is serving", Simulation::is_healthy);
+    let mut events = sim.events.iter().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+    assert!(events.any(|event| event["fault"] == description));
+}
+
+#[test]
 fn a_cluster_forms() {
     for seed in 0..10 {
         for machines in 2..6 {

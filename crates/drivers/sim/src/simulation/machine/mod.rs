@@ -363,11 +363,13 @@ impl Machine {
     /// Adds a fault to the event log.
     pub(crate) fn log_fault(&mut self, now: u64, fault: std::fmt::Arguments<'_>) {
         if self.plan.keeps_events {
-            let node = self.node_id();
-            let incarnation = self.incarnation;
-            self.events.push(format!(
-                "{{\"of_node\":{node},\"incarnation\":{incarnation},\"t_us\":{now},\"fault\":\"{fault}\"}}"
-            ));
+            let event = serde_json::json!({
+                "of_node": self.node_id().get(),
+                "incarnation": self.incarnation,
+                "t_us": now,
+                "fault": fault.to_string(),
+            });
+            self.events.push(event.to_string());
         }
     }
 
