@@ -102,6 +102,7 @@ impl Machine {
         };
         set("node.id", &self.node_id().to_string());
         set("ottla.cluster.id", cluster_id);
+        set("log.dirs", &self.plan.log_dirs.join(","));
         if self.plan.is_cluster() {
             self.set_cluster_properties(&mut set);
         }

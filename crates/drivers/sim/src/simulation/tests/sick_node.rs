@@ -230,6 +230,9 @@ fn a_broker_keeps_leading_on_its_other_disk() {
     sim.machines[at].stall_disk(sim.now, DiskStall { log_dir: Some(1), ..HANG });
     sim.keep_writing(30 * SECOND_US);
     assert_eq!(led(&sim).len(), 1);
+    let symptom = format!(" in {} hangs", sim.plan.log_dirs[1]);
+    let mut problems = sim.machines[at].node().unwrap().problems();
+    assert!(problems.any(|it| matches!(it, Problem::Stall(stall) if stall.detail.ends_with(&symptom))));
 }
 
 #[test]
