@@ -4,7 +4,6 @@
 //! `ottla.log.scrub.bytes.per.second`, and adds a step as soon as any disk job has met damage. There is one timer for
 //! all logs, so an idle partition costs nothing between passes.
 
-use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::{DiskJob, LogScrub, ScrubReport, StorageError};
 
 use super::shared::Shared;
@@ -83,7 +82,7 @@ impl Scrubber {
     pub(super) fn on_step_done(&mut self, result: &Result<ScrubReport, StorageError>, cx: &mut Context<'_>) {
         let now = cx.now.mono;
         self.is_running = false;
-        let Ok(ScrubReport { is_urgent, scrubbed_bytes, next_pass_at, .. }) = *result else {
+        let Ok(ScrubReport { is_urgent, scrubbed_bytes, next_pass_in_ms, .. }) = *result else {
             self.not_before = now.plus_ms(RETRY_MS);
             self.is_urgent = true;
             return;
@@ -91,8 +90,8 @@ impl Scrubber {
         self.not_before = now.plus_ms(if self.is_urgent { ERROR_SPACING_MS } else { 0 });
         self.is_urgent |= is_urgent;
         let busy_ms = scrubbed_bytes.saturating_mul(1000) / cx.config.log_scrub_bytes_per_second.max(1);
-        let pause_ms = next_pass_at.map_or(0, |at| pause_ms(at, cx.now.wall, cx.config.log_scrub_interval_ms));
-        if scrubbed_bytes > 0 || next_pass_at.is_some() {
+        let pause_ms = next_pass_in_ms.map_or(0, |delay_ms| delay_ms.clamp(1, MAX_PAUSE_MS));
+        if scrubbed_bytes > 0 || next_pass_in_ms.is_some() {
             let wait_ms = pause_ms.max(i64::try_from(busy_ms).unwrap_or(MAX_PAUSE_MS));
             self.pass_at = Some(cx.now.mono.plus_ms(wait_ms));
         }
@@ -100,24 +99,5 @@ impl Scrubber {
             let node = cx.config.node_id;
             cx.events.report(Cause::Timer, || EventKind::LogsScrubbed { node, bytes: scrubbed_bytes });
         }
-    }
-}
-
-/// Returns how long to wait for the next pass. That is at most `interval_ms`, even if the wall clock was set back while
-/// the last step ran.
-fn pause_ms(next_pass_at: Timestamp, now: Timestamp, interval_ms: i64) -> i64 {
-    let remaining_ms = next_pass_at.get().saturating_sub(now.get());
-    remaining_ms.min(interval_ms).clamp(1, MAX_PAUSE_MS)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_step_of_the_wall_clock_extends_the_pause() {
-        let ended_at = 1_000_000;
-        let pause_after = |step_ms| pause_ms(Timestamp::new(ended_at + 500), Timestamp::new(ended_at + step_ms), 500);
-        assert_eq!([-100_000, -1, 0, 200, 100_000].map(pause_after), [500, 500, 500, 300, 1]);
     }
 }

@@ -61,8 +61,9 @@ pub struct ScrubReport {
     pub scrubbed_bytes: u64,
     /// Whether a log is waiting to be examined, so that the next step should follow without a pause.
     pub is_urgent: bool,
-    /// When the next background pass starts. `None` if a pass is in progress, or the step did not look at the pass.
-    pub next_pass_at: Option<Timestamp>,
+    /// How long after [`LogScrub::now`] the next background pass starts. `None` if a pass is in progress, or the step
+    /// did not look at the pass. This is a delay, because the wall clock may change while the step runs.
+    pub next_pass_in_ms: Option<i64>,
 }
 
 /// A request to replace damaged records with the batches of another replica.

@@ -251,9 +251,9 @@ pub struct CleanerStats {
 pub struct CleanReport {
     /// `None` if the log was not due for compaction, or if the round is paused.
     pub cleaned: Option<CleanerStats>,
-    /// The time at which to check the log again, even if no segment has rolled by then. If `None`, there is no need to
-    /// check before the next roll.
-    pub next_check_at: Option<Timestamp>,
+    /// How long after [`LogClean::now`] to check the log again, even if no segment has rolled by then. If `None`, there
+    /// is no need to check before the next roll. This is a delay, because the wall clock may change while the job runs.
+    pub next_check_in_ms: Option<i64>,
     /// Whether the round has exhausted [`LogClean::max_io_bytes`] and needs another job.
     pub is_paused: bool,
     /// The bytes of batches that this job read and wrote.

@@ -19,7 +19,7 @@ impl LogManager {
     /// shutdown abort the round and wait for it to end. A log is not compacted while it is being moved.
     ///
     /// A round covers only offsets below the last stable offset. If an open transaction keeps a sealed segment from
-    /// being cleaned, the report sets `next_check_at`. Without it, the log would be checked again only at the next
+    /// being cleaned, the report sets `next_check_in_ms`. Without it, the log would be checked again only at the next
     /// segment roll, which may come long after the transaction has ended.
     ///
     /// # Errors
@@ -35,7 +35,7 @@ impl LogManager {
             if self.is_moving(log.id) {
                 // Each round would make the move copy its segments again, so a throttled move might never end.
                 log.abandon_paused_round();
-                return Ok(CleanReport { next_check_at: Some(now), ..CleanReport::default() });
+                return Ok(CleanReport { next_check_in_ms: Some(0), ..CleanReport::default() });
             }
             // On error, abandon any paused round. The engine would not resume the round, and a paused round keeps
             // retention from freeing space on a full disk.

@@ -137,7 +137,8 @@ impl LogManager {
             let due = Timestamp::new(at.get().saturating_add(job.interval_ms));
             if (at..due).contains(&job.now) {
                 pass.position = Some(position);
-                return Ok(ScrubReport { next_pass_at: Some(due), ..ScrubReport::default() });
+                let next_pass_in_ms = Some(due.get().saturating_sub(job.now.get()));
+                return Ok(ScrubReport { next_pass_in_ms, ..ScrubReport::default() });
             }
             position = Position::START;
         }
@@ -154,12 +155,12 @@ impl LogManager {
                 next
             }
             None => {
-                report.next_pass_at = Some(Timestamp::new(job.now.get().saturating_add(job.interval_ms)));
+                report.next_pass_in_ms = Some(job.interval_ms);
                 Position::Ended(job.now)
             }
         };
         pass.position = Some(position);
-        if report.next_pass_at.is_some()
+        if report.next_pass_in_ms.is_some()
             || job.now.get().abs_diff(pass.saved_at.get()) >= SAVE_INTERVAL_MS.unsigned_abs()
         {
             pass.saved_at = job.now;

@@ -324,7 +324,7 @@ fn last_producer_sequence_survives_compaction(harness: &Harness) {
 fn try_clean(node: &LogManager, now: i64) -> (bool, Option<i64>) {
     let job = LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
     let report = node.clean(&job).unwrap();
-    (report.cleaned.is_some(), report.next_check_at.map(Timestamp::get))
+    (report.cleaned.is_some(), report.next_check_in_ms.map(|delay_ms| now + delay_ms))
 }
 
 fn compaction_respects_min_cleanable_dirty_ratio(harness: &Harness) {

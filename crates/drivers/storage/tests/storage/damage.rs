@@ -416,15 +416,15 @@ fn the_background_pass_is_paced_and_continues_after_a_restart() {
     let step = |replica: &Replica, now_ms| {
         replica.node().scrub(&LogScrub { now: Timestamp::new(now_ms), max_bytes: 200, interval_ms: 1000 }).unwrap()
     };
-    let steps_left = |replica: &Replica| (0..).take_while(|_| step(replica, 5000).next_pass_at.is_none()).count();
+    let steps_left = |replica: &Replica| (0..).take_while(|_| step(replica, 5000).next_pass_in_ms.is_none()).count();
     let total = steps_left(&Replica::new(Topic::Plain));
     assert!(total > 3 * replica.files(".log").len(), "a segment takes several steps");
     (0..total / 2).for_each(|_| drop(step(&replica, 0)));
     let replica = replica.damaged(Moment::Stopped, |_| {});
     assert!((total / 2..total * 3 / 4).contains(&steps_left(&replica)));
     let replica = replica.restart(CrashKind::Process);
-    assert_eq!(step(&replica, 5999).next_pass_at, Some(Timestamp::new(6000)));
-    assert_eq!(step(&replica, 6000).next_pass_at, None);
+    assert_eq!(step(&replica, 5999).next_pass_in_ms, Some(1));
+    assert_eq!(step(&replica, 6000).next_pass_in_ms, None);
 }
 
 #[test]

@@ -93,7 +93,7 @@ impl Node {
             let job = LogScrub { now: Timestamp::new(0), max_bytes: 1 << 20, interval_ms: 0 };
             let report = self.manager.scrub(&job).unwrap();
             is_intact &= report.examined.is_none();
-            if report.next_pass_at.is_some() && !report.is_urgent {
+            if report.next_pass_in_ms.is_some() && !report.is_urgent {
                 return is_intact;
             }
         }

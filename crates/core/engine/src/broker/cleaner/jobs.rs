@@ -91,8 +91,8 @@ impl Cleaner {
             // throttled cleaning rounds can run back to back for hours.
             retention::apply_to(log, replicas, cx);
         }
-        if let Some(at) = report.next_check_at {
-            self.schedule_in(log, at.get().saturating_sub(cx.now.wall.get()), replicas, cx);
+        if let Some(delay_ms) = report.next_check_in_ms {
+            self.schedule_in(log, delay_ms, replicas, cx);
         }
     }
 

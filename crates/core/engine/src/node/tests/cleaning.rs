@@ -1,3 +1,4 @@
+use alloc::string::ToString;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -81,9 +82,8 @@ fn cleaning_is_reported_and_rescheduled() {
         size_bytes_after: 100,
         first_dirty_offset: Offset::new(7),
     };
-    let at = |m: &TestNode, ms: i64| Some(Timestamp::new(m.now().wall.get() + ms));
-    m.disk.cleanings.push_back(CleanReport { cleaned: Some(cleaned), next_check_at: at(&m, 0), ..Default::default() });
-    m.disk.cleanings.push_back(CleanReport { next_check_at: at(&m, 100_000), ..Default::default() });
+    m.disk.cleanings.push_back(CleanReport { cleaned: Some(cleaned), next_check_in_ms: Some(0), ..Default::default() });
+    m.disk.cleanings.push_back(CleanReport { next_check_in_ms: Some(100_000), ..Default::default() });
     m.events.clear();
     m.advance(BACKOFF_MS + 1);
     let reported: Vec<_> = m.events.iter().map(|event| alloc::format!("{} {:?}", event.kind, event.cause)).collect();
@@ -96,6 +96,29 @@ fn cleaning_is_reported_and_rescheduled() {
     assert_eq!(clean_jobs(&mut m), 0);
     m.advance(20_000);
     assert_eq!(clean_jobs(&mut m), 1);
+}
+
+#[test]
+fn clock_step_during_a_background_job_does_not_move_the_next_one() {
+    const DELAY_MS: i64 = 20_000;
+    let is_scrub_job = |effect: &Effect| matches!(effect, Effect::Disk(DiskJob::Scrub(_)));
+    for is_job in [is_clean_job as fn(&Effect) -> bool, is_scrub_job] {
+        for step_ms in [-3_600_000, 0, 3_600_000] {
+            let mut m = TestNode::with(&[("ottla.log.scrub.interval.ms", &DELAY_MS.to_string())]);
+            m.create_topic("state", 1, COMPACTED);
+            m.disk.cleanings.push_back(CleanReport { next_check_in_ms: Some(DELAY_MS), ..Default::default() });
+            let jobs = |m: &TestNode| m.seen.iter().filter(|effect| is_job(effect)).count();
+            m.hold(is_job);
+            m.advance(2 * DELAY_MS.unsigned_abs());
+            assert_eq!(jobs(&m), 1);
+            m.clock_step_ms = step_ms;
+            m.release();
+            m.advance(DELAY_MS.unsigned_abs() - 1);
+            assert_eq!(jobs(&m), 1, "too early after a step of {step_ms} ms");
+            m.advance(2);
+            assert_eq!(jobs(&m), 2, "too late after a step of {step_ms} ms");
+        }
+    }
 }
 
 #[test]

@@ -5,7 +5,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::{
     AppendReport, CleanReport, DiskJob, DiskReport, LogClean, LogDirUsage, LogId, LogOpen, LogState, LogWrite,
     RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
@@ -84,8 +83,8 @@ impl Disks {
                 DiskReport::Cleaned(log, self.log(log).map(|_| report))
             }
             DiskJob::Scrub(scrub) => {
-                let next_pass_at = Some(Timestamp::new(scrub.now.get() + scrub.interval_ms));
-                DiskReport::Scrubbed(Ok(ScrubReport { next_pass_at, ..ScrubReport::default() }))
+                let next_pass_in_ms = Some(scrub.interval_ms);
+                DiskReport::Scrubbed(Ok(ScrubReport { next_pass_in_ms, ..ScrubReport::default() }))
             }
             DiskJob::Repair(repair) => DiskReport::Repaired(repair.log, Ok(0)),
             DiskJob::Delete(log) => {

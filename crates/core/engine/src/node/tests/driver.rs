@@ -51,6 +51,8 @@ pub(super) struct TestNode {
     /// The sender of the next requests.
     pub(super) principal: Principal,
     pub(super) client_id: &'static str,
+    /// How far the wall clock has been set forward.
+    pub(super) clock_step_ms: i64,
     micros: u64,
     incarnation: u128,
     last_request: u64,
@@ -79,6 +81,7 @@ impl TestNode {
             fatal: None,
             principal: Principal::anonymous(),
             client_id: "test",
+            clock_step_ms: 0,
             micros: 0,
             incarnation: 1,
             last_request: 0,
@@ -112,7 +115,7 @@ impl TestNode {
     }
 
     pub(super) fn now(&self) -> Now {
-        let wall = Timestamp::new(1_700_000_000_000 + i64::try_from(self.micros / 1000).unwrap());
+        let wall = Timestamp::new(1_700_000_000_000 + self.clock_step_ms + i64::try_from(self.micros / 1000).unwrap());
         Now { mono: Mono::from_micros(self.micros), wall }
     }
 

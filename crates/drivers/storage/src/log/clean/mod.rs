@@ -111,7 +111,7 @@ impl Log {
             Err(error)
                 if error.kind == StorageErrorKind::Missing && !self.is_cleaning_stopped.load(Ordering::Acquire) =>
             {
-                CleanReport { next_check_at: Some(job.now), ..CleanReport::default() }
+                CleanReport { next_check_in_ms: Some(0), ..CleanReport::default() }
             }
             other => other?,
         };
@@ -134,7 +134,10 @@ impl Log {
                     let dedupe_buffer_bytes = usize::try_from(job.dedupe_buffer_bytes).unwrap_or(usize::MAX);
                     Round::Mapping(Mapping::new(segments, first_dirty, dedupe_buffer_bytes))
                 }
-                CleanDecision::Later(at) => return Ok(CleanReport { next_check_at: at, ..CleanReport::default() }),
+                CleanDecision::Later(at) => {
+                    let next_check_in_ms = at.map(|at| at.get().saturating_sub(job.now.get()).max(0));
+                    return Ok(CleanReport { next_check_in_ms, ..CleanReport::default() });
+                }
             },
         };
         let mut rewriting = match round {
@@ -149,7 +152,7 @@ impl Log {
         }
         save(rewriting.stats.first_dirty_offset)?;
         // Request another round, because this round may have stopped early when its offset map filled up.
-        Ok(CleanReport { cleaned: Some(rewriting.stats), next_check_at: Some(job.now), ..CleanReport::default() })
+        Ok(CleanReport { cleaned: Some(rewriting.stats), next_check_in_ms: Some(0), ..CleanReport::default() })
     }
 
     fn begin_rewriting(

@@ -210,7 +210,7 @@ impl Replica {
             for _ in 0..1000 {
                 let report = self.node().scrub(&job)?;
                 is_changed |= report.rebuilt.is_some();
-                if report.next_pass_at.is_some() && !report.is_urgent {
+                if report.next_pass_in_ms.is_some() && !report.is_urgent {
                     break;
                 }
             }

@@ -48,7 +48,7 @@ fn round_waits_for_the_last_stable_offset_and_requests_another_check() {
     log.plain("a=0");
     log.transactional(0, "a=1");
     log.seal();
-    let blocked = CleanReport { next_check_at: Some(Timestamp::new(7)), ..CleanReport::default() };
+    let blocked = CleanReport { next_check_in_ms: Some(0), ..CleanReport::default() };
     assert_eq!(log.try_clean(7, LARGE_BUFFER_BYTES).unwrap(), blocked, "the transaction is open");
     log.commit(0);
     assert_eq!(log.try_clean(7, LARGE_BUFFER_BYTES).unwrap(), blocked, "the marker is not replicated");
