@@ -1,7 +1,9 @@
 //! `ottla start --test`.
 
+use std::ffi::OsStr;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
+use std::os::unix::ffi::OsStrExt as _;
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
@@ -89,6 +91,17 @@ fn invalid_contents_and_settings_are_explained_and_leave_nothing_behind() {
     ] {
         let schemas = r#""schemas": [{"subject": "orders-value", "file": "order.avsc"}]"#;
         fails(&write_init(&dir, &format!(r#"{{{schemas}, "topics": [{topic}]}}"#)), exit::FAILURE, message);
+    }
+}
+
+#[test]
+fn a_temporary_directory_that_log_dirs_would_change_is_rejected() {
+    let dir = TempDir::new("test-mode");
+    for name in [&b"job,x"[..], b" job", b"job\xff"] {
+        let mut command = start(&dir, &[]);
+        command.current_dir(dir.join("tmp")).env("TMPDIR", OsStr::from_bytes(name));
+        Process::spawn(&mut command).assert_fails(exit::FAILURE, "set TMPDIR to a path in UTF-8 without commas");
+        assert_eq!(count_directories(&dir), 0);
     }
 }
 
