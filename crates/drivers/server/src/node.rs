@@ -62,7 +62,7 @@ pub enum NodeError {
     /// The properties are invalid. Each message describes one problem.
     #[error("{}", .0.join("; "))]
     Settings(Vec<String>),
-    /// The system cannot provide threads or a temporary directory.
+    /// The system cannot provide threads, file descriptors or a temporary directory.
     #[error(transparent)]
     System(#[from] io::Error),
     /// A port could not be bound.
@@ -177,7 +177,7 @@ impl BoundNode {
             let connectors = security.connectors().borrow().clone();
             config.cluster_id = Box::pin(cluster_to_join(&config, &connectors)).await?;
         }
-        let descriptors = Descriptors::from_process_limit(nodes, &config.memory);
+        let descriptors = Descriptors::from_process_limit(nodes, &config.memory)?;
         let storage = Arc::new(open_log_dirs(&config, &descriptors)?);
         storage.cluster_id().clone_into(&mut config.cluster_id);
         let scan = storage.scan()?;

@@ -2,12 +2,21 @@
 
 use rustix::process::{Resource, Rlimit, prlimit};
 
-use crate::testkit::{Client, Node, TempDir, batch, node_command, with_open_file_limit};
+use crate::testkit::{Client, Node, Process, TempDir, batch, exit, node_command, with_open_file_limit};
 
 const LIMIT: u64 = 256;
 
 fn start(data: &TempDir) -> Node {
     Node::spawn(&mut with_open_file_limit(LIMIT, &node_command(&["--data", &data.join("data")])))
+}
+
+#[test]
+fn cluster_starts_with_the_limit_that_a_failed_start_names() {
+    let data = TempDir::new("open-files");
+    let command = node_command(&["--nodes", "3", "--data", &data.join("data")]);
+    Process::spawn(&mut with_open_file_limit(64, &command)).assert_fails(exit::FAILURE, "raise it to at least 192");
+    let cluster = Process::spawn(&mut with_open_file_limit(192, &command));
+    cluster.lines.expect("nodes are ready");
 }
 
 #[test]

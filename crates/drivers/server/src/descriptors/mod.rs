@@ -5,6 +5,7 @@
 mod disk;
 mod space;
 
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -15,6 +16,8 @@ use rustix::process::{Resource, getrlimit};
 
 pub(crate) use disk::RetryingDisk;
 
+/// The smallest budget of a node. With much less, the nodes of a cluster cannot connect to each other.
+const MIN_TOTAL: usize = 64;
 /// The maximum number of descriptors kept in reserve. It is enough for every disk thread to hold a few files, and for
 /// the connections to other nodes.
 const MAX_RESERVE: usize = 1024;
@@ -66,10 +69,19 @@ pub struct Descriptors {
 
 impl Descriptors {
     /// Computes the budget from the current soft limit, of which each of `nodes` nodes gets an equal part.
-    pub(crate) fn from_process_limit(nodes: usize, memory: &MemoryConfig) -> Arc<Self> {
+    ///
+    /// # Errors
+    /// The limit is too low for that many nodes.
+    pub(crate) fn from_process_limit(nodes: usize, memory: &MemoryConfig) -> io::Result<Arc<Self>> {
         let limit = getrlimit(Resource::Nofile).current.and_then(|limit| usize::try_from(limit).ok());
+        let limit = limit.unwrap_or(usize::MAX);
+        let needed = nodes.saturating_mul(MIN_TOTAL);
+        if limit < needed {
+            let message = format!("the open file limit is {limit}; raise it to at least {needed} with `ulimit -n`");
+            return Err(io::Error::other(message));
+        }
         let segments = memory.state_bytes(StateKind::Segments) / SEGMENT_BYTES;
-        Self::new(limit.unwrap_or(usize::MAX) / nodes, segments.try_into().unwrap_or(usize::MAX))
+        Ok(Self::new(limit / nodes, segments.try_into().unwrap_or(usize::MAX)))
     }
 
     fn new(total: usize, segments: usize) -> Arc<Self> {
@@ -101,7 +113,7 @@ mod tests {
 
     #[test]
     fn some_descriptors_stay_in_reserve_for_any_open_file_limit() {
-        for total in [64, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
+        for total in [MIN_TOTAL, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
             let Shares { files, http_connections, registry_connections, node_connections, client_connections, .. } =
                 Shares::from_total(total, usize::MAX);
             let used = files.cached
