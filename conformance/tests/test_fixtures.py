@@ -165,9 +165,9 @@ class MavenProject(Project):
         # Maven never fetches a version again that is in its local repository.
         shutil.rmtree(self.REPOSITORY / "io" / "github" / "ottla", ignore_errors=True)
         [pom] = self.packages.rglob("*.pom")
-        [binary_jar] = self.packages.rglob("*_64*.jar")
+        [self.binary_jar] = self.packages.rglob("*_64*.jar")
         self.jar = pom.with_suffix(".jar")
-        self.classifier = binary_jar.stem.removeprefix(f"{pom.stem}-")
+        self.classifier = self.binary_jar.stem.removeprefix(f"{pom.stem}-")
 
     def mvn(self, *arguments):
         options = [f"-Dmaven.repo.local={self.REPOSITORY}", f"-Dottla.packages={self.packages}"]
@@ -189,6 +189,14 @@ def test_java(directory):
     proxy = ["-Dhttp.proxyHost=127.0.0.1", "-Dhttp.proxyPort=1", "-Dhttp.nonProxyHosts="]
     variables = {"OTTLA_BINARY": str(ottla_binary().resolve()), "KAFKA_NUM_PARTITIONS": "many"}
     assert "started" in project.run(*jvm, *proxy, "Start", **variables)
+
+    # A JVM that is killed cannot remove the binary that it has extracted, so the next one does.
+    temporary = directory / "tmp"
+    temporary.mkdir()
+    jvm = [java(), "-cp", f"{project.jar}:{project.binary_jar}:.", f"-Djava.io.tmpdir={temporary}"]
+    for halt, leftovers in [("true", 1), ("true", 1), ("false", 0)]:
+        assert "started" in project.run(*jvm, f"-Dhalt={halt}", "Start")
+        assert len(list(temporary.iterdir())) == leftovers
 
 
 @pytest.mark.needs("java", "mvn")

@@ -94,7 +94,7 @@ export class Cluster {
     await stopIdleWorkers();
   }
 
-  /** Returns what the nodes have logged. Call it before `stop`. It fails for an attached cluster. */
+  /** Returns what the nodes have logged. It fails for an attached cluster. */
   log(): string {
     if (this.#process === null) {
       throw new OttlaError("the log of an attached cluster is not available; read it where the cluster was started");

@@ -68,7 +68,7 @@ export async function request<T>(method: HttpRequest["method"], url: string, fie
   try {
     response = await send({ method, url, body, timeoutMs: TIMEOUT_MS + waitMs });
   } catch (cause) {
-    throw new OttlaError(`cannot reach the fault API at ${url}`, { cause });
+    throw new OttlaError(`cannot reach the fault API at ${url}: ${(cause as Error).message}`, { cause });
   }
   const unexpected = `${url} did not respond like a fault API: ${response.body.slice(0, 200)}`;
   let result: T & { error?: string };

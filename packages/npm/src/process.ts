@@ -18,6 +18,7 @@ export class OttlaProcess {
   readonly #child: ChildProcess;
   readonly #log: number;
   #stopped?: Promise<void>;
+  #finalLog?: string;
 
   constructor(args: string[], env: Record<string, string>) {
     const binary = findBinary();
@@ -53,6 +54,7 @@ export class OttlaProcess {
   }
 
   log(): string {
+    if (this.#finalLog !== undefined) return this.#finalLog;
     const buffer = Buffer.alloc(fstatSync(this.#log).size);
     return buffer.toString("utf8", 0, readSync(this.#log, buffer, { position: 0 }));
   }
@@ -68,6 +70,7 @@ export class OttlaProcess {
       await once(this.#child, "exit");
       clearTimeout(timer);
     }
+    this.#finalLog = this.log();
     closeSync(this.#log);
   }
 }

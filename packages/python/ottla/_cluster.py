@@ -101,7 +101,7 @@ class Cluster:
             self._process.stop()
 
     def log(self) -> str:
-        """Returns what the nodes have logged. Call it before `stop`. It fails for an attached cluster."""
+        """Returns what the nodes have logged. It fails for an attached cluster."""
         if self._process is None:
             raise OttlaError("the log of an attached cluster is not available; read it where the cluster was started")
         return self._process.log()

@@ -19,6 +19,7 @@ class OttlaProcess:
         inherited = {name: os.environ[name] for name in INHERITED_VARIABLES if name in os.environ}
         # A pipe would block the nodes once it is full.
         self._log = tempfile.TemporaryFile()
+        self._final_log: str | None = None
         try:
             self._child = subprocess.Popen(
                 [binary, "start", "--test", *arguments],
@@ -40,6 +41,8 @@ class OttlaProcess:
         return line
 
     def log(self) -> str:
+        if self._final_log is not None:
+            return self._final_log
         # The process shares this file's position, so seeking would make it overwrite its log.
         descriptor = self._log.fileno()
         return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
@@ -51,4 +54,5 @@ class OttlaProcess:
         except subprocess.TimeoutExpired:
             self._child.kill()
             self._child.wait()
+        self._final_log = self.log()
         self._log.close()

@@ -2,6 +2,7 @@ package io.github.ottla.junit;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -9,6 +10,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Finds the ottla binary. */
 final class Binary {
@@ -16,6 +19,9 @@ final class Binary {
     private static final Map<String, String> SYSTEMS = Map.of("Linux", "linux", "Mac OS X", "osx");
     private static final Map<String, String> ARCHITECTURES =
             Map.of("amd64", "x86_64", "x86_64", "x86_64", "aarch64", "aarch_64");
+    private static final String PREFIX = "ottla-junit-";
+    /** The name of an extracted binary has the process id of its JVM, and then a random number. */
+    private static final Pattern NAME = Pattern.compile(PREFIX + "(\\d{1,10})-\\d+");
 
     private static Path extracted;
 
@@ -26,7 +32,8 @@ final class Binary {
         if (override != null && !override.isEmpty()) {
             return override;
         }
-        if (extracted == null) {
+        // A JVM in another container may have taken the file for an abandoned one.
+        if (extracted == null || !Files.exists(extracted)) {
             extracted = extract(classifier());
         }
         return extracted.toString();
@@ -39,12 +46,32 @@ final class Binary {
                         + " io.github.ottla:ottla-junit with the classifier " + classifier + ", or set OTTLA_BINARY to"
                         + " the path of a binary");
             }
-            Path path = Files.createTempFile("ottla-", "");
+            Path path = Files.createTempFile(PREFIX + ProcessHandle.current().pid() + "-", "");
             path.toFile().deleteOnExit();
+            removeAbandoned(path.getParent());
+            Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwx------"));
+            if (!Files.isExecutable(path)) {
+                throw new OttlaException("cannot run programs in " + path.getParent() + ", which may be mounted with"
+                        + " noexec. Set java.io.tmpdir to another directory, or OTTLA_BINARY to the path of a binary");
+            }
             try (OutputStream file = Files.newOutputStream(path)) {
                 binary.transferTo(file);
             }
-            return Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwx------"));
+            return path;
+        }
+    }
+
+    /** Removes the binaries that killed JVMs have left behind. It is no error if one belongs to another user. */
+    private static void removeAbandoned(Path directory) {
+        File[] files = directory.toFile().listFiles();
+        if (files == null) {
+            return;
+        }
+        for (File file : files) {
+            Matcher name = NAME.matcher(file.getName());
+            if (name.matches() && ProcessHandle.of(Long.parseLong(name.group(1))).isEmpty()) {
+                file.delete();
+            }
         }
     }
 

@@ -145,7 +145,7 @@ public final class Cluster implements AutoCloseable {
         return ready.get("nodes").items().stream().map(Node::new).toList();
     }
 
-    /** Returns what the nodes have logged. Call it before {@link #close}. Fails if the cluster is attached. */
+    /** Returns what the nodes have logged. Fails if the cluster is attached. */
     public String log() {
         if (process == null) {
             throw new OttlaException("an attached cluster has no log here; read it where the cluster was started");

@@ -54,7 +54,7 @@ record FaultApi(String url, Duration timeout) {
             }
             return json;
         } catch (IOException error) {
-            throw new OttlaException("cannot reach the fault API at " + url, error);
+            throw new OttlaException("cannot reach the fault API at " + url + ": " + error, error);
         } catch (InterruptedException error) {
             Thread.currentThread().interrupt();
             throw new OttlaException("interrupted while waiting for the fault API", error);

@@ -25,6 +25,7 @@ final class OttlaProcess {
     private final Process process;
     private final InputStream logFile;
     private final ByteArrayOutputStream log = new ByteArrayOutputStream();
+    private boolean isLogComplete;
 
     OttlaProcess(List<String> args, Map<String, String> env) throws IOException {
         List<String> command = new ArrayList<>(List.of(Binary.path(), "start", "--test"));
@@ -56,7 +57,9 @@ final class OttlaProcess {
 
     synchronized String log() {
         try {
-            logFile.transferTo(log);
+            if (!isLogComplete) {
+                logFile.transferTo(log);
+            }
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }
@@ -67,8 +70,16 @@ final class OttlaProcess {
         process.destroy();
         process.onExit().completeOnTimeout(process, STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
         process.destroyForcibly().onExit().join();
-        try {
-            logFile.close();
+        closeLog();
+    }
+
+    private synchronized void closeLog() {
+        if (isLogComplete) {
+            return;
+        }
+        isLogComplete = true;
+        try (logFile) {
+            logFile.transferTo(log);
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }
