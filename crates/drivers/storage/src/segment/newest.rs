@@ -53,11 +53,14 @@ impl Segment {
             newest = later(newest, time_entry(&found.header));
         }
         if !cursor.is_at_end() {
-            // The rest of the segment is corrupt, so its timestamps are unknown. Use the file's modification time as an
-            // upper bound.
+            // The timestamps of the corrupt batches are unknown, so use the file's modification time for them.
             let timestamp = self.modified()?;
             let offset = Offset::new(cursor.state.next_offset.get() - 1);
             newest = later(newest, TimeEntry { timestamp, offset });
+            // That time is no bound for the intact batches after them, because a producer's clock can be ahead.
+            while let Some(found) = cursor.next_readable()? {
+                newest = later(newest, time_entry(&found.header));
+            }
         }
         Ok(newest)
     }

@@ -112,6 +112,29 @@ fn corrupt_segment_falls_back_to_file_modification_time() {
 }
 
 #[test]
+fn intact_batches_after_damage_count_even_if_they_are_newer_than_the_file() {
+    let original = crashed();
+    for pair in time_indexes(&original).windows(2) {
+        let [(path, _), (next_path, _)] = pair else { unreachable!() };
+        let next_base: i64 = next_path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
+        let last = next_base - 1;
+        let disk = original.copy();
+        disk.set_now(Timestamp::new(0));
+        disk.open(path, FileMode::CreateEmpty).unwrap();
+        let batches = disk.open(&path.with_extension("log"), FileMode::Write).unwrap();
+        batches.write_at(0, &[IoSlice::new(&[0; 61])]).unwrap();
+        let node = Harness::on(&disk).start();
+        open(&node, retain_all_config());
+        match node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(last * 10)), at(END)) {
+            Ok(found) => assert_eq!(found.map(|found| found.offset), Some(at(last)), "{}", path.display()),
+            Err(error) => assert_eq!(error.kind, StorageErrorKind::Corrupt, "{}", path.display()),
+        }
+        node.update_high_watermark(LOG, at(END));
+        assert_eq!(node.apply_retention(LOG, NOW).unwrap(), [], "{}", path.display());
+    }
+}
+
+#[test]
 fn restarts_do_not_make_the_indexes_sparser() {
     let index_bytes = |batches_per_start: i64| {
         let disk = MemDisk::new(1);
