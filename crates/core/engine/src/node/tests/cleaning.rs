@@ -83,7 +83,7 @@ fn cleaning_is_reported_and_rescheduled() {
         first_dirty_offset: Offset::new(7),
     };
     m.disk.cleanings.push_back(CleanReport { cleaned: Some(cleaned), next_check_in_ms: Some(0), ..Default::default() });
-    m.disk.cleanings.push_back(CleanReport { next_check_in_ms: Some(100_000), ..Default::default() });
+    m.disk.cleanings.push_back(CleanReport { next_check_in_ms: Some(70_000), ..Default::default() });
     m.events.clear();
     m.advance(BACKOFF_MS + 1);
     let reported: Vec<_> = m.events.iter().map(|event| alloc::format!("{} {:?}", event.kind, event.cause)).collect();
