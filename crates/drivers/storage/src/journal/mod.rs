@@ -354,7 +354,7 @@ impl Journal {
             (next, state.oldest_generation(), state.generation, state.files.get(next).cloned().unwrap_or_default())
         };
         // Errors can be ignored here. The writer retries a failed write when it rotates, and a failed fsync sets
-        // `has_failed`.
+        // `has_failed`, which the next append or housekeeping reports.
         if self.evict_area(next, oldest_generation, &files).is_ok() {
             let mut state = self.state.lock();
             // Clear the area's file list, unless the journal has rotated in the meantime. New files are added only to
@@ -452,13 +452,18 @@ impl Journal {
     /// Returns whether [`Journal::drain_idle`] may have work to do. Never waits for a write to the journal.
     pub(crate) fn needs_housekeeping(&self) -> bool {
         let Some(state) = self.state.try_lock() else { return true };
-        matches!(state.lifecycle, Lifecycle::Unavailable)
+        self.has_failed.load(Ordering::Acquire)
+            || matches!(state.lifecycle, Lifecycle::Unavailable)
             || state.files.iter().flatten().any(|tail| tail.end().is_some())
     }
 
     /// Drains the files that received less than a block since the last call, so that external tools see complete
     /// segments. Also allows a failed journal creation to be retried. Call it every few seconds.
+    ///
+    /// # Errors
+    /// Any I/O error, including that of an earlier fsync in the background, which has no caller to report it to.
     pub(crate) fn drain_idle(&self) -> io::Result<()> {
+        self.check_not_failed()?;
         let files: Vec<Arc<Tail>> = {
             let mut state = self.state.lock();
             if matches!(state.lifecycle, Lifecycle::Unavailable) {

@@ -232,6 +232,38 @@ fn failed_background_flush_is_not_retried() {
     }
 }
 
+/// No request waits for the background flush, and an idle log directory has no next append to report its failure.
+#[test]
+fn failed_background_flush_is_reported_without_another_append() {
+    let other = LogId { topic_id: Uuid::from_u128(79), partition: PartitionId::new(0) };
+    // Appends until one fails. Returns the node and the offset of the last append that succeeded.
+    let run = |appends: i64| {
+        let disk = MemDisk::new(1);
+        let node = Harness::on(&disk).journaled_if(true).start();
+        // After a roll, housekeeping would run into the failure when it flushes the old segment.
+        node.open(&open_request(other, "other", large_segments())).unwrap();
+        append_to(&node, other, vec![batch(0, &[1])]).unwrap();
+        open(&node, large_segments());
+        let end = fill(&node, 0, 3);
+        node.flush(LOG, at(end)).unwrap();
+        disk.set_faults(FaultPlan { failing: vec![(Operation::Sync, "/t-0/".to_owned())], ..FaultPlan::default() });
+        let appended = (1..=appends).take_while(|n| append_to(&node, other, vec![batch(*n, &[1])]).is_ok()).last();
+        disk.set_faults(FaultPlan::default());
+        (node, appended.unwrap())
+    };
+    let (_, last_accepted) = run(1000);
+    assert!(last_accepted < 1000, "the journal never evicted the log");
+
+    let (node, _) = run(last_accepted);
+    assert!(node.needs_housekeeping());
+    let errors = node.run_housekeeping(Timestamp::new(0));
+    assert_eq!(Vec::from_iter(errors.iter().map(|error| error.kind)), [StorageErrorKind::Io]);
+    assert!(!node.describe_log_dirs()[0].is_online);
+
+    let (node, _) = run(last_accepted);
+    assert_eq!(node.stop(1).map_err(|error| error.kind), Err(StorageErrorKind::Io));
+}
+
 #[test]
 fn appends_succeed_if_there_is_no_space_for_the_journal() {
     let disk = MemDisk::new(1);
