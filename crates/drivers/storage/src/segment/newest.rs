@@ -53,11 +53,14 @@ impl Segment {
             newest = later(newest, time_entry(&found.header));
         }
         if !cursor.is_at_end() {
-            // The timestamps of the corrupt batches are unknown, so use the file's modification time for them.
-            let timestamp = self.modified()?;
+            // The timestamps of the corrupt batches are unknown. Overestimating them is safe, so use the file's
+            // modification time, or the unverified index entry if that is later.
+            let modified = self.modified()?;
+            let timestamp = last.map_or(modified, |last| last.timestamp.max(modified));
             let offset = Offset::new(cursor.state.next_offset.get() - 1);
             newest = later(newest, TimeEntry { timestamp, offset });
-            // That time is no bound for the intact batches after them, because a producer's clock can be ahead.
+            // Neither is a bound for the intact batches after them: a producer's clock can be ahead, and the index
+            // can be damaged too.
             while let Some(found) = cursor.next_readable()? {
                 newest = later(newest, time_entry(&found.header));
             }

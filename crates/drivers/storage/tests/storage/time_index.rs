@@ -135,6 +135,26 @@ fn intact_batches_after_damage_count_even_if_they_are_newer_than_the_file() {
 }
 
 #[test]
+fn damaged_batches_count_with_their_indexed_timestamp_if_it_is_newer_than_the_file() {
+    let original = crashed();
+    for pair in time_indexes(&original).windows(2) {
+        let [(path, _), (next_path, _)] = pair else { unreachable!() };
+        let next_base: i64 = next_path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
+        let disk = original.copy();
+        disk.set_now(Timestamp::new(0));
+        let log_path = path.with_extension("log");
+        let zeros = vec![0; usize::try_from(disk.file_len(&log_path).unwrap()).unwrap()];
+        disk.open(&log_path, FileMode::Write).unwrap().write_at(0, &[IoSlice::new(&zeros)]).unwrap();
+        let node = Harness::on(&disk).start();
+        open(&node, retain_all_config());
+        let found = node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new((next_base - 1) * 10)), at(END));
+        assert_eq!(found.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "{}", path.display());
+        node.update_high_watermark(LOG, at(END));
+        assert_eq!(node.apply_retention(LOG, NOW).unwrap(), [], "{}", path.display());
+    }
+}
+
+#[test]
 fn restarts_do_not_make_the_indexes_sparser() {
     let index_bytes = |batches_per_start: i64| {
         let disk = MemDisk::new(1);
