@@ -135,7 +135,9 @@ impl<'a> Draft<'a> {
     /// Returns whether an optional goal may move the partition. A reassignment completes only once all its replicas are
     /// in sync.
     pub(crate) fn is_free(&self, partition: usize) -> bool {
-        self.placement(partition).mobility == Mobility::Free
+        let placement = self.placement(partition);
+        placement.mobility == Mobility::Free
+            && !placement.has_offline_replica
             && self.replicas(partition).iter().all(|it| self.brokers[*it].is_up)
     }
 

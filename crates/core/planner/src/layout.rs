@@ -71,6 +71,8 @@ pub struct Placement {
     pub replicas: Vec<i32>,
     /// The brokers that are still copying the partition.
     pub copying: Vec<i32>,
+    /// Whether one of the replicas is in a failed log directory (KIP-858). Its broker may be up.
+    pub has_offline_replica: bool,
     /// Which goals may move the partition.
     pub mobility: Mobility,
     /// The local size of the largest replica, if a broker has reported one.

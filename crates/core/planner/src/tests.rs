@@ -321,6 +321,20 @@ proptest! {
     }
 
     #[test]
+    fn only_an_evacuation_moves_a_partition_with_an_offline_replica(
+        layout in any_layout("[ab]{6}", 20 * GIB),
+        others_gib in prop::collection::vec(0..90_u64, 6),
+    ) {
+        let mut layout = with_disks(layout, &others_gib);
+        let drained = plan(&layout, &Goals::drain(&[1]));
+        layout.partitions.iter_mut().step_by(2).for_each(|it| it.has_offline_replica = true);
+        for optional in [heal(&layout, &[], &[6]), plan(&layout, &Goals::balance())] {
+            prop_assert!(optional.moves.iter().all(|it| it.partition % 2 != 0));
+        }
+        prop_assert_eq!(plan(&layout, &Goals::drain(&[1])).moves, drained.moves);
+    }
+
+    #[test]
     fn healing_never_fills_a_disk_or_moves_a_pinned_partition(
         layout in any_layout("[ab]{6}", 20 * GIB),
         others_gib in prop::collection::vec(0..90_u64, 6),

@@ -75,7 +75,11 @@ impl Layout {
         names.dedup();
         for name in names {
             let Some(partition) = metadata.partition(&name) else { continue };
-            let mut placement = Placement { replicas: ids(&partition.replicas), ..Placement::default() };
+            let mut placement = Placement {
+                replicas: ids(&partition.replicas),
+                has_offline_replica: !partition.offline_replicas.is_empty(),
+                ..Placement::default()
+            };
             if let Some(Reassignment { replicas, adding, removing }) = running.get(&name) {
                 placement.replicas = replicas.iter().filter(|it| !removing.contains(it)).map(|it| it.get()).collect();
                 placement.copying = adding.iter().filter(|it| !partition.isr.contains(it)).map(|it| it.get()).collect();

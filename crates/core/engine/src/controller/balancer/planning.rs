@@ -81,6 +81,7 @@ impl Snapshot {
                 || self.image.configs.restore_id(&topic.name).is_some();
             let own = moving_partitions(&self.image, &topic.name);
             for (id, partition) in topic.iter() {
+                let is_offline = |node: &NodeId| !self.image.is_log_dir_online(*node, partition);
                 layout.partitions.push(Placement {
                     topic: topic.name.clone(),
                     partition: id.get(),
@@ -91,6 +92,7 @@ impl Snapshot {
                         .filter(|it| !partition.isr.contains(it))
                         .map(|it| it.get())
                         .collect(),
+                    has_offline_replica: partition.replicas.iter().any(is_offline),
                     mobility: if is_pinned { Mobility::Pinned } else { mobility(partition, own.contains(&id)) },
                     ..Placement::default()
                 });

@@ -4,9 +4,11 @@ use ottla_engine::metadata::{ConfigResource, Partition};
 use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS, MOVING_PARTITIONS};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::UnregisterBrokerRequest;
+use ottla_storage::Operation;
 
 use super::scenarios::SECOND_US;
 use super::{Plan, Simulation};
+use crate::history::MachineFault;
 
 const MODE: &str = "ottla.balancer.mode";
 const THROTTLE: &str = "ottla.balancer.throttle.bytes.per.second";
@@ -48,6 +50,15 @@ impl Simulation {
         self.set_config(at, ConfigResource::cluster(), name, value);
         let is_set = |sim: &Self| sim.config(&ConfigResource::cluster(), name).unwrap_or_default() == value;
         self.run_until("the config is set", is_set);
+    }
+
+    /// Moves every partition to the first three brokers, which leaves the fourth empty.
+    fn empty_fourth_broker(&mut self) {
+        let others = [0, 1, 2].map(|index| self.broker(index));
+        for log in Vec::from_iter(self.metadata.partitions().map(|(log, ..)| log)) {
+            self.reassign(log, &others);
+        }
+        self.eventually("the broker is empty", |sim| sim.replicas_on(3) == 0);
     }
 
     fn replicas_on(&self, broker: usize) -> usize {
@@ -99,16 +110,31 @@ fn a_dead_broker_is_replaced_only_if_healing_is_on() {
 #[test]
 fn an_empty_broker_is_filled_and_then_nothing_moves() {
     let mut sim = Simulation::healing(4);
-    let others = [0, 1, 2].map(|index| sim.broker(index));
-    for log in Vec::from_iter(sim.metadata.partitions().map(|(log, ..)| log)) {
-        sim.reassign(log, &others);
-    }
-    sim.eventually("the broker is empty", |sim| sim.replicas_on(3) == 0);
+    sim.empty_fourth_broker();
     sim.configure(MODE, "on");
     sim.eventually("the broker has replicas", |sim| sim.replicas_on(3) > 0);
     sim.run_for(GIVE_UP_US);
     sim.assert_no_move();
     sim.finish_healing();
+}
+
+/// Such a move would keep its throttle and its old replica until the operator repairs the log directory.
+#[test]
+fn no_optional_move_waits_for_a_replica_in_a_failed_log_dir() {
+    for broker in 0..3 {
+        let mut sim = Simulation::healing(4);
+        sim.empty_fourth_broker();
+        let at = FIRST_BROKER + broker;
+        let failing = format!("{}/", sim.plan.log_dirs[1]);
+        sim.machines[at].break_disk(sim.now, Operation::Write, &failing);
+        sim.open_fault_window(at, MachineFault::DiskFailed);
+        sim.eventually("the log directory fails", |sim| sim.machines[at].has_offline_log_dir());
+        sim.run_for(SECOND_US);
+        sim.configure(MODE, "on");
+        sim.run_for(GIVE_UP_US);
+        sim.await_rest();
+        sim.finish_healing();
+    }
 }
 
 #[test]
