@@ -235,7 +235,12 @@ impl Simulation {
         }
         for at in 0..self.machines.len() {
             let Some(machine) = self.machines.get_mut(at) else { continue };
+            let has_failed = machine.has_failed_disk();
             machine.heal_disk();
+            if has_failed {
+                // A flush that has failed in the background takes its log directory offline only now.
+                machine.run_housekeeping(self.now, self.epoch_ms);
+            }
             if machine.has_offline_log_dir() && machine.is_serving() {
                 self.stop(at);
             }

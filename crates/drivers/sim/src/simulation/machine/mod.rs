@@ -483,13 +483,17 @@ impl Machine {
                 }
             }
             Task::Housekeeping => {
-                let wall = Timestamp::new(wall(now, epoch_ms + self.clock_error_ms));
-                let errors =
-                    self.process.as_ref().map(|process| process.manager.run_housekeeping(wall)).unwrap_or_default();
-                self.step(now, epoch_ms, errors.into_iter().map(|it| Input::Disk(DiskReport::LogDirFailed(it))));
+                self.run_housekeeping(now, epoch_ms);
                 self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
             }
         }
+    }
+
+    /// Runs the storage's periodic work once, and reports the errors to the node.
+    pub(crate) fn run_housekeeping(&mut self, now: u64, epoch_ms: i64) {
+        let wall = Timestamp::new(wall(now, epoch_ms + self.clock_error_ms));
+        let errors = self.process.as_ref().map(|process| process.manager.run_housekeeping(wall)).unwrap_or_default();
+        self.step(now, epoch_ms, errors.into_iter().map(|it| Input::Disk(DiskReport::LogDirFailed(it))));
     }
 
     fn execute_effect(&mut self, now: u64, effect: Effect) {
