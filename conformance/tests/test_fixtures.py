@@ -189,6 +189,7 @@ def test_java(directory):
     proxy = ["-Dhttp.proxyHost=127.0.0.1", "-Dhttp.proxyPort=1", "-Dhttp.nonProxyHosts="]
     variables = {"OTTLA_BINARY": str(ottla_binary().resolve()), "KAFKA_NUM_PARTITIONS": "many"}
     assert "started" in project.run(*jvm, *proxy, "Start", **variables)
+    assert "printed `start --test" in project.run(*jvm, "Start", OTTLA_BINARY="/bin/echo")
 
     # A JVM that is killed cannot remove the binary that it has extracted, so the next one does.
     temporary = directory / "tmp"

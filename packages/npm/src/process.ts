@@ -48,7 +48,11 @@ export class OttlaProcess {
         // A cluster that is never stopped must not keep Node.js running. It exits when its parent does.
         child.stdout!.destroy();
         child.unref();
-        resolve(line);
+        if (line.startsWith("{")) {
+          resolve(line);
+        } else {
+          reject(new OttlaError(`ottla printed \`${line}\` instead of its addresses; check OTTLA_BINARY`));
+        }
       });
     });
   }

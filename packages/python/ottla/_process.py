@@ -38,6 +38,9 @@ class OttlaProcess:
             line: bytes = stdout.readline()
         if not line:
             raise OttlaError(f"ottla exited with status {self._child.wait()} before it was ready:\n{self.log()}")
+        if not line.startswith(b"{"):
+            output = line.decode(errors="replace").strip()
+            raise OttlaError(f"ottla printed `{output}` instead of its addresses; check OTTLA_BINARY")
         return line
 
     def log(self) -> str:

@@ -51,6 +51,9 @@ final class OttlaProcess {
                 int status = process.onExit().join().exitValue();
                 throw new OttlaException("ottla exited with status " + status + " before it was ready:\n" + log());
             }
+            if (!line.startsWith("{")) {
+                throw new OttlaException("ottla printed `" + line + "` instead of its addresses; check OTTLA_BINARY");
+            }
             return line;
         }
     }
