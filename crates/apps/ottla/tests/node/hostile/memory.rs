@@ -16,7 +16,9 @@ use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, Records};
 use ottla_protocol::wire::{Message as _, Reader};
 
 use super::{BASE_MIB, CREATED_TOPICS_MIB, Harness};
-use crate::testkit::{Client, FETCH_VERSION, Node, batch, exit, fetch_request, produce_request, request_frame};
+use crate::testkit::{
+    Client, FETCH_VERSION, Node, TEST_TIMEOUT, batch, exit, fetch_request, produce_request, request_frame,
+};
 
 const MIB: usize = 1024 * 1024;
 
@@ -187,6 +189,7 @@ fn decompression_bombs_use_bounded_memory() {
 
 #[test]
 fn huge_metadata_requests_use_bounded_memory() {
+    const ROUNDS: u32 = 4;
     let harness = Harness::start(&[]);
     let by_name = |count: u32| {
         (0..count)
@@ -212,9 +215,13 @@ fn huge_metadata_requests_use_bounded_memory() {
         request_frame(1, 12, &request(by_id(200_000))),
         request_frame(1, 12, &request(by_id(2_000_000))),
     ];
+    // Large requests are handled one at a time, so a connection may wait for those of all rounds.
+    let timeout = Some(ROUNDS * TEST_TIMEOUT);
     thread::scope(|scope| {
-        for frame in frames.iter().cycle().take(20) {
+        for frame in (0..ROUNDS).flat_map(|_| &frames) {
             let mut client = Client::connect(harness.node.kafka);
+            client.stream.set_read_timeout(timeout).unwrap();
+            client.stream.set_write_timeout(timeout).unwrap();
             scope.spawn(move || {
                 let _ = client.stream.write_all(frame);
                 client.half_close();
