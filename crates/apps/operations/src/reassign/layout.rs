@@ -162,10 +162,14 @@ impl Layout {
     /// Plans to spread each partition over the racks, and to even out the data and the preferred leaders.
     ///
     /// # Errors
-    /// Fails if a broker that has replicas is not live, because the result would be unbalanced once it returns.
+    /// Fails if a broker that has replicas is not live, because the result would be unbalanced once it returns. Also
+    /// fails if a replica is in a failed log directory, because its partition cannot move.
     pub fn plan_balance(&self) -> Result<Plan, PlanError> {
         if let Some(broker) = self.inner.replica_counts().into_keys().find(|id| !self.is_up(*id)) {
             return Err(PlanError::BrokerDown(broker));
+        }
+        if let Some(placement) = self.inner.partitions.iter().find(|it| it.has_offline_replica) {
+            return Err(PlanError::ReplicaOffline(name_of(placement)));
         }
         Ok(self.plan(&Goals::balance()).0)
     }
@@ -276,5 +280,12 @@ mod tests {
     #[test]
     fn balance_fails_if_a_broker_with_replicas_is_down() {
         assert_eq!(layout(2, &[&[1, 3]]).plan_balance(), Err(PlanError::BrokerDown(3)));
+    }
+
+    #[test]
+    fn balance_fails_if_a_replica_is_in_a_failed_log_directory() {
+        let mut layout = layout(3, &[&[1, 2], &[1, 2]]);
+        layout.inner.partitions[1].has_offline_replica = true;
+        assert_eq!(layout.plan_balance(), Err(PlanError::ReplicaOffline(TopicPartition::new("t", 1))));
     }
 }

@@ -65,6 +65,9 @@ pub enum PlanError {
     /// The broker has replicas, but is not live.
     #[error("broker {0} has replicas, but is not running")]
     BrokerDown(i32),
+    /// A replica of the partition is in a failed log directory.
+    #[error("{0} has a replica in a failed log directory")]
+    ReplicaOffline(TopicPartition),
     /// The requested replicas are empty, or name a broker twice.
     #[error("a partition needs at least one replica, and each replica needs its own broker")]
     InvalidReplicas,
@@ -93,6 +96,8 @@ impl From<PlanError> for Error {
             PlanError::BrokerDown(id) => {
                 rejection(Failure::Conflict).hint(format!("start it, or remove it with `ottla broker remove {id}`"))
             }
+            PlanError::ReplicaOffline(_) => rejection(Failure::Conflict)
+                .hint("`ottla cluster health` names the directory; repair it, and restart its node"),
             PlanError::InvalidReplicas => rejection(Failure::Invalid),
             PlanError::TooFewBrokers { .. } => rejection(Failure::Conflict)
                 .hint("add a broker first, or lower the replication factor with `ottla partition move`"),
