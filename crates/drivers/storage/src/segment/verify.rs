@@ -3,7 +3,8 @@
 //! The CRC covers neither a batch's base offset nor its leader epoch, so those are compared with the neighbouring
 //! batches. After damage, the scan continues at the next intact batch. A misdirected write or a record's value can
 //! contain valid batches that do not belong to the log, so a batch counts as the next one only if the damaged batch's
-//! length points to it, or if a run of intact batches starts there.
+//! length points to it, or if a run of intact batches starts there. For the same reason, a batch does not count as
+//! intact if such foreign batches follow it exactly.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -127,8 +128,38 @@ impl Verifier {
             return Err(format!("the file ends at offset {next_offset}, but the segment ends at {end_offset}"));
         }
         let batch = self.check(self.at)?;
+        if self.is_followed_by_foreign_batches(&batch) {
+            return Err(format!("misplaced batches follow the one at offset {}", batch.header.base_offset));
+        }
         self.at = Boundary::after(&batch);
         Ok(Some(batch))
+    }
+
+    /// Returns whether batches from another place start exactly at the end of `batch`. The misdirected write that put
+    /// them there may have begun between the base offset and the CRC of `batch`, and replaced its records too.
+    fn is_followed_by_foreign_batches(&mut self, batch: &BatchInfo) -> bool {
+        let Some(header) = self.peek(batch) else { return false };
+        let Boundary { position, next_offset, .. } = Boundary::after(batch);
+        if self.can_follow(next_offset, header.base_offset) {
+            return false;
+        }
+        // A flipped bit or a torn write can change one base offset. Only a valid batch whose wrong offsets the next
+        // header continues is evidence against `batch`, which may have been acknowledged.
+        let is_valid = matches!(self.scanner.checked(Step::Batch { position, header }), Ok(Step::Batch { .. }));
+        let Ok(second) = self.header_at(position + u64::from(header.size_bytes)) else { return false };
+        let right_end = Offset::new(next_offset.get().saturating_add(i64::from(header.last_offset_delta) + 1));
+        let is_continued = self.can_follow(header.next_offset(), second.base_offset);
+        if !is_valid || !is_continued || self.can_follow(right_end, second.base_offset) {
+            return false;
+        }
+        let are_batches_missing =
+            header.base_offset > next_offset && self.check_run(Boundary::new(position, header.base_offset)).is_ok();
+        !are_batches_missing
+    }
+
+    /// Returns whether a batch may have the base offset `base` if the previous one ends at `next_offset`, exclusive.
+    fn can_follow(&self, next_offset: Offset, base: Offset) -> bool {
+        base == next_offset || (base > next_offset && self.expected.allows_gaps)
     }
 
     /// Returns the batch at `at` if it is intact and continues the log.
@@ -137,7 +168,7 @@ impl Verifier {
         let batch = BatchInfo { position: at.position, header };
         let base = header.base_offset;
         let has_gap = base > at.next_offset;
-        if base < at.next_offset || (has_gap && !self.expected.allows_gaps) {
+        if !self.can_follow(at.next_offset, base) {
             return Err(format!("the batch has base offset {base} instead of {}", at.next_offset));
         }
         if header.next_offset() > self.expected.end_offset {

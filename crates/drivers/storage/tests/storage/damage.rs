@@ -219,6 +219,60 @@ fn a_lost_write_that_ends_in_the_base_offset_of_a_compacted_batch_loses_no_recor
     }
 }
 
+/// A batch's CRC does not cover its first 17 bytes, so a write that begins there can leave a valid batch.
+#[test]
+fn a_misdirected_write_does_not_give_a_batch_the_records_of_another() {
+    let source = Replica::new(Topic::Plain);
+    let files = source.files(".log");
+    let file = &files[2];
+    // The write covers two batches and part of a third.
+    let batches_of = |file| {
+        let starts = source.boundaries(file).into_iter().map(|start| usize::try_from(start).unwrap());
+        let starts = Vec::from_iter(starts);
+        Vec::from_iter(starts.windows(3).map(|it| (it[0], it[1] - it[0], it[2] - it[0])))
+    };
+    let mut cases = 0;
+    for other_file in &files[1..4] {
+        let other_content = source.content(other_file);
+        for (start, size, _) in batches_of(file) {
+            for (other_start, other_size, two_batches) in batches_of(other_file) {
+                if size != other_size || (file == other_file && start == other_start) {
+                    continue;
+                }
+                for (from, to) in [(8, two_batches + 61), (12, two_batches + 64), (17, two_batches + 70)] {
+                    let mut content = source.content(file);
+                    let to = to.min(content.len() - start);
+                    content[start + from..start + to].copy_from_slice(&other_content[other_start..][from..to]);
+                    for moment in [Moment::Running, Moment::Stopped, Moment::Crashed] {
+                        let context = format!("{moment:?}, {from}..{to} of {start} from {other_start} in {other_file}");
+                        let mut replica = source.damaged(moment, |it| it.overwrite(file, &content));
+                        replica.assert_reads_are_right(&source, &context);
+                        replica.heal(&[&source]);
+                        replica.assert_matches(&source, &context);
+                        cases += 1;
+                    }
+                }
+            }
+        }
+    }
+    assert!(cases > 0);
+}
+
+#[test]
+fn a_wrong_base_offset_does_not_discredit_the_previous_batch() {
+    let source = Replica::new(Topic::Plain);
+    let file = &source.files(".log")[2];
+    for (boundary, header) in source.boundaries(file).into_iter().zip(headers(&source.content(file))) {
+        for (byte, bit) in [(3, 6), (7, 0), (7, 1), (7, 3), (7, 4)] {
+            let flip = |it: &Replica| it.disk.flip_bit(&it.path(file), boundary + byte, bit).unwrap();
+            let mut replica = source.damaged(Moment::Running, flip);
+            replica.heal(&[]);
+            let offsets = header.base_offset.get()..header.next_offset().get();
+            assert_eq!(replica.damage(), [offsets], "bit {bit} of byte {}", boundary + byte);
+        }
+    }
+}
+
 #[test]
 fn a_base_offset_beyond_a_compacted_segment_does_not_discredit_the_next_batch() {
     let source = Replica::new(Topic::Compacted);
@@ -385,6 +439,33 @@ fn recovery_keeps_what_it_truncates_after_a_torn_write() {
     first.write_at(0, &[IoSlice::new(&[0; 512])]).unwrap();
     let state = open(&harness.start(), config());
     assert_eq!((state.log_end_offset, state.kept_files.len(), total_bytes()), (at(0), 3, before));
+}
+
+/// The sector with the start of a batch was lost, so its header parses but has a wrong base offset.
+#[test]
+fn a_torn_base_offset_does_not_discredit_the_previous_batch() {
+    let path = Path::new("/data/d0/t-0/00000000000000000000.log");
+    let config = LogConfig { segment_bytes: 1 << 20, ..config() };
+    for torn_bytes in 8..=10 {
+        let start = 1024 - torn_bytes;
+        let first = (0..start).map(|size| large(0, size)).find(|batch| batch.bytes.len() == start).unwrap();
+        // Each bit says whether one of the later sectors was lost too.
+        for (lost, len) in (0..16).flat_map(|lost| [1100, 1800, 2500, 3072].map(|len| (lost, len))) {
+            let disk = MemDisk::new(1);
+            let node = Harness::on(&disk).start();
+            open(&node, config.clone());
+            append(&node, vec![first.clone(), large(1, 700), large(2, 700), large(3, 700)]).unwrap();
+            let file = disk.open(path, FileMode::Write).unwrap();
+            file.write_at(start as u64, &[IoSlice::new(&vec![0; torn_bytes])]).unwrap();
+            for sector in (0..4).filter(|sector| lost >> sector & 1 == 1) {
+                file.write_at(1024 + 512 * sector, &[IoSlice::new(&[0; 512])]).unwrap();
+            }
+            file.set_len(len).unwrap();
+            let state = open(&Harness::on(&disk.crash(CrashKind::Process)).start(), config.clone());
+            let recovered = (state.log_end_offset, state.lost_below, state.derived.damage().ranges);
+            assert_eq!(recovered, (at(1), None, vec![]), "{torn_bytes} torn, sectors {lost:b}, {len} bytes");
+        }
+    }
 }
 
 #[test]
