@@ -104,6 +104,8 @@ pub(crate) struct Replica {
     pub(crate) config: TopicConfig,
     /// Whether the log has damage that no other replica can repair.
     pub(crate) has_unrepairable_damage: bool,
+    /// Whether it has such damage, and no other.
+    pub(crate) is_all_damage_unrepairable: bool,
     /// The `directory.id` of the log directory, once known.
     log_dir: Option<Uuid>,
     /// The log's producer state and leader epoch cache.
@@ -138,6 +140,7 @@ impl Replica {
             name: PartitionName { topic: hosted.topic.clone(), partition: hosted.log.partition },
             config,
             has_unrepairable_damage: false,
+            is_all_damage_unrepairable: false,
             log_dir: hosted.log_dir,
             derived: DerivedState::default(),
             counted_producers: 0,

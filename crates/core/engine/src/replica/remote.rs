@@ -8,7 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{DiskJob, LogPrefix, LogRead, LogRestart, OffsetQuery, Ticket};
+use ottla_protocol::log::{DiskJob, LogPrefix, LogRead, LogRestart, LogSearch, OffsetQuery, Ticket};
 use ottla_protocol::remote::{Lineage, RemoteJob, RemoteSegment};
 
 use super::Replica;
@@ -88,12 +88,12 @@ impl Replica {
     /// Returns the job that looks up an offset. A tiered log may delete local segments at any time, so its searches
     /// always cover both tiers.
     pub(crate) fn find_offset(&self, ticket: Ticket, query: OffsetQuery, upper: Offset) -> Effect {
-        let log = self.log;
+        let search = LogSearch { log: self.log, query, upper, skips_damage: self.is_all_damage_unrepairable };
         if !self.is_tiered() {
-            return Effect::Disk(DiskJob::FindOffset { ticket, log, query, upper });
+            return Effect::Disk(DiskJob::FindOffset(ticket, search));
         }
         let lineage = self.lineage().cloned().unwrap_or_default();
-        Effect::Remote(ticket, Box::new(RemoteJob::FindOffset { log, query, upper, lineage }))
+        Effect::Remote(ticket, Box::new(RemoteJob::FindOffset(search, lineage)))
     }
 
     /// Returns whether this replica has been elected with an empty log, for example after its disk was replaced, and

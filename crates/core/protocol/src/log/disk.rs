@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::{
     AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen, LogRead,
-    LogRepair, LogRestart, LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport, MoveStep,
-    OffsetQuery, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, TimestampAndOffset,
+    LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport,
+    MoveStep, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, TimestampAndOffset,
     UploadBacklog, UploadQuery,
 };
 use crate::ids::{Offset, Timestamp};
@@ -43,16 +43,7 @@ pub enum DiskJob {
         max_bytes: u32,
     },
     /// Look up an offset by timestamp. Reported by [`DiskReport::OffsetFound`].
-    FindOffset {
-        /// Correlates the report with this job.
-        ticket: Ticket,
-        /// The log to search.
-        log: LogId,
-        /// The search criterion.
-        query: OffsetQuery,
-        /// The exclusive upper bound of the search.
-        upper: Offset,
-    },
+    FindOffset(Ticket, LogSearch),
     /// Truncate a log, removing all records at or above the offset. Reported by [`DiskReport::Opened`] with the state
     /// of the truncated log. Existing [`DerivedState`](super::DerivedState) handles stay valid.
     ///
@@ -181,7 +172,7 @@ impl DiskJob {
             | Self::TrimMetadata(_) => Some(LogId::METADATA),
             Self::Read(..)
             | Self::Load(..)
-            | Self::FindOffset { .. }
+            | Self::FindOffset(..)
             | Self::FindUpload(..)
             | Self::Clean(_)
             | Self::Scrub(_)

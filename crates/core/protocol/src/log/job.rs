@@ -163,6 +163,20 @@ pub struct AbortedTransaction {
 
 /// An offset lookup by timestamp.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogSearch {
+    /// The log to search.
+    pub log: LogId,
+    /// The search criterion.
+    pub query: OffsetQuery,
+    /// The exclusive upper bound of the result.
+    pub upper: Offset,
+    /// Whether the result may lie beyond a damaged range. The timestamps in such a range are unknown, so this is right
+    /// only if no repair can bring its records back.
+    pub skips_damage: bool,
+}
+
+/// The criterion of a [`LogSearch`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetQuery {
     /// The first record whose timestamp is at or after this one.
     AtOrAfter(Timestamp),

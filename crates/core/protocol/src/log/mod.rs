@@ -25,8 +25,8 @@ pub use epochs::{EpochCache, OffsetAndEpoch};
 pub use id::LogId;
 pub use job::{
     AbortedTransaction, AppendReport, CleanReport, CleanerStats, FlushReport, LOST_DIRECTORY, LogClean, LogDirUsage,
-    LogOpen, LogRead, LogState, LogWrite, OffsetQuery, PendingBatch, ReadSlice, RemovalReason, RemovedSegments,
-    RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
+    LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch, ReadSlice, RemovalReason,
+    RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};

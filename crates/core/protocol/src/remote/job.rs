@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{BackupJob, BackupProgress, HistoryId, Lineage, RemoteSegment};
-use crate::ids::{Offset, Uuid};
-use crate::log::{LogId, LogPrefix, LogRead, OffsetQuery, ReadSlice, StorageError, Ticket, TimestampAndOffset};
+use crate::ids::Uuid;
+use crate::log::{LogPrefix, LogRead, LogSearch, ReadSlice, StorageError, Ticket, TimestampAndOffset};
 
 /// An operation on remote storage. Jobs run concurrently, and each one ends, because every request has a deadline.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,16 +24,7 @@ pub enum RemoteJob {
     /// Read batches into memory. The outcome is [`RemoteOutcome::Read`].
     Read(LogRead, Lineage),
     /// Look up an offset by timestamp in both tiers. The outcome is [`RemoteOutcome::Offset`].
-    FindOffset {
-        /// The log to search.
-        log: LogId,
-        /// The search criterion.
-        query: OffsetQuery,
-        /// The exclusive upper bound of the search.
-        upper: Offset,
-        /// The log's remote segments.
-        lineage: Lineage,
-    },
+    FindOffset(LogSearch, Lineage),
     /// Download the state of a log at the end of this segment. The outcome is [`RemoteOutcome::Prefix`].
     LoadPrefix(Arc<RemoteSegment>),
     /// Continue the backup. The outcome is [`RemoteOutcome::BackedUp`].

@@ -83,7 +83,7 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         }
         DiskJob::Open(_)
         | DiskJob::LoadRecords { .. }
-        | DiskJob::FindOffset { .. }
+        | DiskJob::FindOffset(..)
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Truncate(..)
         | DiskJob::TruncateFully(..)

@@ -1,25 +1,34 @@
 //! Offset lookup by timestamp.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{OffsetQuery, StorageError, TimestampAndOffset};
+use ottla_protocol::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 
 use super::{Log, LogOffsets};
-use crate::segment::{BatchCursor, BatchInfo, Segment};
+use crate::error::corrupt;
+use crate::segment::{BatchCursor, BatchInfo, Damage, Segment};
 
 impl Log {
-    pub(crate) fn find_offset(
-        &self,
-        query: OffsetQuery,
-        upper: Offset,
-    ) -> Result<Option<TimestampAndOffset>, StorageError> {
-        let found = self.with_segments(|| match query {
-            OffsetQuery::AtOrAfter(timestamp) => self.first_at_or_after(timestamp),
-            OffsetQuery::MaxTimestamp => self.first_with_max_timestamp(),
+    pub(crate) fn find_offset(&self, search: &LogSearch) -> Result<Option<TimestampAndOffset>, StorageError> {
+        let found = self.with_segments(|| {
+            // Take the segments first, because a repair may replace them during the search.
+            let (LogOffsets { start, end, .. }, segments) = self.offsets_and_segments_from(|offsets| offsets.start);
+            let (found, searched_end) = match search.query {
+                OffsetQuery::AtOrAfter(timestamp) => {
+                    let found = self.first_at_or_after(timestamp)?;
+                    (found, found.map_or(end, |found| found.offset).min(search.upper))
+                }
+                OffsetQuery::MaxTimestamp => (self.first_with_max_timestamp()?, end),
+            };
+            for segment in &segments {
+                check_not_damaged(segment, &(start..searched_end), search.skips_damage)?;
+            }
+            Ok(found)
         })?;
-        Ok(found.filter(|found| found.offset < upper))
+        Ok(found.filter(|found| found.offset < search.upper))
     }
 
     fn first_at_or_after(&self, timestamp: Timestamp) -> Result<Option<TimestampAndOffset>, StorageError> {
@@ -71,6 +80,26 @@ impl Log {
             }
         }
         newest.map_or(Ok(None), |(segment, timestamp)| first_in(&segment, true, (start, start), timestamp))
+    }
+}
+
+/// Fails if a segment may have damaged batches within the offsets that a search has passed over. Their timestamps are
+/// unknown, and an index that was rebuilt around them leaves them out.
+fn check_not_damaged(segment: &Segment, searched: &Range<Offset>, skips_damage: bool) -> Result<(), StorageError> {
+    if segment.base >= searched.end {
+        return Ok(());
+    }
+    let health = segment.health();
+    if health.is_suspect && health.is_newest_estimated {
+        return Err(corrupt("search", segment.path().display(), "the segment has to be scanned for damage first"));
+    }
+    if health.is_marked && health.damage.is_empty() {
+        return Err(corrupt("search", segment.path().display(), "the indexes have to be rebuilt first"));
+    }
+    let overlaps = |damage: &&Damage| damage.offsets.start < searched.end && searched.start < damage.offsets.end;
+    match health.damage.iter().find(overlaps) {
+        Some(damage) if !skips_damage => Err(segment.damaged(damage.bytes.start, &damage.reason)),
+        Some(_) | None => Ok(()),
     }
 }
 

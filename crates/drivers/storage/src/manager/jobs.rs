@@ -1,6 +1,6 @@
 //! Dispatches the engine's disk jobs.
 
-use ottla_protocol::log::{DiskJob, DiskReport, LogRead, ReadSlice, StorageError};
+use ottla_protocol::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError};
 use ottla_protocol::records::Records;
 
 use super::LogManager;
@@ -29,9 +29,7 @@ impl LogManager {
             DiskJob::LoadRecords { log, from, max_bytes } => {
                 DiskReport::RecordsLoaded(log, self.load_records(log, from, max_bytes))
             }
-            DiskJob::FindOffset { ticket, log, query, upper } => {
-                DiskReport::OffsetFound(ticket, self.find_offset(log, query, upper))
-            }
+            DiskJob::FindOffset(ticket, search) => DiskReport::OffsetFound(ticket, self.find_offset(&search)),
             DiskJob::Truncate(log, to) => DiskReport::Opened(log, self.truncate(log, to)),
             DiskJob::TruncateFully(log, at) => DiskReport::Opened(log, self.truncate_fully(log, at)),
             DiskJob::Restart(restart) => DiskReport::Opened(restart.log, self.restart(&restart)),
@@ -102,7 +100,7 @@ impl LogManager {
                 let first = of_log(reads.first()?.log)?;
                 reads.iter().all(|read| of_log(read.log) == Some(first)).then_some(first)
             }
-            DiskJob::FindOffset { log, .. } => of_log(*log),
+            DiskJob::FindOffset(_, LogSearch { log, .. }) => of_log(*log),
             DiskJob::FindUpload(_, query) => of_log(query.log),
             job => of_log(job.ordering_key()?),
         }

@@ -29,8 +29,8 @@ use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
-    AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogWrite, OffsetQuery, ReadSlice,
-    RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
+    AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogSearch, LogWrite, ReadSlice, RemovedSegments,
+    RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -333,17 +333,12 @@ impl LogManager {
         self.with_log(log, |_, log| log.load(from, max_bytes))
     }
 
-    /// Looks up an offset below `upper` by timestamp.
+    /// Looks up an offset by timestamp.
     ///
     /// # Errors
-    /// See [`LogManager::read`].
-    pub fn find_offset(
-        &self,
-        log: LogId,
-        query: OffsetQuery,
-        upper: Offset,
-    ) -> Result<Option<TimestampAndOffset>, StorageError> {
-        self.with_log(log, |_, log| log.find_offset(query, upper))
+    /// See [`LogManager::read`]. Also fails with `Corrupt` if damaged batches could change the result.
+    pub fn find_offset(&self, search: &LogSearch) -> Result<Option<TimestampAndOffset>, StorageError> {
+        self.with_log(search.log, |_, log| log.find_offset(search))
     }
 
     /// Durably advances the log start offset, and returns its new value. On a full disk, also deletes the segments

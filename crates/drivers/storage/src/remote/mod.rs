@@ -107,9 +107,9 @@ impl RemoteStorage {
                 RemoteJob::Read(read, lineage) => {
                     self.as_reader(self.read(read, &lineage).boxed()).await.map(RemoteOutcome::Read)
                 }
-                RemoteJob::FindOffset { log, query, upper, lineage } => {
-                    let found = self.as_reader(self.find_offset(log, query, &lineage).boxed()).await?;
-                    Ok(RemoteOutcome::Offset(found.filter(|found| found.offset < upper)))
+                RemoteJob::FindOffset(search, lineage) => {
+                    let found = self.as_reader(self.find_offset(search, &lineage).boxed()).await?;
+                    Ok(RemoteOutcome::Offset(found.filter(|found| found.offset < search.upper)))
                 }
                 RemoteJob::LoadPrefix(segment) => self.load_prefix(&segment).await.map(RemoteOutcome::Prefix),
                 RemoteJob::BackUp(job) => self.back_up(&job).boxed().await.map(Box::new).map(RemoteOutcome::BackedUp),

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{LogId, OffsetQuery, TimestampAndOffset};
+use ottla_protocol::log::{LogSearch, OffsetQuery, TimestampAndOffset};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 use ottla_protocol::remote::{Lineage, Link};
 
@@ -17,13 +17,15 @@ use super::read::not_listed;
 type Found = Option<TimestampAndOffset>;
 
 impl RemoteStorage {
-    pub(super) async fn find_offset(&self, log: LogId, query: OffsetQuery, lineage: &Lineage) -> Outcome<Found> {
+    pub(super) async fn find_offset(&self, search: LogSearch, lineage: &Lineage) -> Outcome<Found> {
+        let LogSearch { log, query, .. } = search;
+        let unbounded = LogSearch { upper: Offset::new(i64::MAX), ..search };
         // Search the local log first. Whatever it has deleted by then is searched remotely.
-        let search = move |log: &crate::log::Log| {
+        let search_locally = move |log: &crate::log::Log| {
             let start = log.offsets().start;
-            Ok((log.find_offset(query, Offset::new(i64::MAX))?, start..log.local_start()))
+            Ok((log.find_offset(&unbounded)?, start..log.local_start()))
         };
-        let (local, remote) = self.with_log(log, search).await?;
+        let (local, remote) = self.with_log(log, search_locally).await?;
         let mut links: Vec<&Link> =
             lineage.contiguous_from(remote.start).take_while(|it| it.offsets.start < remote.end).collect();
         let gap = lineage.first_gap(&remote).map_or(Ok(()), |gap| Err(not_listed(gap.start)));

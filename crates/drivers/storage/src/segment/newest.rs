@@ -55,6 +55,7 @@ impl Segment {
         if !cursor.is_at_end() {
             // The timestamps of the corrupt batches are unknown. Overestimating them is safe, so use the file's
             // modification time, or the unverified index entry if that is later.
+            self.update_health(|health| health.is_newest_estimated = true);
             let modified = self.modified()?;
             let timestamp = last.map_or(modified, |last| last.timestamp.max(modified));
             let offset = Offset::new(cursor.state.next_offset.get() - 1);

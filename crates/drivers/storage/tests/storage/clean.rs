@@ -307,7 +307,7 @@ fn last_producer_sequence_survives_compaction(harness: &Harness) {
     let remaining = headers(&read_all(&node, at(0)))[0];
     assert_eq!((remaining.last_offset_delta, remaining.base_sequence), (1, Some(Sequence::new(2))));
     assert_eq!((remaining.leader_epoch.unwrap().get(), remaining.max_timestamp.get()), (4, 901));
-    let newest = node.find_offset(LOG, OffsetQuery::MaxTimestamp, at(end)).unwrap().unwrap();
+    let newest = find_offset(&node, OffsetQuery::MaxTimestamp, at(end)).unwrap().unwrap();
     assert_eq!(newest.offset, at(end - 1), "an empty batch must not match");
     node.flush(LOG, at(end)).unwrap();
     drop(node);

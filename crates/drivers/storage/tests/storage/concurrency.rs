@@ -258,8 +258,8 @@ fn concurrent_operations_are_unaffected_by_truncation() {
                 next = Some(header.next_offset());
             }
             assert_eq!(next.unwrap_or(from), slice.next_offset);
-            node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(round % 600)), upper).unwrap();
-            node.find_offset(LOG, OffsetQuery::MaxTimestamp, upper).unwrap();
+            find_offset(&node, OffsetQuery::AtOrAfter(Timestamp::new(round % 600)), upper).unwrap();
+            find_offset(&node, OffsetQuery::MaxTimestamp, upper).unwrap();
         };
         std::thread::scope(|scope| {
             let _done = DoneGuard(&is_done);

@@ -4,7 +4,7 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, LogRead, LogState, OffsetQuery};
+use ottla_protocol::log::{LogConfig, LogId, LogRead, LogSearch, LogState, OffsetQuery};
 use ottla_storage::{Disk, FileMode, LogManager, MemDisk, RealDisk};
 
 use crate::support::*;
@@ -81,7 +81,8 @@ fn check(node: &LogManager, state: &LogState) {
     assert_eq!(aborted.iter().map(|aborted| aborted.first_offset).collect::<Vec<_>>(), [at(30), at(37)]);
 
     let find = |query| {
-        node.find_offset(log(), query, at(42)).unwrap().map(|found| (found.offset.get(), found.timestamp.get()))
+        let search = LogSearch { log: log(), query, upper: at(42), skips_damage: false };
+        node.find_offset(&search).unwrap().map(|found| (found.offset.get(), found.timestamp.get()))
     };
     assert_eq!(find(OffsetQuery::AtOrAfter(Timestamp::new(0))), Some((0, T)));
     assert_eq!(find(OffsetQuery::AtOrAfter(Timestamp::new(T + 1))), Some((1, T + 1)));

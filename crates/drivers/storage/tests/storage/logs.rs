@@ -51,7 +51,7 @@ fn a_new_log_is_empty(harness: &Harness) {
     assert_eq!((state.log_start_offset, state.log_end_offset, state.high_watermark), (at(0), at(0), at(0)));
     assert_eq!(read(&node, 0, 0, 1000), (vec![], 0));
     assert!(node.load_records(LOG, at(0), 1000).unwrap().is_empty());
-    assert_eq!(node.find_offset(LOG, OffsetQuery::MaxTimestamp, at(0)).unwrap(), None);
+    assert_eq!(find_offset(&node, OffsetQuery::MaxTimestamp, at(0)).unwrap(), None);
     let missing = LogId { topic_id: Uuid::from_u128(5), ..LOG };
     assert_eq!(node.flush(missing, at(1)).unwrap_err().kind, StorageErrorKind::Missing);
 }
@@ -186,16 +186,16 @@ fn offsets_are_found_by_time(harness: &Harness) {
     let check = |node: &ottla_storage::LogManager, start: usize| {
         for target in (880..1620).step_by(5) {
             let expected = timestamps.iter().enumerate().skip(start).find(|(_, timestamp)| **timestamp >= target);
-            let found = node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(target)), at(120)).unwrap();
+            let found = find_offset(node, OffsetQuery::AtOrAfter(Timestamp::new(target)), at(120)).unwrap();
             assert_eq!(
                 found.map(|found| (found.offset, found.timestamp.get())),
                 expected.map(|(offset, timestamp)| (at(i64::try_from(offset).unwrap()), *timestamp)),
                 "{target}"
             );
         }
-        let newest = node.find_offset(LOG, OffsetQuery::MaxTimestamp, at(120)).unwrap().unwrap();
+        let newest = find_offset(node, OffsetQuery::MaxTimestamp, at(120)).unwrap().unwrap();
         assert_eq!((newest.offset, newest.timestamp.get(), newest.leader_epoch), (at(118), 1590, LeaderEpoch::new(0)));
-        assert_eq!(node.find_offset(LOG, OffsetQuery::MaxTimestamp, at(118)).unwrap(), None);
+        assert_eq!(find_offset(node, OffsetQuery::MaxTimestamp, at(118)).unwrap(), None);
     };
     check(&node, 0);
     drop(node);
@@ -212,7 +212,7 @@ fn offsets_are_found_by_time(harness: &Harness) {
     check(&node, 33);
     node.advance_log_start(LOG, at(120)).unwrap();
     for query in [OffsetQuery::AtOrAfter(Timestamp::new(0)), OffsetQuery::MaxTimestamp] {
-        assert_eq!(node.find_offset(LOG, query, at(120)).unwrap(), None, "the log has no records left");
+        assert_eq!(find_offset(&node, query, at(120)).unwrap(), None, "the log has no records left");
     }
 }
 

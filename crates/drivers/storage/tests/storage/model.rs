@@ -292,7 +292,7 @@ impl Simulation {
             .collect();
         let upper = at(model.end());
         for target in records.iter().map(|(_, timestamp)| *timestamp).step_by(7) {
-            let found = node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(target)), upper).unwrap();
+            let found = find_offset(node, OffsetQuery::AtOrAfter(Timestamp::new(target)), upper).unwrap();
             let expected = records.iter().find(|(_, timestamp)| *timestamp >= target);
             assert_eq!(found.map(|found| (found.offset.get(), found.timestamp.get())).as_ref(), expected);
         }

@@ -234,12 +234,12 @@ impl Model {
             }
             Op::Search(timestamp) => {
                 let query = OffsetQuery::AtOrAfter(Timestamp::new(*timestamp));
-                let found = self.manager().find_offset(LOG, query, self.end()).unwrap();
+                let found = find_offset(self.manager(), query, self.end()).unwrap();
                 let expected = self.records().find(|record| record.timestamp.get() >= *timestamp);
                 prop_assert_eq!(found, expected);
             }
             Op::MaxTimestamp => {
-                let found = self.manager().find_offset(LOG, OffsetQuery::MaxTimestamp, self.end()).unwrap();
+                let found = find_offset(self.manager(), OffsetQuery::MaxTimestamp, self.end()).unwrap();
                 let newest = self.records().map(|record| record.timestamp).max();
                 let expected = self.records().find(|record| Some(record.timestamp) == newest);
                 prop_assert_eq!(found, expected);

@@ -9,7 +9,8 @@ use ottla_protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
 };
 use ottla_protocol::log::{
-    AppendReport, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageError,
+    AppendReport, LogConfig, LogId, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch,
+    StorageError, TimestampAndOffset,
 };
 use ottla_protocol::records::{
     BatchBuilder, BatchHeader, BatchView, Compression, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult,
@@ -216,6 +217,14 @@ pub(crate) fn large(base: i64, value_bytes: usize) -> PendingBatch {
 
 pub(crate) fn append(node: &LogManager, batches: Vec<PendingBatch>) -> Result<AppendReport, StorageError> {
     append_to(node, LOG, batches)
+}
+
+pub(crate) fn find_offset(
+    node: &LogManager,
+    query: OffsetQuery,
+    upper: Offset,
+) -> Result<Option<TimestampAndOffset>, StorageError> {
+    node.find_offset(&LogSearch { log: LOG, query, upper, skips_damage: false })
 }
 
 pub(crate) fn append_to(

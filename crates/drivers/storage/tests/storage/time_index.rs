@@ -40,7 +40,7 @@ fn retain_all_config() -> LogConfig {
 fn check(disk: &MemDisk, context: &str) {
     let node = Harness::on(disk).start();
     open(&node, retain_all_config());
-    let find = |node: &LogManager, query| node.find_offset(LOG, query, at(END)).unwrap().map(|found| found.offset);
+    let find = |node: &LogManager, query| find_offset(node, query, at(END)).unwrap().map(|found| found.offset);
     for offset in 0..END {
         let found = find(&node, OffsetQuery::AtOrAfter(Timestamp::new(offset * 10 - 5)));
         assert_eq!(found, Some(at(offset)), "{context}");
@@ -105,7 +105,7 @@ fn corrupt_segment_falls_back_to_file_modification_time() {
             node.update_high_watermark(LOG, at(END));
             assert_eq!(node.apply_retention(LOG, NOW).unwrap(), [], "{context}");
             // The matching record is unreadable, so the lookup must fail instead of returning a later offset.
-            let found = node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(base * 10 + 5)), at(END));
+            let found = find_offset(&node, OffsetQuery::AtOrAfter(Timestamp::new(base * 10 + 5)), at(END));
             assert_eq!(found.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "{context}");
         }
     }
@@ -125,7 +125,7 @@ fn intact_batches_after_damage_count_even_if_they_are_newer_than_the_file() {
         batches.write_at(0, &[IoSlice::new(&[0; 61])]).unwrap();
         let node = Harness::on(&disk).start();
         open(&node, retain_all_config());
-        match node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(last * 10)), at(END)) {
+        match find_offset(&node, OffsetQuery::AtOrAfter(Timestamp::new(last * 10)), at(END)) {
             Ok(found) => assert_eq!(found.map(|found| found.offset), Some(at(last)), "{}", path.display()),
             Err(error) => assert_eq!(error.kind, StorageErrorKind::Corrupt, "{}", path.display()),
         }
@@ -147,7 +147,7 @@ fn damaged_batches_count_with_their_indexed_timestamp_if_it_is_newer_than_the_fi
         disk.open(&log_path, FileMode::Write).unwrap().write_at(0, &[IoSlice::new(&zeros)]).unwrap();
         let node = Harness::on(&disk).start();
         open(&node, retain_all_config());
-        let found = node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new((next_base - 1) * 10)), at(END));
+        let found = find_offset(&node, OffsetQuery::AtOrAfter(Timestamp::new((next_base - 1) * 10)), at(END));
         assert_eq!(found.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "{}", path.display());
         node.update_high_watermark(LOG, at(END));
         assert_eq!(node.apply_retention(LOG, NOW).unwrap(), [], "{}", path.display());

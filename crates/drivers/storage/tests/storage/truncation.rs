@@ -97,7 +97,7 @@ fn observe(node: &LogManager) -> Observed {
             .map(|header| (header.base_offset, header.leader_epoch, header.crc))
             .collect(),
         aborted: (0..end.get()).step_by(3).map(aborted).collect(),
-        times: queries.chain([OffsetQuery::MaxTimestamp]).map(|q| node.find_offset(LOG, q, end).unwrap()).collect(),
+        times: queries.chain([OffsetQuery::MaxTimestamp]).map(|q| find_offset(node, q, end).unwrap()).collect(),
     }
 }
 

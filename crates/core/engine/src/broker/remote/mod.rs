@@ -228,7 +228,7 @@ impl Remote {
             RemoteJob::BackUp(_) | RemoteJob::FindBackup(_) | RemoteJob::Heartbeat { .. } => {
                 self.backups.on_report(job, result, &mut self.throttle, cx);
             }
-            RemoteJob::Check { .. } | RemoteJob::Read(..) | RemoteJob::FindOffset { .. } => {}
+            RemoteJob::Check { .. } | RemoteJob::Read(..) | RemoteJob::FindOffset(..) => {}
         }
     }
 

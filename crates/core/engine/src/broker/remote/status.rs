@@ -184,7 +184,7 @@ impl Health {
             RemoteJob::Upload(segment, _) => (uploads, Some((segment.log, Operation::Upload))),
             RemoteJob::Delete(job) => (deletions, Some((job.segments[0].log, Operation::Delete))),
             RemoteJob::LoadPrefix(segment) => (restarts, Some((segment.log, Operation::Restart))),
-            RemoteJob::Read(..) | RemoteJob::FindOffset { .. } => (reads, None),
+            RemoteJob::Read(..) | RemoteJob::FindOffset(..) => (reads, None),
             RemoteJob::BackUp(_) | RemoteJob::FindBackup(_) | RemoteJob::Heartbeat { .. } => (backups, None),
         };
         counters.jobs += 1;

@@ -23,7 +23,7 @@ use crate::context::{Context, Timer};
 use crate::interface::event::{Cause, DamageChange, EventKind};
 use crate::interface::problem::{DamageProblem, Outlook};
 use crate::primitives::time::Mono;
-use crate::replica::Replicas;
+use crate::replica::{Replica, Replicas};
 
 /// How long a leader tries to repair its log before it hands the partition over.
 const HANDOVER_MS: i64 = 1_000;
@@ -201,8 +201,8 @@ impl Repairs {
                 self.start_attempt(log, range, shared, cx);
                 continue;
             }
-            let is_hopeless = !damaged.lacking.is_empty() && damaged.unrepairable.len() == damaged.damage.ranges.len();
-            damaged.next_round_at = cx.now.mono.plus_ms(if is_hopeless { UNREPAIRABLE_RETRY_MS } else { RETRY_MS });
+            let delay_ms = if damaged.is_all_unrepairable() { UNREPAIRABLE_RETRY_MS } else { RETRY_MS };
+            damaged.next_round_at = cx.now.mono.plus_ms(delay_ms);
             cx.timers.set(damaged.next_round_at, Timer::Repair(log));
         }
     }
@@ -230,12 +230,23 @@ impl Repairs {
     }
 
     pub(super) fn update_unrepairable_flag(&self, log: LogId, replicas: &mut Replicas) {
-        let is_unrepairable = self.logs.get(&log).is_some_and(|damaged| !damaged.unrepairable.is_empty());
-        if replicas.get(log).is_some_and(|replica| replica.has_unrepairable_damage != is_unrepairable)
+        let damaged = self.logs.get(&log);
+        let is_any = damaged.is_some_and(|damaged| !damaged.unrepairable.is_empty());
+        let is_all = damaged.is_some_and(DamagedLog::is_all_unrepairable);
+        let differs = |it: &Replica| it.has_unrepairable_damage != is_any || it.is_all_damage_unrepairable != is_all;
+        if replicas.get(log).is_some_and(differs)
             && let Some(replica) = replicas.get_mut(log)
         {
-            replica.has_unrepairable_damage = is_unrepairable;
+            replica.has_unrepairable_damage = is_any;
+            replica.is_all_damage_unrepairable = is_all;
         }
+    }
+}
+
+impl DamagedLog {
+    /// Returns whether the log has damaged ranges, and no other replica has any of them.
+    fn is_all_unrepairable(&self) -> bool {
+        !self.unrepairable.is_empty() && self.unrepairable.len() == self.damage.ranges.len()
     }
 }
 

@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{DiskReport, LogRead, StorageError, StorageErrorKind};
+use ottla_protocol::log::{DiskReport, LogRead, LogSearch, StorageError, StorageErrorKind};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::remote::{MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 use ottla_protocol::wire::EncodeError;
@@ -22,7 +22,7 @@ impl Broker {
         }
         // Local retention may have deleted records that the job needed, and that its lineage did not list yet.
         if report.result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Remote)
-            && let RemoteJob::Read(LogRead { log, .. }, lineage) | RemoteJob::FindOffset { log, lineage, .. } =
+            && let RemoteJob::Read(LogRead { log, .. }, lineage) | RemoteJob::FindOffset(LogSearch { log, .. }, lineage) =
                 &mut report.job
             && self.shared.replicas.get(*log).is_some_and(|replica| replica.renew_lineage(lineage))
         {
@@ -42,7 +42,7 @@ impl Broker {
                     self.repairs.on_remote_read(ticket, result.ok(), &mut self.shared, cx);
                 }
             }
-            RemoteJob::FindOffset { .. } => {
+            RemoteJob::FindOffset(..) => {
                 let found = expect(result, |it| if let RemoteOutcome::Offset(found) = it { Some(found) } else { None });
                 return self.on_disk_report(DiskReport::OffsetFound(ticket, found), cx);
             }

@@ -110,6 +110,24 @@ fn repair_moves_on_to_the_next_replica_if_one_is_damaged_too() {
     assert_eq!((f.reports(), f.leader()), (vec![], Some(1)));
 }
 
+#[test]
+fn timestamp_lookup_may_skip_damage_only_once_no_replica_has_the_records() {
+    let skips_damage = |f: &mut Fixture| list_offsets::start_lookup(f).2.skips_damage;
+    let (mut f, storage) = Fixture::damaged(&[1, 2]);
+    f.respond_to_repair(Err(ErrorCode::CorruptMessage));
+    assert!(!skips_damage(&mut f));
+    f.cluster.node.advance_with_ticks(1500);
+    f.respond_to_repair(Err(ErrorCode::CorruptMessage));
+    assert_eq!(f.reports(), [(DAMAGED, true)]);
+    assert!(skips_damage(&mut f));
+
+    let other = DamagedRange { offsets: Offset::new(8)..Offset::new(9), size_bytes: None, detail: String::new() };
+    storage.update_damage(|damage| damage.ranges.push(other));
+    f.cluster.node.advance_with_ticks(5000);
+    assert_eq!(f.reports().len(), 2);
+    assert!(!skips_damage(&mut f));
+}
+
 /// Otherwise the follower could never serve the records below its log end offset for the leader's repair.
 #[test]
 fn follower_learns_the_high_watermark_from_a_leader_that_cannot_read_its_log() {

@@ -4,12 +4,13 @@ use alloc::vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, TimestampAndOffset};
+use ottla_protocol::log::{DiskJob, DiskReport, LogSearch, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, ResponseBody};
 
 use super::Fixture;
+use crate::interface::input::RequestId;
 
 /// Sends follower 2's fetch, which moves the high watermark to `fetch_offset`.
 fn fetch(f: &mut Fixture, fetch_offset: i64) {
@@ -20,12 +21,18 @@ fn fetch(f: &mut Fixture, fetch_offset: i64) {
     f.cluster.node.send(17, FetchRequest { replica_state, topics, ..Default::default() });
 }
 
-/// Looks up a timestamp, with `found` as the result of the disk lookup. Returns the response's error code and offset.
-fn look_up(f: &mut Fixture, found: Option<i64>) -> (i16, i64) {
+/// Sends a request for a timestamp, and takes its disk job.
+pub(super) fn start_lookup(f: &mut Fixture) -> (RequestId, Ticket, LogSearch) {
     let partitions = vec![ListOffsetsPartition { timestamp: 1000, current_leader_epoch: -1, ..Default::default() }];
     let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions, ..Default::default() }];
     let id = f.cluster.node.send(7, ListOffsetsRequest { replica_id: -1, topics, ..Default::default() });
-    let Some(DiskJob::FindOffset { ticket, .. }) = f.cluster.node.jobs.pop() else { panic!("no lookup on disk") };
+    let Some(DiskJob::FindOffset(ticket, search)) = f.cluster.node.jobs.pop() else { panic!("no lookup on disk") };
+    (id, ticket, search)
+}
+
+/// Looks up a timestamp, with `found` as the result of the disk lookup. Returns the response's error code and offset.
+fn look_up(f: &mut Fixture, found: Option<i64>) -> (i16, i64) {
+    let (id, ticket, _) = start_lookup(f);
     let found = found.map(|offset| TimestampAndOffset {
         timestamp: Timestamp::new(1000),
         offset: Offset::new(offset),

@@ -348,7 +348,7 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Read(..)
         | DiskJob::Load(..)
-        | DiskJob::FindOffset { .. }
+        | DiskJob::FindOffset(..)
         | DiskJob::DescribeLogDirs(_)
         | DiskJob::Flush(..)
         | DiskJob::Scrub(_)

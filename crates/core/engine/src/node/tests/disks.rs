@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::{
-    AppendReport, CleanReport, DiskJob, DiskReport, LogClean, LogDirUsage, LogId, LogOpen, LogState, LogWrite,
-    RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
+    AppendReport, CleanReport, DiskJob, DiskReport, LogClean, LogDirUsage, LogId, LogOpen, LogSearch, LogState,
+    LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
 };
 
 use crate::quorum::raft::tests::disk::{Disk, LOG_DIR, end_of};
@@ -49,7 +49,7 @@ impl Disks {
             DiskJob::LoadRecords { log, from, max_bytes } => {
                 DiskReport::RecordsLoaded(log, self.log(log).map(|log| log.load(from, max_bytes)))
             }
-            DiskJob::FindOffset { ticket, log, query, upper } => {
+            DiskJob::FindOffset(ticket, LogSearch { log, query, upper, .. }) => {
                 DiskReport::OffsetFound(ticket, self.log(log).map(|log| log.find(query, upper)))
             }
             DiskJob::AdvanceLogStart(log, to) => {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::PartitionId;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogOpen};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogOpen, LogSearch};
 
 /// Redirects the jobs of one log to another. Without the bug it stays empty and nothing is redirected.
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ impl LogAliases {
             DiskJob::Restart(restart) => &mut restart.log,
             DiskJob::Flush(log, _)
             | DiskJob::LoadRecords { log, .. }
-            | DiskJob::FindOffset { log, .. }
+            | DiskJob::FindOffset(_, LogSearch { log, .. })
             | DiskJob::AdvanceLogStart(log, _)
             | DiskJob::Truncate(log, _)
             | DiskJob::TruncateFully(log, _)

@@ -77,7 +77,7 @@ impl Machine {
             DiskJob::Read(..)
             | DiskJob::Load(..)
             | DiskJob::LoadRecords { .. }
-            | DiskJob::FindOffset { .. }
+            | DiskJob::FindOffset(..)
             | DiskJob::FindUpload(..)
             | DiskJob::ReadSnapshot { .. }
             | DiskJob::VerifyMetadata { .. }

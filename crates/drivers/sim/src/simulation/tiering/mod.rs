@@ -21,7 +21,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, PendingBatch, StorageErrorKind};
+use ottla_protocol::log::{LogId, LogSearch, PendingBatch, StorageErrorKind};
 use ottla_protocol::records::BatchView;
 use ottla_protocol::remote::{
     REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteRecord, RemoteReport, RemoteSegment, SegmentState,
@@ -150,7 +150,7 @@ impl Simulation {
     fn excused_read(&self, report: &RemoteReport) -> Option<LogId> {
         let (log, from) = match &report.job {
             RemoteJob::Read(read, _) => (read.log, read.from),
-            RemoteJob::FindOffset { log, lineage, .. } => {
+            RemoteJob::FindOffset(LogSearch { log, .. }, lineage) => {
                 (*log, lineage.from(Offset::ZERO).first().map_or(Offset::ZERO, |link| link.offsets.start))
             }
             _ => return None,

@@ -262,7 +262,7 @@ impl Replica {
                 let read = |it: &Self| it.read(offset, true).map(|read| visible(&read));
                 assert_eq!(read(replica), read(source), "{context} at {offset}");
                 let search =
-                    |it: &Self| it.node().find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(offset)), at(END));
+                    |it: &Self| find_offset(it.node(), OffsetQuery::AtOrAfter(Timestamp::new(offset)), at(END));
                 assert_eq!(search(replica), search(source), "{context}: timestamp {offset}");
             }
             let summary = |it: &Self| {
