@@ -3,11 +3,12 @@
 import json
 
 import pytest
+from confluent_kafka import KafkaError, KafkaException
 
 from harness import brokers, install
 from harness.exactly_once.runner import SINGLE_NODE_SETTINGS
 from harness.tiering import plugin
-from harness.tiering.load import History, Writer
+from harness.tiering.load import History, Writer, read
 from harness.tiering.nodes import TIERED, Cluster
 
 pytestmark = [pytest.mark.tiering, pytest.mark.soak, pytest.mark.needs("java", "mvn")]
@@ -41,6 +42,21 @@ def move(cluster, *replicas):
     cluster.wait(cluster.check_balanced)
 
 
+def await_remote_log_metadata(cluster):
+    """Apache Kafka fails remote reads with UNKNOWN_SERVER_ERROR until its metadata manager has started."""
+
+    def check():
+        try:
+            read(cluster.bootstrap, [(TOPIC, 0)])
+        except KafkaException as failure:
+            if failure.args[0].code() != KafkaError.UNKNOWN:
+                raise
+            return f"Apache Kafka cannot read the remote records: {failure}"
+        return None
+
+    cluster.wait(check)
+
+
 def write_and_tier(cluster, node, history, writer):
     """Writes several segments, including an aborted transaction whose marker is two segments after its records."""
     straggler = Writer(cluster.bootstrap, history, "straggler")
@@ -68,6 +84,8 @@ def test_takeover(directory, cleanup, is_compressed):
         node.start()
         node.wait_until_serving(brokers.START_TIMEOUT, 0.2)
         cluster.wait(cluster.check_in_sync)
+        if kind == "kafka":
+            await_remote_log_metadata(cluster)
         history.compare(cluster.bootstrap)
         write_and_tier(cluster, node, history, writer)
 
