@@ -194,8 +194,8 @@ pub(crate) const KINDS: &[Kind] = &[
     Kind {
         name: "damaged_records",
         check: "damaged_records",
-        problem: "damaged, and being repaired from another replica",
-        next_step: "Keep the partition's other replicas running until the repair is complete, and check the disk.",
+        problem: "being repaired from another replica, or being indexed again after damage",
+        next_step: "Keep any other replicas of the partition running until the repair is complete, and check the disk.",
     },
     Kind {
         name: "unrepairable_records",
