@@ -1,175 +1,191 @@
-//! Offset lookup by timestamp.
+//! Offset lookup by timestamp. Like a read, it uses only batches that it has verified (ADR 0019).
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 
-use super::{Log, LogOffsets};
+use super::Log;
 use crate::error::corrupt;
-use crate::segment::{BatchCursor, BatchInfo, Damage, Segment};
+use crate::segment::{BatchCursor, BatchInfo, Boundary, Damage, Segment, Verifier};
+
+type Found = Option<TimestampAndOffset>;
+
+/// One attempt at a lookup.
+struct Search<'a> {
+    log: &'a Log,
+    /// The log start offset.
+    start: Offset,
+    /// The segments from `start` on.
+    segments: Vec<Arc<Segment>>,
+    skips_damage: bool,
+}
 
 impl Log {
-    pub(crate) fn find_offset(&self, search: &LogSearch) -> Result<Option<TimestampAndOffset>, StorageError> {
+    pub(crate) fn find_offset(&self, job: &LogSearch) -> Result<Found, StorageError> {
         let found = self.with_segments(|| {
-            // Take the segments first, because a repair may replace them during the search.
-            let (LogOffsets { start, end, .. }, segments) = self.offsets_and_segments_from(|offsets| offsets.start);
-            let (found, searched_end) = match search.query {
+            let (offsets, segments) = self.offsets_and_segments_from(|offsets| offsets.start);
+            let search = Search { log: self, start: offsets.start, segments, skips_damage: job.skips_damage };
+            let (found, searched_end) = match job.query {
                 OffsetQuery::AtOrAfter(timestamp) => {
-                    let found = self.first_at_or_after(timestamp)?;
-                    (found, found.map_or(end, |found| found.offset).min(search.upper))
+                    let found = search.first_at_or_after(timestamp)?;
+                    (found, found.map_or(offsets.end, |found| found.offset).min(job.upper))
                 }
-                OffsetQuery::MaxTimestamp => (self.first_with_max_timestamp()?, end),
+                OffsetQuery::MaxTimestamp => (search.first_with_max_timestamp()?, offsets.end),
             };
-            for segment in &segments {
-                check_not_damaged(segment, &(start..searched_end), search.skips_damage)?;
-            }
+            search.check_not_damaged_below(searched_end)?;
             Ok(found)
         })?;
-        Ok(found.filter(|found| found.offset < search.upper))
+        Ok(found.filter(|found| found.offset < job.upper))
     }
+}
 
-    fn first_at_or_after(&self, timestamp: Timestamp) -> Result<Option<TimestampAndOffset>, StorageError> {
-        let (LogOffsets { start, .. }, segments) = self.offsets_and_segments_from(|offsets| offsets.start);
-        for segment in segments {
+impl Search<'_> {
+    fn first_at_or_after(&self, timestamp: Timestamp) -> Result<Found, StorageError> {
+        for segment in &self.segments {
             if segment.newest()?.is_none_or(|newest| newest.timestamp < timestamp) {
                 continue;
             }
             // Start at the time index entry, because all earlier batches are older than `timestamp`.
-            let from = segment.floor_by_time(timestamp)?.max(start);
-            if let Some(found) = first_in(&segment, self.allows_gaps(), (from, start), timestamp)? {
+            if let Some(found) = self.first_in(segment, segment.floor_by_time(timestamp)?, timestamp)? {
                 return Ok(Some(found));
             }
         }
         Ok(None)
     }
 
-    fn first_with_max_timestamp(&self) -> Result<Option<TimestampAndOffset>, StorageError> {
-        let (LogOffsets { start, .. }, segments) = self.offsets_and_segments_from(|offsets| offsets.start);
-        let mut newest: Option<(Arc<Segment>, Timestamp)> = None;
-        for segment in segments {
-            let candidate = if segment.base < start {
-                newest_from(&segment, self.allows_gaps(), start)?
+    fn first_with_max_timestamp(&self) -> Result<Found, StorageError> {
+        let by_index = |segment: &Segment| {
+            let newest = segment.newest()?;
+            if segment.base < self.start || segment.state().is_newest_estimated {
+                return self.newest_record_in(segment);
+            }
+            Ok(newest.map(|entry| entry.timestamp))
+        };
+        let Some((segment, timestamp)) = self.newest_segment(by_index)? else { return Ok(None) };
+        if let Some(found) = self.first_in(segment, segment.floor_by_time(timestamp)?, timestamp)? {
+            return Ok(Some(found));
+        }
+        // The timestamp belongs to a batch that compaction has emptied, or that was damaged after it was indexed.
+        let Some((segment, timestamp)) = self.newest_segment(|it| self.newest_record_in(it))? else { return Ok(None) };
+        self.first_in(segment, self.start, timestamp)
+    }
+
+    /// Returns the first segment for which `timestamp_of` is largest, and that timestamp.
+    fn newest_segment(
+        &self,
+        timestamp_of: impl Fn(&Segment) -> Result<Option<Timestamp>, StorageError>,
+    ) -> Result<Option<(&Segment, Timestamp)>, StorageError> {
+        let mut newest = None;
+        for segment in &self.segments {
+            if let Some(timestamp) = timestamp_of(segment)?
+                && newest.is_none_or(|(_, newest)| timestamp > newest)
+            {
+                newest = Some((segment.as_ref(), timestamp));
+            }
+        }
+        Ok(newest)
+    }
+
+    /// Fails if the search may have passed over damaged batches below `end`. Their timestamps are unknown, and an index
+    /// that was rebuilt around them leaves them out.
+    fn check_not_damaged_below(&self, end: Offset) -> Result<(), StorageError> {
+        let is_passed = |damage: &&Damage| damage.offsets.start < end && self.start < damage.offsets.end;
+        for segment in self.segments.iter().take_while(|segment| segment.base < end) {
+            let health = segment.health();
+            let path = segment.path().display();
+            if health.is_suspect && segment.state().is_newest_estimated {
+                return Err(corrupt("search", path, "the segment has to be scanned for damage first"));
+            }
+            // A repair has restored the batches. A truncation also ends damage, but leaves complete indexes.
+            if health.is_marked && health.damage.is_empty() && !segment.state().end_known {
+                segment.suspect_anywhere();
+                return Err(corrupt("search", path, "the indexes have to be rebuilt first"));
+            }
+            if !self.skips_damage
+                && let Some(damage) = health.damage.iter().find(is_passed)
+            {
+                return Err(segment.damaged(damage.bytes.start, &damage.reason));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the first record of the log in `segment` whose timestamp is at least `timestamp`. The scan starts at the
+    /// batch that contains `from`.
+    fn first_in(&self, segment: &Segment, from: Offset, timestamp: Timestamp) -> Result<Found, StorageError> {
+        let mut result = None;
+        self.visit_batches(segment, from, |cursor, found| {
+            if found.header.max_timestamp >= timestamp {
+                each_record(segment, cursor, found, |offset, at| {
+                    if result.is_none() && offset >= self.start && at >= timestamp {
+                        let leader_epoch = found.header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+                        result = Some(TimestampAndOffset { offset, timestamp: at, leader_epoch });
+                    }
+                })?;
+            }
+            Ok(result.is_none())
+        })?;
+        Ok(result)
+    }
+
+    /// Returns the largest timestamp of the log's records in `segment`.
+    fn newest_record_in(&self, segment: &Segment) -> Result<Option<Timestamp>, StorageError> {
+        let mut newest: Option<Timestamp> = None;
+        self.visit_batches(segment, self.start, |cursor, found| {
+            if found.header.base_offset >= self.start {
+                newest = newest.max(Some(found.header.max_timestamp));
             } else {
-                segment.newest()?.map(|entry| entry.timestamp)
-            };
-            if let Some(timestamp) = candidate
-                && newest.as_ref().is_none_or(|(_, newest)| timestamp > *newest)
-            {
-                newest = Some((segment, timestamp));
+                each_record(segment, cursor, found, |offset, at| {
+                    newest = if offset >= self.start { newest.max(Some(at)) } else { newest };
+                })?;
             }
-        }
-        let Some((segment, timestamp)) = newest else { return Ok(None) };
-        let from = segment.floor_by_time(timestamp)?.max(start);
-        let found = first_in(&segment, self.allows_gaps(), (from, start), timestamp)?;
-        if found.is_some() || !self.allows_gaps() { Ok(found) } else { self.first_with_max_record_timestamp(start) }
+            Ok(true)
+        })?;
+        Ok(newest.filter(|newest| newest.get() >= 0))
     }
 
-    /// Finds the first record with the largest timestamp by scanning the non-empty batches. This is the fallback for
-    /// compacted logs, where the largest timestamp in the batch headers may belong to an empty batch whose records were
-    /// removed.
-    fn first_with_max_record_timestamp(&self, start: Offset) -> Result<Option<TimestampAndOffset>, StorageError> {
-        let mut newest: Option<(Arc<Segment>, Timestamp)> = None;
-        for segment in self.segments_from(start) {
-            if let Some(timestamp) = newest_from(&segment, true, start)?
-                && newest.as_ref().is_none_or(|(_, newest)| timestamp > *newest)
-            {
-                newest = Some((segment, timestamp));
+    /// Visits the log's batches in `segment` that have records, from the offset `from` until `visit` returns `false`.
+    ///
+    /// Fails at damaged or missing batches, which may contain the result, unless it may skip them.
+    fn visit_batches(
+        &self,
+        segment: &Segment,
+        from: Offset,
+        mut visit: impl FnMut(&BatchCursor<'_>, &BatchInfo) -> Result<bool, StorageError>,
+    ) -> Result<(), StorageError> {
+        let skipped_at = |offset| if self.skips_damage { segment.damage_at(offset) } else { None };
+        let mut from = from.max(self.start).max(segment.base);
+        loop {
+            while let Some(damage) = skipped_at(from) {
+                from = damage.offsets.end;
             }
-        }
-        newest.map_or(Ok(None), |(segment, timestamp)| first_in(&segment, true, (start, start), timestamp))
-    }
-}
-
-/// Fails if a segment may have damaged batches within the offsets that a search has passed over. Their timestamps are
-/// unknown, and an index that was rebuilt around them leaves them out.
-fn check_not_damaged(segment: &Segment, searched: &Range<Offset>, skips_damage: bool) -> Result<(), StorageError> {
-    if segment.base >= searched.end {
-        return Ok(());
-    }
-    let health = segment.health();
-    if health.is_suspect && health.is_newest_estimated {
-        return Err(corrupt("search", segment.path().display(), "the segment has to be scanned for damage first"));
-    }
-    if health.is_marked && health.damage.is_empty() {
-        return Err(corrupt("search", segment.path().display(), "the indexes have to be rebuilt first"));
-    }
-    let overlaps = |damage: &&Damage| damage.offsets.start < searched.end && searched.start < damage.offsets.end;
-    match health.damage.iter().find(overlaps) {
-        Some(damage) if !skips_damage => Err(segment.damaged(damage.bytes.start, &damage.reason)),
-        Some(_) | None => Ok(()),
-    }
-}
-
-/// Returns the first record at or above offset `start` whose timestamp is at least `timestamp`. The scan starts at the
-/// batch that contains `from`.
-fn first_in(
-    segment: &Segment,
-    allows_gaps: bool,
-    (from, start): (Offset, Offset),
-    timestamp: Timestamp,
-) -> Result<Option<TimestampAndOffset>, StorageError> {
-    let mut result = None;
-    visit_batches(segment, allows_gaps, from, |cursor, found| {
-        if found.header.record_count == 0 {
-            return Ok(true);
-        }
-        // Skip batches whose largest timestamp is too old.
-        if found.header.max_timestamp >= timestamp {
-            each_record(segment, cursor, found, |offset, at| {
-                if result.is_none() && offset >= start && at >= timestamp {
-                    let leader_epoch = found.header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
-                    result = Some(TimestampAndOffset { offset, timestamp: at, leader_epoch });
+            let (cursor, first) = segment.cursor_at(from)?;
+            let Some(first) = first else {
+                if cursor.is_at_end() || self.log.allows_gaps() {
+                    return Ok(());
                 }
-            })?;
+                return Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"));
+            };
+            let start = Boundary::new(first.position, cursor.previous_end);
+            let mut verifier = Verifier::new(segment.file()?, self.log.expected(segment), start);
+            // The result is usually before the next index entry.
+            verifier.limit_read_ahead(self.log.config().index_interval_bytes.into());
+            let reason = loop {
+                match verifier.next_batch() {
+                    Ok(Some(batch)) if batch.header.record_count == 0 || visit(&cursor, &batch)? => {}
+                    Ok(_) => return Ok(()),
+                    Err(reason) => break reason,
+                }
+            };
+            let at = verifier.boundary();
+            match skipped_at(at.next_offset) {
+                Some(damage) if damage.offsets.end > from => from = damage.offsets.end,
+                Some(_) | None => return Err(segment.damaged(at.position, &reason)),
+            }
         }
-        Ok(result.is_none())
-    })?;
-    Ok(result)
-}
-
-/// Returns the largest timestamp of the segment's records at or above `start`.
-fn newest_from(segment: &Segment, allows_gaps: bool, start: Offset) -> Result<Option<Timestamp>, StorageError> {
-    let mut newest: Option<Timestamp> = None;
-    visit_batches(segment, allows_gaps, start, |cursor, found| {
-        if found.header.record_count == 0 {
-            return Ok(true);
-        }
-        if found.header.base_offset >= start {
-            newest = newest.max(Some(found.header.max_timestamp));
-        } else {
-            each_record(segment, cursor, found, |offset, at| {
-                newest = if offset >= start { newest.max(Some(at)) } else { newest };
-            })?;
-        }
-        Ok(true)
-    })?;
-    Ok(newest.filter(|newest| newest.get() >= 0))
-}
-
-/// Visits the batches, starting with the one that contains `from`, until `visit` returns `false`.
-///
-/// Fails if the batches end before the segment's end offset, because the missing batches may contain the search result.
-fn visit_batches(
-    segment: &Segment,
-    allows_gaps: bool,
-    from: Offset,
-    mut visit: impl FnMut(&BatchCursor<'_>, &BatchInfo) -> Result<bool, StorageError>,
-) -> Result<(), StorageError> {
-    let (mut cursor, mut next) = segment.cursor_at(from)?;
-    while let Some(found) = next {
-        cursor.check_crc(&found)?;
-        if !visit(&cursor, &found)? {
-            return Ok(());
-        }
-        next = cursor.next_batch()?;
     }
-    if cursor.is_at_end() || allows_gaps {
-        return Ok(());
-    }
-    Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"))
 }
 
 /// Visits the offset and the timestamp of each record of a batch.

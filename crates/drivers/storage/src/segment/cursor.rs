@@ -213,16 +213,6 @@ impl BatchCursor<'_> {
         self.next_offset >= offset
     }
 
-    /// Verifies the CRC of a batch that this cursor has returned.
-    pub(crate) fn check_crc(&mut self, found: &BatchInfo) -> Result<(), StorageError> {
-        self.scanner.limit_read_ahead(found.header.size_bytes.into());
-        let step = self.scanner.checked(Step::Batch { position: found.position, header: found.header });
-        match self.segment.check_read(step, self.segment.path())? {
-            Step::Corrupt { position, reason } => Err(self.segment.damaged(position, &reason.to_string())),
-            Step::Batch { .. } | Step::End => Ok(()),
-        }
-    }
-
     /// Reads a whole batch into memory.
     pub(crate) fn load(&self, found: &BatchInfo) -> Result<Bytes, StorageError> {
         self.segment.check_read(self.scanner.load(found.position, &found.header), self.segment.path())

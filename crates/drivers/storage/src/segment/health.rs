@@ -22,8 +22,6 @@ pub(crate) struct Health {
     /// Whether the segment has a damage marker file, which makes the next start verify it again. The batches of
     /// such a segment must reach its end offset, even in a compacted log.
     pub(crate) is_marked: bool,
-    /// Whether the largest timestamp is an estimate, because the last batches could not be read.
-    pub(crate) is_newest_estimated: bool,
 }
 
 impl Segment {

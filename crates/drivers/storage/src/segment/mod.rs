@@ -69,6 +69,8 @@ pub(crate) struct SegmentState {
     pub(crate) newest: Option<TimeEntry>,
     /// Whether `newest` is valid. For a segment loaded from disk, it is read lazily from the time index.
     newest_known: bool,
+    /// Whether `newest` is an estimate, because batches are unreadable or contradict the time index.
+    pub(crate) is_newest_estimated: bool,
     /// Whether a batch was verified to end at `size_bytes` and `next_offset`. False for a segment that was loaded
     /// without a scan.
     pub(crate) end_known: bool,
@@ -91,6 +93,7 @@ impl SegmentState {
             next_offset: base,
             newest: None,
             newest_known: true,
+            is_newest_estimated: false,
             end_known: true,
             first_timestamp: None,
             created_at: None,

@@ -14,19 +14,21 @@ impl Segment {
     /// Returns the largest timestamp and the last offset of the first batch with that timestamp, or `None` if no record
     /// has a timestamp.
     pub(crate) fn newest(&self) -> Result<Option<TimeEntry>, StorageError> {
-        {
-            let state = self.state.lock();
+        loop {
+            let truncations = self.truncations();
+            let state = self.state();
             if state.newest_known {
                 return Ok(state.newest);
             }
+            let (newest, is_estimated) = self.find_newest()?;
+            let mut state = self.state.lock();
+            // A scan that overlaps a truncation mistakes the removed batches for damage.
+            if !state.newest_known && self.truncations() == truncations {
+                state.newest = newest;
+                state.newest_known = true;
+                state.is_newest_estimated = is_estimated;
+            }
         }
-        let newest = self.find_newest()?;
-        let mut state = self.state.lock();
-        if !state.newest_known {
-            state.newest = newest;
-            state.newest_known = true;
-        }
-        Ok(state.newest)
     }
 
     /// Returns the offset at which to start scanning for the first record at or after `target`.
@@ -38,8 +40,8 @@ impl Segment {
     }
 
     /// Finds the largest timestamp from the last time index entry and the batches after it. Usually there are no such
-    /// batches. Scans the whole segment if the entry matches no batch.
-    fn find_newest(&self) -> Result<Option<TimeEntry>, StorageError> {
+    /// batches. Scans the whole segment if the entry matches no batch. Also returns whether the result is an estimate.
+    fn find_newest(&self) -> Result<(Option<TimeEntry>, bool), StorageError> {
         let last = self.check_read(self.time_index.last(), self.time_index.file().path())?;
         let verified = match &last {
             Some(last) => self.cursor_after(last)?,
@@ -52,21 +54,25 @@ impl Segment {
         while let Some(found) = cursor.next_valid()? {
             newest = later(newest, time_entry(&found.header));
         }
-        if !cursor.is_at_end() {
+        let offset = Offset::new(cursor.state.next_offset.get() - 1);
+        let has_unread_batches = !cursor.is_at_end();
+        if has_unread_batches {
             // The timestamps of the corrupt batches are unknown. Overestimating them is safe, so use the file's
-            // modification time, or the unverified index entry if that is later.
-            self.update_health(|health| health.is_newest_estimated = true);
-            let modified = self.modified()?;
-            let timestamp = last.map_or(modified, |last| last.timestamp.max(modified));
-            let offset = Offset::new(cursor.state.next_offset.get() - 1);
-            newest = later(newest, TimeEntry { timestamp, offset });
-            // Neither is a bound for the intact batches after them: a producer's clock can be ahead, and the index
-            // can be damaged too.
+            // modification time.
+            newest = later(newest, TimeEntry { timestamp: self.modified()?, offset });
+            // That is no bound for the intact batches after them, because a producer's clock can be ahead.
             while let Some(found) = cursor.next_readable()? {
                 newest = later(newest, time_entry(&found.header));
             }
         }
-        Ok(newest)
+        if let Some(TimeEntry { timestamp, .. }) = last
+            && newest.map_or(timestamp.get() > 0, |newest| newest.timestamp < timestamp)
+        {
+            // Either the entry is damaged or its batch is, and only a scan of the segment can tell which.
+            self.update_health(|health| health.is_suspect |= health.damage.is_empty());
+            return Ok((Some(TimeEntry { timestamp, offset }), true));
+        }
+        Ok((newest, has_unread_batches))
     }
 
     /// Returns a cursor positioned after the batch that a time index entry refers to, or `None` if no batch matches the

@@ -39,7 +39,8 @@ impl Segment {
 
     /// Restores an earlier state in memory only. [`Segment::truncate_to`] also truncates the files.
     pub(crate) fn restore_state(&self, before: SegmentState) {
-        *self.state.lock() = before;
+        let mut state = self.state.lock();
+        *state = before;
         self.truncations.fetch_add(1, Ordering::AcqRel);
     }
 

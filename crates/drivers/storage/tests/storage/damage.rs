@@ -2,14 +2,14 @@
 
 mod bounds;
 mod fixture;
+mod search;
 
 use std::io::IoSlice;
 use std::path::Path;
 
 use ottla_protocol::ids::{LeaderEpoch, Timestamp};
 use ottla_protocol::log::{
-    CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogSearch, LogWrite, OffsetQuery, PendingBatch,
-    StorageErrorKind,
+    CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, PendingBatch, StorageErrorKind,
 };
 use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
@@ -248,6 +248,7 @@ fn a_misdirected_write_does_not_give_a_batch_the_records_of_another() {
                         let context = format!("{moment:?}, {from}..{to} of {start} from {other_start} in {other_file}");
                         let mut replica = source.damaged(moment, |it| it.overwrite(file, &content));
                         replica.assert_reads_are_right(&source, &context);
+                        replica.assert_lookups_are_right(&source, &context);
                         replica.heal(&[&source]);
                         replica.assert_matches(&source, &context);
                         cases += 1;
@@ -376,44 +377,6 @@ fn damage_without_a_copy_is_remembered_and_the_rest_stays_readable() {
         LogRepair { log: LOG, from: crate::support::at(damage[0].start), records: intact.read(0, false).unwrap().0 };
     assert_eq!(replica.node().repair(&LogRepair { records: wrong.records.slice(..70), ..wrong }), Ok(0));
     assert_eq!(replica.damage(), damage);
-}
-
-#[test]
-fn a_timestamp_lookup_passes_over_damaged_records_only_if_they_cannot_be_repaired() {
-    let source = Replica::new(Topic::Plain);
-    let file = &source.files(".log")[1];
-    let time_index = file.replace(".log", ".timeindex");
-    let look_up = |replica: &Replica, query, skips_damage| {
-        replica.node().find_offset(&LogSearch { log: LOG, query, upper: at(END), skips_damage })
-    };
-    let queries = (0..=END).map(|time| OffsetQuery::AtOrAfter(Timestamp::new(time)));
-    for (boundary, header) in source.boundaries(file).into_iter().zip(headers(&source.content(file))) {
-        for harm in [Harm::Flip(boundary + 16), Harm::Truncate(boundary)] {
-            let mut replica = source.damaged(Moment::Stopped, |it| {
-                // The records are newer than their file, so its time is no bound for them.
-                it.disk.set_now(Timestamp::new(0));
-                it.harm(file, harm);
-                it.harm(&time_index, Harm::Truncate(0));
-            });
-            for is_scanned in [false, true] {
-                if is_scanned {
-                    replica.heal(&[]);
-                }
-                for query in queries.clone().chain([OffsetQuery::MaxTimestamp]) {
-                    let context = format!("{harm:?}, scanned: {is_scanned}, {query:?}");
-                    match look_up(&replica, query, false) {
-                        Ok(found) => assert_eq!(found, look_up(&source, query, false).unwrap(), "{context}"),
-                        Err(error) => assert_eq!(error.kind, StorageErrorKind::Corrupt, "{context}"),
-                    }
-                }
-            }
-            assert_eq!(replica.damage()[0].start, header.base_offset.get());
-            for (time, skips_damage) in [(0, false), (END - 2, true)] {
-                let query = OffsetQuery::AtOrAfter(Timestamp::new(time));
-                assert_eq!(look_up(&replica, query, skips_damage), look_up(&source, query, false), "{harm:?}");
-            }
-        }
-    }
 }
 
 #[test]

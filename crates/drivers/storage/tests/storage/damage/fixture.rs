@@ -253,6 +253,18 @@ impl Replica {
         }
     }
 
+    /// Asserts that every lookup by timestamp fails, or has the same result as on `source`.
+    pub(super) fn assert_lookups_are_right(&self, source: &Self, context: &str) {
+        let times = (0..=END).map(|time| OffsetQuery::AtOrAfter(Timestamp::new(time)));
+        for query in times.chain([OffsetQuery::MaxTimestamp]) {
+            let expected = find_offset(source.node(), query, at(END)).unwrap();
+            match find_offset(self.node(), query, at(END)) {
+                Ok(found) => assert_eq!(found, expected, "{context}: {query:?}"),
+                Err(error) => assert_eq!(error.kind, StorageErrorKind::Corrupt, "{context}: {query:?}"),
+            }
+        }
+    }
+
     /// Asserts that this replica has no damage and is indistinguishable from `source`, now and after a crash.
     pub(super) fn assert_matches(&self, source: &Self, context: &str) {
         let restarted = Self::start(self.disk.copy(), self.topic);
