@@ -8,7 +8,7 @@ use ottla_protocol::records::batches;
 use ottla_protocol::remote::{RemoteSegment, SegmentState};
 
 use super::super::backup_requests::RETENTION_MS;
-use super::super::{Anomaly, PlannedTopic, Simulation};
+use super::super::{Anomaly, DRAIN_MAX_US, PlannedTopic, Simulation};
 use crate::history::MachineFault;
 
 /// How long a segment may outlive `retention.ms`, in ms.
@@ -19,23 +19,40 @@ const AWAITED_RETENTION_MS: u64 = 2_000;
 impl Simulation {
     /// Runs until remote storage has nothing left to do, and then checks its final content.
     pub(in crate::simulation) fn await_remote_storage(&mut self) {
-        self.await_absence(Self::find_remote_work);
+        self.await_remote_work();
         if !self.has_backups() {
             return;
         }
         self.anomalies.extend(self.check_restores());
         if self.find_deleted_batch().is_some() {
             self.tiering.requests.request_purge();
-            self.await_absence(Self::find_remote_work);
+            self.await_remote_work();
             self.anomalies.extend(self.find_deleted_batch().map(behind));
         }
         if self.retains_garbage() {
             self.plan.tiering.iter_mut().for_each(|planned| planned.backup_retention_ms = 0);
             self.tiering.requests.configs.insert(RETENTION_MS, 0);
-            self.await_absence(Self::find_remote_work);
+            self.await_remote_work();
         }
         let wrong_time = self.check_coverage();
         self.anomalies.extend(wrong_time);
+    }
+
+    /// Runs until remote storage has no work left. Retention can start a deletion at the very end of a wait, so each
+    /// wait covers only the deletions that had started before it.
+    fn await_remote_work(&mut self) {
+        let known_anomalies = self.anomalies.len();
+        let deadline = self.now + DRAIN_MAX_US;
+        while self.anomalies.len() == known_anomalies
+            && let Some(work) = self.find_remote_work()
+        {
+            if self.now >= deadline {
+                self.anomalies.push(work);
+                return;
+            }
+            let due = self.garbage();
+            self.await_absence(|sim| sim.find_work_with(sim.garbage().iter().find(|key| due.contains(*key))));
+        }
     }
 
     fn retains_garbage(&self) -> bool {
@@ -63,9 +80,14 @@ impl Simulation {
     }
 
     pub(in crate::simulation) fn find_remote_work(&self) -> Option<Anomaly> {
+        self.find_work_with(self.garbage().iter().next())
+    }
+
+    /// Returns unfinished work. The only object that counts as not yet deleted is `garbage`.
+    fn find_work_with(&self, garbage: Option<&String>) -> Option<Anomaly> {
+        let undeleted = garbage.map(|key| format!("{key} has not been deleted"));
         let mut logs = self.metadata.partitions().filter_map(|(log, topic, _)| Some((log, self.plan.topic(topic)?)));
-        let work =
-            self.find_reported_work().or_else(|| self.find_garbage()).or_else(|| self.find_unconfirmed()).map(behind);
+        let work = self.find_reported_work().or(undeleted).or_else(|| self.find_unconfirmed()).map(behind);
         work.or_else(|| {
             logs.find_map(|(log, topic)| {
                 let leader = &self.machines[self.leader_of(log.topic_id, log.partition.get())?];
@@ -90,10 +112,10 @@ impl Simulation {
         })
     }
 
-    /// Returns an object that should have been deleted.
-    fn find_garbage(&self) -> Option<String> {
+    /// Returns the keys of the objects that are to be deleted.
+    fn garbage(&self) -> OrdSet<String> {
         if self.retains_garbage() {
-            return None;
+            return OrdSet::new();
         }
         // Only its writer knows of a segment that has overtaken its deletion.
         let is_forgotten = |key: &String| {
@@ -101,8 +123,7 @@ impl Simulation {
             self.tiering.late_objects.contains(key) && listed.is_none_or(|it| self.has_restarted_since(&it.segment))
         };
         let store = self.tiering.bucket.store();
-        let garbage = store.objects.keys().find(|key| self.is_being_deleted(key) && !is_forgotten(key));
-        garbage.map(|key| format!("{key} has not been deleted"))
+        store.objects.keys().filter(|key| self.is_being_deleted(key) && !is_forgotten(key)).cloned().collect()
     }
 
     fn has_restarted_since(&self, segment: &RemoteSegment) -> bool {
