@@ -15,10 +15,14 @@ const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
 impl Fixture {
     /// Opens the log with [`DAMAGED`] unreadable, and with all records committed.
     fn damaged(replicas: &[i32]) -> (Self, DerivedStateWriter) {
+        Self::damaged_at(replicas, vec![DAMAGED])
+    }
+
+    fn damaged_at(replicas: &[i32], ranges: Vec<Range<Offset>>) -> (Self, DerivedStateWriter) {
         let mut this = Self::unopened(replicas, &[]);
         let storage = DerivedStateWriter::default();
-        let range = DamagedRange { offsets: DAMAGED, size_bytes: Some(100), detail: String::new() };
-        storage.update_damage(|damage| damage.ranges = vec![range]);
+        let range = |offsets| DamagedRange { offsets, size_bytes: Some(100), detail: String::new() };
+        storage.update_damage(|damage| damage.ranges = ranges.into_iter().map(range).collect());
         let end = Offset::new(10);
         let derived = storage.state().clone();
         let state = LogState { log_end_offset: end, high_watermark: end, derived, ..Disk::default().state() };
@@ -112,20 +116,17 @@ fn repair_moves_on_to_the_next_replica_if_one_is_damaged_too() {
 
 #[test]
 fn timestamp_lookup_may_skip_damage_only_once_no_replica_has_the_records() {
-    let skips_damage = |f: &mut Fixture| list_offsets::start_lookup(f).2.skips_damage;
-    let (mut f, storage) = Fixture::damaged(&[1, 2]);
-    f.respond_to_repair(Err(ErrorCode::CorruptMessage));
-    assert!(!skips_damage(&mut f));
-    f.cluster.node.advance_with_ticks(1500);
-    f.respond_to_repair(Err(ErrorCode::CorruptMessage));
-    assert_eq!(f.reports(), [(DAMAGED, true)]);
-    assert!(skips_damage(&mut f));
-
-    let other = DamagedRange { offsets: Offset::new(8)..Offset::new(9), size_bytes: None, detail: String::new() };
-    storage.update_damage(|damage| damage.ranges.push(other));
-    f.cluster.node.advance_with_ticks(5000);
-    assert_eq!(f.reports().len(), 2);
-    assert!(!skips_damage(&mut f));
+    let (mut f, _storage) = Fixture::damaged_at(&[1, 2], vec![DAMAGED, Offset::new(8)..Offset::new(9)]);
+    // Each round asks for both ranges, and the second one confirms that they are missing.
+    for round in [[false, false], [false, true]] {
+        for skips_damage in round {
+            f.respond_to_repair(Err(ErrorCode::CorruptMessage));
+            let (_, ticket, search) = list_offsets::start_lookup(&mut f);
+            assert_eq!(search.skips_damage, skips_damage, "{:?}", f.reports());
+            f.report(DiskReport::OffsetFound(ticket, Ok(None)));
+        }
+        f.cluster.node.advance_with_ticks(1500);
+    }
 }
 
 /// Otherwise the follower could never serve the records below its log end offset for the leader's repair.
