@@ -57,17 +57,16 @@ impl Search<'_> {
 
     fn first_with_max_timestamp(&self) -> Result<Found, StorageError> {
         let by_index = |segment: &Segment| {
-            let newest = segment.newest()?;
-            if segment.base < self.start || segment.state().is_newest_estimated {
+            if segment.base < self.start {
                 return self.newest_record_in(segment);
             }
-            Ok(newest.map(|entry| entry.timestamp))
+            Ok(segment.newest()?.map(|entry| entry.timestamp))
         };
         let Some((segment, timestamp)) = self.newest_segment(by_index)? else { return Ok(None) };
         if let Some(found) = self.first_in(segment, segment.floor_by_time(timestamp)?, timestamp)? {
             return Ok(Some(found));
         }
-        // The timestamp belongs to a batch that compaction has emptied, or that was damaged after it was indexed.
+        // The timestamp is an estimate, or belongs to a batch that is damaged or that compaction has emptied.
         let Some((segment, timestamp)) = self.newest_segment(|it| self.newest_record_in(it))? else { return Ok(None) };
         self.first_in(segment, self.start, timestamp)
     }
