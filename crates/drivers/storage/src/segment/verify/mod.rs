@@ -1,18 +1,22 @@
 //! Separates the intact batches of a segment file from its damaged ranges.
 //!
-//! The CRC covers neither a batch's base offset nor its leader epoch, so those are compared with the neighbouring
-//! batches. After damage, the scan continues at the next intact batch. A misdirected write or a record's value can
-//! contain valid batches that do not belong to the log, so a batch counts as the next one only if the damaged batch's
-//! length points to it, or if a run of intact batches starts there. For the same reason, a batch does not count as
-//! intact if such foreign batches follow it exactly.
+//! The verifier gathers evidence about each batch, and the table in [`cases`] decides. After damage, the scan continues
+//! at the next intact batch. A misdirected write or a record's value can contain valid batches that do not belong to
+//! the log, so a batch counts as the next one only if the damaged batch's length points to it, or if a run of intact
+//! batches starts there.
+
+mod cases;
+#[cfg(test)]
+mod tests;
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::EpochCache;
 use ottla_protocol::records::{BatchError, BatchHeader, MAGIC};
 
+use self::cases::{Evidence, Verdict};
 use super::scan::{BatchInfo, BatchScanner, Step};
 use crate::DiskFile;
 
@@ -22,9 +26,6 @@ const MAGIC_AT: u64 = 16;
 const BLOCK_BYTES: u64 = 4096;
 /// A run of intact batches must have this size, unless it reaches the end of the file.
 const RUN_BYTES: u64 = 16 << 10;
-
-/// No partition changes its leader this often between two batches.
-const MAX_EPOCH_STEP: i32 = 1 << 24;
 
 /// What a segment file is expected to contain.
 #[derive(Debug, Clone)]
@@ -41,6 +42,13 @@ pub struct Expected {
     pub epochs: EpochCache,
     /// The offset up to which `epochs` is complete, exclusive.
     pub epochs_end: Offset,
+}
+
+impl Expected {
+    /// Returns whether a batch may have the base offset `base` if the previous one ends at `next_offset`, exclusive.
+    fn can_follow(&self, next_offset: Offset, base: Offset) -> bool {
+        base == next_offset || (base > next_offset && self.allows_gaps)
+    }
 }
 
 /// A position between two batches.
@@ -87,6 +95,15 @@ pub enum Found {
     Damage(Damage),
 }
 
+/// Why a batch is checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// To return it to the caller.
+    Accept,
+    /// To find out where the log continues. That is part of the search for foreign batches, so it omits that search.
+    Probe,
+}
+
 /// Iterates over the intact batches and the damaged ranges of a segment file. A failed read counts as damage.
 #[derive(Debug)]
 pub struct Verifier {
@@ -127,112 +144,62 @@ impl Verifier {
         if position >= size_bytes {
             return Err(format!("the file ends at offset {next_offset}, but the segment ends at {end_offset}"));
         }
-        let batch = self.check(self.at)?;
-        if self.is_followed_by_foreign_batches(&batch) {
-            return Err(format!("misplaced batches follow the one at offset {}", batch.header.base_offset));
-        }
+
+        let batch = self.check(self.at, Purpose::Accept)?;
         self.at = Boundary::after(&batch);
         Ok(Some(batch))
     }
 
-    /// Returns whether batches from another place start exactly at the end of `batch`. The misdirected write that put
-    /// them there may have begun between the base offset and the CRC of `batch`, and replaced its records too.
-    fn is_followed_by_foreign_batches(&mut self, batch: &BatchInfo) -> bool {
-        let Some(header) = self.peek(batch) else { return false };
-        let Boundary { position, next_offset, .. } = Boundary::after(batch);
-        if self.can_follow(next_offset, header.base_offset) {
+    /// Returns the batch at `at` if it is intact and continues the log.
+    fn check(&mut self, at: Boundary, purpose: Purpose) -> Result<BatchInfo, String> {
+        let evidence = self.gather_evidence(at, purpose)?;
+        match evidence.case().verdict {
+            Verdict::Intact => Ok(BatchInfo { position: at.position, header: evidence.header }),
+            Verdict::Damaged(defect) => Err(evidence.describe(defect)),
+        }
+    }
+
+    /// Reads the batch at `at` and what follows it. Fails if no batch starts there.
+    fn gather_evidence(&mut self, at: Boundary, purpose: Purpose) -> Result<Evidence<'_>, String> {
+        let header = self.header_at(at.position)?;
+        let batch = BatchInfo { position: at.position, header };
+        let checksum_error = self.check_crc(&batch).err();
+
+        let next = if checksum_error.is_none() { self.peek(&batch) } else { None };
+        let precedes_foreign_batches = purpose == Purpose::Accept
+            && next.is_some_and(|next| self.starts_foreign_batches(Boundary::after(&batch), next));
+
+        Ok(Evidence { expected: &self.expected, at, header, checksum_error, next, precedes_foreign_batches })
+    }
+
+    fn check_crc(&mut self, batch: &BatchInfo) -> Result<(), String> {
+        match self.scanner.checked(Step::Batch { position: batch.position, header: batch.header }) {
+            Ok(Step::Batch { .. } | Step::End) => Ok(()),
+            Ok(Step::Corrupt { reason, .. }) => Err(reason.to_string()),
+            Err(error) => Err(self.failed_read(&error)),
+        }
+    }
+
+    /// Returns whether `header`, which is at `at`, starts batches from another place.
+    fn starts_foreign_batches(&mut self, at: Boundary, header: BatchHeader) -> bool {
+        let Boundary { position, next_offset, .. } = at;
+        if self.expected.can_follow(next_offset, header.base_offset) {
             return false;
         }
+
         // A flipped bit or a torn write can change one base offset. Only a valid batch whose wrong offsets the next
-        // header continues is evidence against `batch`, which may have been acknowledged.
-        let is_valid = matches!(self.scanner.checked(Step::Batch { position, header }), Ok(Step::Batch { .. }));
+        // header continues is evidence against the previous batch, which may have been acknowledged.
+        let is_valid = self.check_crc(&BatchInfo { position, header }).is_ok();
         let Ok(second) = self.header_at(position + u64::from(header.size_bytes)) else { return false };
         let right_end = Offset::new(next_offset.get().saturating_add(i64::from(header.last_offset_delta) + 1));
-        let is_continued = self.can_follow(header.next_offset(), second.base_offset);
-        if !is_valid || !is_continued || self.can_follow(right_end, second.base_offset) {
+        let is_continued = self.expected.can_follow(header.next_offset(), second.base_offset);
+        if !is_valid || !is_continued || self.expected.can_follow(right_end, second.base_offset) {
             return false;
         }
+
         let are_batches_missing =
             header.base_offset > next_offset && self.check_run(Boundary::new(position, header.base_offset)).is_ok();
         !are_batches_missing
-    }
-
-    /// Returns whether a batch may have the base offset `base` if the previous one ends at `next_offset`, exclusive.
-    fn can_follow(&self, next_offset: Offset, base: Offset) -> bool {
-        base == next_offset || (base > next_offset && self.expected.allows_gaps)
-    }
-
-    /// Returns the batch at `at` if it is intact and continues the log.
-    fn check(&mut self, at: Boundary) -> Result<BatchInfo, String> {
-        let header = self.header_at(at.position)?;
-        let batch = BatchInfo { position: at.position, header };
-        let base = header.base_offset;
-        let has_gap = base > at.next_offset;
-        if !self.can_follow(at.next_offset, base) {
-            return Err(format!("the batch has base offset {base} instead of {}", at.next_offset));
-        }
-        if header.next_offset() > self.expected.end_offset {
-            return Err(format!("the batch at offset {base} extends beyond the segment"));
-        }
-        match self.scanner.checked(Step::Batch { position: at.position, header }) {
-            Ok(Step::Batch { .. } | Step::End) => {}
-            Ok(Step::Corrupt { reason, .. }) => return Err(reason.to_string()),
-            Err(error) => return Err(self.failed_read(&error)),
-        }
-        let is_new_epoch = at.previous.is_none_or(|previous| previous.leader_epoch != header.leader_epoch);
-        let next = if has_gap || is_new_epoch { self.peek(&batch) } else { None };
-        if has_gap && next.is_some_and(|next| next.base_offset < header.next_offset()) {
-            return Err(format!("the batch at offset {base} overlaps the next one"));
-        }
-        if is_new_epoch && !self.is_epoch_plausible(at.previous.as_ref(), &header, next.as_ref()) {
-            return Err(format!("the batch at offset {base} has a wrong leader epoch"));
-        }
-        Ok(batch)
-    }
-
-    /// Judges the leader epoch of a batch by its neighbours, or by the leader epoch cache if a neighbour is unknown.
-    /// The cache comes second, because its file has no checksum either.
-    fn is_epoch_plausible(
-        &self,
-        previous: Option<&BatchHeader>,
-        own: &BatchHeader,
-        next: Option<&BatchHeader>,
-    ) -> bool {
-        let epoch = own.leader_epoch;
-        if let Some(next) = next {
-            if next.leader_epoch == epoch {
-                return true;
-            }
-            if let Some(previous) = previous
-                && previous.leader_epoch <= next.leader_epoch
-            {
-                return previous.leader_epoch < epoch && epoch < next.leader_epoch;
-            }
-            if previous.is_none() {
-                let epoch = epoch.unwrap_or(LeaderEpoch::new(0));
-                let next_epoch = next.leader_epoch.unwrap_or(LeaderEpoch::new(0));
-                // During recovery, the cache covers the preceding batch, so it stands in for that neighbour.
-                if own.base_offset >= self.expected.epochs_end
-                    && let Some(before) = self.expected.epochs.epoch_at(Offset::new(own.base_offset.get() - 1))
-                    && before <= next_epoch
-                {
-                    return (before..=next_epoch).contains(&epoch);
-                }
-                let is_next_confirmed = self.expected.epochs.epoch_at(next.base_offset) == Some(next_epoch);
-                if (epoch > next_epoch && is_next_confirmed) || epoch.get() - next_epoch.get() >= MAX_EPOCH_STEP {
-                    return false;
-                }
-            }
-        }
-        let epoch = epoch.unwrap_or(LeaderEpoch::new(0));
-        if own.base_offset < self.expected.epochs_end {
-            return self.expected.epochs.epoch_at(own.base_offset).is_none_or(|cached| cached == epoch);
-        }
-        let Some(previous_epoch) = previous.and_then(|previous| previous.leader_epoch) else { return true };
-        if next.is_none() && epoch < previous_epoch {
-            return false;
-        }
-        (epoch.get() - previous_epoch.get()).abs() < MAX_EPOCH_STEP
     }
 
     /// Returns the unverified header that follows `batch` in the segment.
@@ -269,10 +236,17 @@ impl Verifier {
             // If two batches overlap and both fit the segment, either base offset may be the wrong one.
             if overlaps {
                 from = end + 1;
-            } else if let Ok(next) = self.check(Boundary::new(end, after)) {
+            } else if let Ok(next) = self.check(Boundary::new(end, after), Purpose::Probe) {
                 return Some(Boundary::new(end, next.header.base_offset));
             }
         }
+
+        self.find_run(from)
+    }
+
+    /// Returns the start of the first run of intact batches, at or after `from`, that can end the current damage.
+    fn find_run(&mut self, mut from: u64) -> Option<Boundary> {
+        let Boundary { position, next_offset, .. } = self.at;
         while let Some(candidate) = self.find_header(from) {
             let start = Boundary::new(candidate.position, candidate.header.base_offset);
             from = start.position + 1;
@@ -280,11 +254,13 @@ impl Verifier {
                 from = from.max(run_end);
                 continue;
             }
+
             // Damaged bytes held at least one offset. A batch that leaves them none has a damaged base offset too,
             // which only a log with gaps cannot tell from the next batch.
             if start.next_offset == next_offset && self.expected.allows_gaps {
                 continue;
             }
+
             // A gap without damaged bytes needs a second batch to confirm it, because the base offset may be what is
             // damaged.
             let is_confirmed =
@@ -323,9 +299,9 @@ impl Verifier {
 
     /// Checks that a run of intact batches starts at `start`. The error is the position at which a shorter run ends.
     fn check_run(&mut self, start: Boundary) -> Result<(), u64> {
-        let mut at = Boundary::after(&self.check(start).map_err(|_| start.position)?);
+        let mut at = Boundary::after(&self.check(start, Purpose::Probe).map_err(|_| start.position)?);
         while at.position - start.position < RUN_BYTES && at.position < self.expected.size_bytes {
-            match self.check(at) {
+            match self.check(at, Purpose::Probe) {
                 Ok(batch) => at = Boundary::after(&batch),
                 Err(_) if self.is_incomplete_batch(at.position) => break,
                 Err(_) => return Err(at.position),
