@@ -187,10 +187,8 @@ impl Log {
         if end.position == range.start.position {
             return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
         }
-        if end.position != range.end {
-            range.end = end.position;
-            range.next_offset = end.next_offset;
-        }
+        range.end = end.position;
+        range.next_offset = end.next_offset;
         Ok(end)
     }
 
@@ -252,7 +250,7 @@ impl Log {
         let state = cursor.state;
         let mut range = Range::of(&cursor, first);
         let limit = first.position.saturating_add(u64::from(read.max_bytes));
-        if state.end_known && state.next_offset <= upper && state.size_bytes <= limit {
+        if state.next_offset <= upper && state.size_bytes <= limit {
             return Ok(Some(Range { end: state.size_bytes, next_offset: state.next_offset, ..range }));
         }
         if range.end > limit {

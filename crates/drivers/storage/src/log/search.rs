@@ -92,18 +92,11 @@ impl Search<'_> {
     fn check_not_damaged_below(&self, end: Offset) -> Result<(), StorageError> {
         let is_passed = |damage: &&Damage| damage.offsets.start < end && self.start < damage.offsets.end;
         for segment in self.segments.iter().take_while(|segment| segment.base < end) {
-            let health = segment.health();
-            let path = segment.path().display();
-            if health.is_suspect && segment.state().is_newest_estimated {
-                return Err(corrupt("search", path, "the segment has to be scanned for damage first"));
-            }
-            // A repair has restored the batches. A truncation also ends damage, but leaves complete indexes.
-            if health.is_marked && health.damage.is_empty() && !segment.state().end_known {
-                segment.suspect_anywhere();
-                return Err(corrupt("search", path, "the indexes have to be rebuilt first"));
+            if !segment.trust().is_searchable() {
+                return Err(corrupt("search", segment.path().display(), "it has to be scanned for damage first"));
             }
             if !self.skips_damage
-                && let Some(damage) = health.damage.iter().find(is_passed)
+                && let Some(damage) = segment.health().damage.iter().find(is_passed)
             {
                 return Err(segment.damaged(damage.bytes.start, &damage.reason));
             }

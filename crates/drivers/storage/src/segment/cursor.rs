@@ -148,7 +148,7 @@ impl BatchCursor<'_> {
             None if self.next_offset >= self.end_offset => return Ok(None),
             None => match self.segment.check_read(self.scanner.next_header(), self.segment.path())? {
                 Step::Batch { position, header } => BatchInfo { position, header },
-                Step::End if self.next_offset < self.state.next_offset && self.segment.health().is_marked => {
+                Step::End if self.next_offset < self.state.next_offset && self.segment.trust().is_marked() => {
                     return Err(self.segment.damaged(self.position(), "the file ends before the segment"));
                 }
                 Step::End => return Ok(None),

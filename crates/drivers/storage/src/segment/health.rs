@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::StorageError;
 
-use super::{Damage, Segment};
+use super::{Damage, Segment, Trust, TrustEvent};
 use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::names::FileKind;
 use crate::{DiskFile, FileMode};
@@ -17,11 +17,7 @@ use crate::{DiskFile, FileMode};
 pub(crate) struct Health {
     /// The damaged ranges, in order.
     pub(crate) damage: Vec<Damage>,
-    /// Whether an operation has met damage that a scan of the whole segment has yet to locate.
-    pub(crate) is_suspect: bool,
-    /// Whether the segment has a damage marker file, which makes the next start verify it again. The batches of
-    /// such a segment must reach its end offset, even in a compacted log.
-    pub(crate) is_marked: bool,
+    trust: Trust,
 }
 
 impl Segment {
@@ -43,13 +39,21 @@ impl Segment {
         self.health.lock().as_ref()?.damage.iter().rfind(|damage| damage.offsets.end <= offset).cloned()
     }
 
+    pub(crate) fn trust(&self) -> Trust {
+        self.health.lock().as_ref().map_or(Trust::Trusted, |health| health.trust)
+    }
+
+    pub(crate) fn update_trust(&self, event: TrustEvent) {
+        self.update_health(|health| health.trust = health.trust.after(event));
+    }
+
     pub(crate) fn is_suspect(&self) -> bool {
-        self.health.lock().as_ref().is_some_and(|health| health.is_suspect)
+        self.trust().is_suspect()
     }
 
     /// Requests a scan of the segment.
     pub(crate) fn suspect_anywhere(&self) {
-        self.update_health(|health| health.is_suspect = true);
+        self.update_trust(TrustEvent::Suspected);
     }
 
     /// Forgets the damage in bytes that were truncated.
@@ -61,9 +65,14 @@ impl Segment {
 
     /// Requests a scan of the segment, unless the damage that was met at `position` is already known.
     pub(crate) fn suspect(&self, position: u64) {
+        self.suspect_unless_known(|damage| (damage.bytes.start..=damage.bytes.end).contains(&position));
+    }
+
+    fn suspect_unless_known(&self, explains: impl Fn(&Damage) -> bool) {
         self.update_health(|health| {
-            let is_known = health.damage.iter().any(|it| (it.bytes.start..=it.bytes.end).contains(&position));
-            health.is_suspect |= !is_known;
+            if !health.damage.iter().any(explains) {
+                health.trust = health.trust.after(TrustEvent::Suspected);
+            }
         });
     }
 
@@ -79,7 +88,7 @@ impl Segment {
     pub(crate) fn check_read<T>(&self, result: io::Result<T>, path: &Path) -> Result<T, StorageError> {
         match result {
             Err(error) if self.shared.disk.list(&self.dir).is_ok() => {
-                self.update_health(|health| health.is_suspect |= health.damage.iter().all(|it| !it.is_unreadable));
+                self.suspect_unless_known(|damage| damage.is_unreadable);
                 Err(corrupt("read", path.display(), &error.to_string()))
             }
             other => other.context("read", path),
@@ -94,7 +103,7 @@ impl Segment {
 
     /// Durably creates or removes the damage marker file.
     pub(crate) fn set_marked(&self, is_marked: bool) -> Result<(), StorageError> {
-        if self.health().is_marked == is_marked {
+        if self.trust().is_marked() == is_marked {
             return Ok(());
         }
         let disk = self.shared.disk.as_ref();
@@ -105,7 +114,7 @@ impl Segment {
             super::remove_if_exists(disk, &path)?;
         }
         disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)?;
-        self.update_health(|health| health.is_marked = is_marked);
+        self.update_trust(if is_marked { TrustEvent::Marked } else { TrustEvent::Unmarked });
         Ok(())
     }
 

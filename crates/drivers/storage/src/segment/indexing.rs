@@ -3,7 +3,7 @@
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::StorageError;
 
-use super::{BatchInfo, Segment, SegmentState};
+use super::{BatchInfo, Newest, Segment, SegmentState};
 use crate::error::{IoResultExt, into_fatal};
 
 /// A distance from the last index entry that exceeds any `index.interval.bytes`. It gets the first batch after damaged
@@ -38,7 +38,6 @@ impl Segment {
         let mut state = self.state.lock();
         state.size_bytes = size_bytes;
         state.next_offset = next_offset;
-        state.end_known = false;
         state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
     }
 
@@ -81,7 +80,7 @@ impl Segment {
         if is_due {
             if state.indexed_to.is_none_or(|indexed| indexed < last_offset) {
                 self.offset_index.push(last_offset, position).context("write to", self.offset_index.file().path())?;
-                if let Some(newest) = state.newest {
+                if let Some(newest) = state.newest.entry() {
                     self.time_index.push(newest).context("write to", self.time_index.file().path())?;
                 }
             }
@@ -105,7 +104,7 @@ impl Segment {
         *state = SegmentState {
             size_bytes: position,
             next_offset,
-            newest,
+            newest: newest.map_or(Newest::Absent, Newest::At),
             created_at: state.created_at,
             indexed_to,
             ..SegmentState::empty(self.base)

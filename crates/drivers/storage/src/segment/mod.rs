@@ -6,6 +6,7 @@ mod indexing;
 mod newest;
 mod scan;
 mod truncate;
+mod trust;
 mod verify;
 
 use std::io::{self, IoSlice};
@@ -21,8 +22,10 @@ use parking_lot::Mutex;
 pub(crate) use self::cursor::BatchCursor;
 use self::health::Health;
 pub(crate) use self::indexing::IndexBounds;
+use self::newest::Newest;
 pub use self::scan::BatchInfo;
 pub(crate) use self::scan::{BatchScanner, Step};
+pub(crate) use self::trust::{Trust, TrustEvent};
 pub use self::verify::{Boundary, Damage, Expected, Found, Verifier};
 use crate::error::{IoResultExt, into_fatal, is_disk_full};
 use crate::files::bounds::Extent;
@@ -65,15 +68,7 @@ pub(crate) struct SegmentState {
     pub(crate) size_bytes: u64,
     /// The offset after the last batch.
     pub(crate) next_offset: Offset,
-    /// The largest timestamp, and the last offset of the first batch with that timestamp.
-    pub(crate) newest: Option<TimeEntry>,
-    /// Whether `newest` is valid. For a segment loaded from disk, it is read lazily from the time index.
-    newest_known: bool,
-    /// Whether `newest` is an estimate, because batches are unreadable or contradict the time index.
-    pub(crate) is_newest_estimated: bool,
-    /// Whether a batch was verified to end at `size_bytes` and `next_offset`. False for a segment that was loaded
-    /// without a scan.
-    pub(crate) end_known: bool,
+    newest: Newest,
     /// The largest timestamp of the first batch, if known. `segment.ms` is measured from it.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// The wall-clock time of the first append in this process. `segment.ms` is measured from it if the batch
@@ -91,10 +86,7 @@ impl SegmentState {
         Self {
             size_bytes: 0,
             next_offset: base,
-            newest: None,
-            newest_known: true,
-            is_newest_estimated: false,
-            end_known: true,
+            newest: Newest::Absent,
             first_timestamp: None,
             created_at: None,
             bytes_since_index_entry: 0,
@@ -104,12 +96,12 @@ impl SegmentState {
 
     /// Accounts for an appended batch.
     fn add(&mut self, last_offset: Offset, max_timestamp: Timestamp, size_bytes: u32) {
-        debug_assert!(self.newest_known, "the newest timestamp must be loaded before an append");
+        debug_assert!(self.newest != Newest::Unread, "the newest timestamp must be loaded before an append");
         if self.size_bytes == 0 {
             self.first_timestamp = Some(max_timestamp);
         }
-        if max_timestamp.get() >= 0 && self.newest.is_none_or(|newest| newest.timestamp < max_timestamp) {
-            self.newest = Some(TimeEntry { timestamp: max_timestamp, offset: last_offset });
+        if max_timestamp.get() >= 0 && self.newest.entry().is_none_or(|newest| newest.timestamp < max_timestamp) {
+            self.newest = Newest::At(TimeEntry { timestamp: max_timestamp, offset: last_offset });
         }
         self.size_bytes += u64::from(size_bytes);
         self.bytes_since_index_entry += u64::from(size_bytes);
@@ -156,13 +148,7 @@ impl Segment {
         let time_index = TimeIndex::load(shared, dir, base).context("open the time index of", &path)?;
         let is_indexed = offset_index.is_some() && time_index.is_some();
         let txn_index = TransactionIndex::load(shared, dir, base).context("open the transaction index of", &path)?;
-        let state = SegmentState {
-            size_bytes,
-            next_offset,
-            newest_known: false,
-            end_known: false,
-            ..SegmentState::empty(base)
-        };
+        let state = SegmentState { size_bytes, next_offset, newest: Newest::Unread, ..SegmentState::empty(base) };
         let segment = Self {
             shared: shared.clone(),
             dir: dir.to_owned(),
@@ -212,7 +198,6 @@ impl Segment {
         {
             let mut state = self.state.lock();
             state.next_offset = next_offset;
-            state.end_known = true;
             state.bytes_since_index_entry = state.size_bytes - indexed_at;
         }
         // Load the largest timestamp now, because appends need it.
@@ -223,8 +208,7 @@ impl Segment {
     pub(crate) fn assume_end(&self, next_offset: Offset) {
         let mut state = self.state.lock();
         state.next_offset = next_offset;
-        state.end_known = false;
-        state.newest_known = false;
+        state.newest = Newest::Unread;
     }
 
     /// Returns the largest timestamp of the first batch, reading it from the file if necessary.

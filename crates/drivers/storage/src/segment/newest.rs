@@ -7,8 +7,28 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{StorageError, StorageErrorKind};
 use ottla_protocol::records::BatchHeader;
 
-use super::{BatchCursor, BatchInfo, Segment};
+use super::{BatchCursor, BatchInfo, Segment, TrustEvent};
 use crate::index::TimeEntry;
+
+/// A segment's largest timestamp.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Newest {
+    /// It is read from the time index when it is first needed.
+    Unread,
+    /// No record has a timestamp.
+    Absent,
+    /// The timestamp, and the last offset of the first batch with it.
+    At(TimeEntry),
+}
+
+impl Newest {
+    pub(super) const fn entry(self) -> Option<TimeEntry> {
+        match self {
+            Self::Unread | Self::Absent => None,
+            Self::At(entry) => Some(entry),
+        }
+    }
+}
 
 impl Segment {
     /// Returns the largest timestamp and the last offset of the first batch with that timestamp, or `None` if no record
@@ -17,16 +37,18 @@ impl Segment {
         loop {
             let truncations = self.truncations();
             let state = self.state();
-            if state.newest_known {
-                return Ok(state.newest);
+            if state.newest != Newest::Unread {
+                return Ok(state.newest.entry());
             }
+
             let (newest, is_estimated) = self.find_newest()?;
             let mut state = self.state.lock();
             // A scan that overlaps a truncation mistakes the removed batches for damage.
-            if !state.newest_known && self.truncations() == truncations {
-                state.newest = newest;
-                state.newest_known = true;
-                state.is_newest_estimated = is_estimated;
+            if state.newest == Newest::Unread && self.truncations() == truncations {
+                state.newest = newest.map_or(Newest::Absent, Newest::At);
+                if is_estimated && self.is_suspect() {
+                    self.update_trust(TrustEvent::TimestampEstimated);
+                }
             }
         }
     }
@@ -69,7 +91,9 @@ impl Segment {
             && newest.map_or(timestamp.get() > 0, |newest| newest.timestamp < timestamp)
         {
             // Either the entry is damaged or its batch is, and only a scan of the segment can tell which.
-            self.update_health(|health| health.is_suspect |= health.damage.is_empty());
+            if self.health().damage.is_empty() {
+                self.suspect_anywhere();
+            }
             return Ok((Some(TimeEntry { timestamp, offset }), true));
         }
         Ok((newest, has_unread_batches))

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::StorageError;
 
-use super::{BatchCursor, BatchInfo, Segment, SegmentState};
+use super::{BatchCursor, BatchInfo, Newest, Segment, SegmentState, TrustEvent};
 use crate::error::{IoResultExt, into_fatal};
 
 impl Segment {
@@ -30,7 +30,7 @@ impl Segment {
         Ok(SegmentState {
             size_bytes: last.end(),
             next_offset: last.header.next_offset(),
-            newest_known: false,
+            newest: Newest::Unread,
             first_timestamp: current.first_timestamp,
             bytes_since_index_entry: last.end() - indexed_at,
             ..empty
@@ -40,6 +40,10 @@ impl Segment {
     /// Restores an earlier state in memory only. [`Segment::truncate_to`] also truncates the files.
     pub(crate) fn restore_state(&self, before: SegmentState) {
         let mut state = self.state.lock();
+        if before.newest.entry().is_none() && self.is_suspect() {
+            self.update_trust(TrustEvent::TimestampDiscarded);
+        }
+
         *state = before;
         self.truncations.fetch_add(1, Ordering::AcqRel);
     }

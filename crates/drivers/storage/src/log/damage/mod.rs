@@ -1,11 +1,8 @@
 //! Finds, records and repairs damage in an open log (ADR 0019).
 //!
-//! | state of a segment | event | next state |
-//! |---|---|---|
-//! | intact | a read, compaction, recovery or the scrubber meets damage | suspect |
-//! | suspect | a scan of the segment finds damaged batches | damaged |
-//! | suspect | the scan finds none | intact; wrong indexes are rebuilt |
-//! | damaged | the last range is replaced with another replica's batches ([`repair`]) | intact |
+//! A segment becomes suspect when a read, compaction, recovery or the scrubber meets damage. A scan then locates the
+//! damage and rebuilds wrong indexes, and [`repair`] replaces each damaged range with another replica's batches.
+//! [`Trust`](crate::segment::Trust) has the states.
 //!
 //! The producer state and the transaction indexes are derived from the batches. If they were derived while batches
 //! were damaged, or if they contradict the batches, they are rebuilt once no damage is left ([`rebuild`]).
@@ -31,7 +28,7 @@ use crate::FileMode;
 use crate::damage::remove_indexes;
 use crate::error::{IoResultExt, failed_midway, ignore_full_disk};
 use crate::files::names::REBUILD_MARKER;
-use crate::segment::{Damage, Expected, MAX_RELATIVE_OFFSET, Segment};
+use crate::segment::{Damage, Expected, MAX_RELATIVE_OFFSET, Segment, TrustEvent};
 
 /// A callback that persists the log's recovery point.
 pub(crate) type SaveCheckpoint<'a> = &'a dyn Fn() -> Result<(), StorageError>;
@@ -52,7 +49,7 @@ impl Log {
             paused_round.abandon();
             let rebuilt = self.examine_segment(&segment, save)?;
             // Only now, because the scan itself meets the damage again. So does any read that it has missed.
-            segment.update_health(|health| health.is_suspect = false);
+            segment.update_trust(TrustEvent::Scanned);
             return Ok(rebuilt);
         }
         let damage = self.derived().damage();
@@ -98,7 +95,7 @@ impl Log {
         let state = segment.state();
         let allows_gaps = self.allows_gaps();
         // Apache Kafka's compaction can remove the last batches of a segment, so a gap there is not damage by itself.
-        let is_end_exact = (!allows_gaps || segment.health().is_marked)
+        let is_end_exact = (!allows_gaps || segment.trust().is_marked())
             && state.next_offset.get() - segment.base.get() <= MAX_RELATIVE_OFFSET + 1;
         let size_bytes = state.size_bytes;
         let end_offset = state.next_offset;
@@ -155,10 +152,10 @@ impl Log {
         change()?;
         let (new, _) = Segment::load(&self.shared, &self.dir, old.base, next_base).map_err(failed_midway)?;
         let is_damaged = !damage.is_empty();
-        new.update_health(|health| {
-            health.damage = damage;
-            health.is_marked = old.health().is_marked;
-        });
+        new.update_health(|health| health.damage = damage);
+        if old.trust().is_marked() {
+            new.update_trust(TrustEvent::Marked);
+        }
         if !is_damaged && next_base <= self.checkpoint_offset() {
             self.grow_bounds(&|bounds| bounds.replace(new.extent(next_base)))?;
         }

@@ -243,6 +243,10 @@ impl Log {
         // A write that fails halfway has restored some batches too, and the next scan counts on them.
         let flushed = file.sync_data().map_err(into_fatal).context("flush", path);
         flushed.and(written.context("write to", path))?;
+        if is_complete {
+            // The indexes omit the restored batches until the segment has been reloaded, which can fail.
+            segment.suspect_anywhere();
+        }
         segment.extend_over_damage(moved(size_bytes), next_base);
         segment.update_health(|health| health.damage.clone_from(&remaining));
         self.publish_damage();

@@ -14,7 +14,7 @@ use crate::error::{IoResultExt, ignore_full_disk, into_fatal};
 use crate::log::Log;
 use crate::log::read::aborted_in;
 use crate::log::transaction_check::TransactionCheck;
-use crate::segment::{Boundary, Damage, Expected, Found, Segment, Verifier};
+use crate::segment::{Boundary, Damage, Expected, Found, Segment, TrustEvent, Verifier};
 
 /// A scan of a suspect segment checks this often whether it must abort, in bytes.
 const ABORT_CHECK_BYTES: u64 = 8 << 20;
@@ -164,10 +164,11 @@ impl Log {
         let segments = self.segments.read().clone();
         for segment in segments.iter().filter(|segment| segment.is_suspect()) {
             let scan = self.scan_segment(segment)?;
-            segment.update_health(|health| health.is_suspect = scan.damage.is_empty());
             if scan.damage.is_empty() {
                 // The leader epochs may have been corrected. Without a damage marker, the next start would not do so.
                 ignore_full_disk(self.repair_epochs_file(true))?;
+            } else {
+                segment.update_trust(TrustEvent::Scanned);
             }
         }
         Ok(())
@@ -182,7 +183,7 @@ impl Log {
         if segment.is_file_missing()? && self.restore_file(segment, save)? {
             return Ok(Some(format!("{} was deleted while it was open", segment.path().display())));
         }
-        let was_marked = segment.health().is_marked;
+        let was_marked = segment.trust().is_marked();
         let scan = self.scan_segment(segment)?;
         ignore_full_disk(self.repair_epochs_file(scan.has_corrected_epochs))?;
         let mut rebuilt = Vec::from_iter(scan.has_corrected_epochs.then_some("the leader epochs"));
@@ -212,7 +213,7 @@ impl Log {
             scan.advance(self, &mut transactions, ABORT_CHECK_BYTES)?;
         }
         // Failed reads are damage only if the device still works.
-        if !segment.is_file_missing()? && segment.health().is_marked {
+        if !segment.is_file_missing()? && segment.trust().is_marked() {
             // The process may have been killed before it flushed the batches that a repair had written.
             let disk = self.disk();
             let path = segment.path();

@@ -9,17 +9,19 @@ use super::Recovery;
 use super::transactions::Replayed;
 use crate::coverage;
 use crate::error::IoResultExt;
-use crate::segment::{Segment, Step};
+use crate::segment::{Segment, Step, TrustEvent};
 
 impl Recovery<'_> {
-    pub(super) fn load(&self, marked: &OrdSet<Offset>) -> Result<Vec<Segment>, StorageError> {
+    /// Returns the segments. After a clean shutdown, also returns the log end offset, if the last batches confirm it.
+    pub(super) fn load(&self, marked: &OrdSet<Offset>) -> Result<(Vec<Segment>, Option<Offset>), StorageError> {
+        let mut clean_end = None;
         let mut segments = Vec::with_capacity(self.bases.len());
         let mut replayed = Replayed::default();
         for (at, base) in self.bases.iter().enumerate() {
             let next = self.bases.get(at + 1).copied();
             let (segment, is_indexed) = Segment::load(self.shared, self.dir, *base, next.unwrap_or(*base))?;
             if marked.contains(base) {
-                segment.update_health(|health| health.is_marked = true);
+                segment.update_trust(TrustEvent::Marked);
             }
             // A log that was never written has no index files, and needs none.
             let is_unwritten = self.bases == [Offset::ZERO] && segment.size_bytes() == 0;
@@ -43,22 +45,22 @@ impl Recovery<'_> {
                 // index, so that recovery scans the whole segment and rebuilds both.
                 segment.clear_offset_index()?;
             } else if next.is_none() && self.checkpointed.is_clean {
-                self.find_end(segment)?;
+                clean_end = self.find_end(segment)?;
             }
         }
-        Ok(segments)
+        Ok((segments, clean_end))
     }
 
     /// Finds the end offset of the last segment after a clean shutdown, by scanning the headers from the last index
     /// entry. The end stays unknown if the scan does not reach the end of the file.
-    fn find_end(&self, segment: &Segment) -> Result<(), StorageError> {
+    fn find_end(&self, segment: &Segment) -> Result<Option<Offset>, StorageError> {
         let mut next_offset = segment.base;
         let mut indexed_at = 0;
         if segment.size_bytes() > 0 {
             // Use the same lookup as crash recovery, so that the next startup finds the same end offset if the node
             // crashes before its next checkpoint.
             let Some((position, from)) = self.last_indexed(segment, self.recovery_point())? else {
-                return segment.clear_offset_index();
+                return segment.clear_offset_index().map(|()| None);
             };
             next_offset = from;
             indexed_at = position;
@@ -71,11 +73,12 @@ impl Recovery<'_> {
                         next_offset = header.next_offset();
                     }
                     Ok(Step::End) => break,
-                    Ok(Step::Batch { .. } | Step::Corrupt { .. }) | Err(_) => return Ok(()),
+                    Ok(Step::Batch { .. } | Step::Corrupt { .. }) | Err(_) => return Ok(None),
                 }
             }
         }
-        segment.set_end(next_offset, indexed_at)
+        segment.set_end(next_offset, indexed_at)?;
+        Ok(Some(next_offset))
     }
 
     /// Returns whether the leader epoch checkpoint agrees with a batch, as far as it covers the batch.

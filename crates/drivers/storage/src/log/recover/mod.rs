@@ -128,9 +128,9 @@ impl Recovery<'_> {
             Some(bounds) if bounds.first_base.is_some() => bounds.epochs.clone(),
             Some(_) | None => self.checkpointed_epochs.clone(),
         };
-        let mut segments = self.load(&listing.marked)?;
+        let (mut segments, clean_end) = self.load(&listing.marked)?;
         // If the log changed after the shutdown, the clean shutdown marker cannot be trusted.
-        self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(&segments)?;
+        self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(clean_end)?;
         // Below the recovery point, keep the stored epochs, which were written before the recovery point advanced. They
         // are more reliable than the batches, because the CRC does not cover a batch's leader epoch.
         self.epochs.truncate_end(self.recovery_point());
@@ -144,10 +144,9 @@ impl Recovery<'_> {
 
     /// Returns whether the log is unchanged since its clean shutdown: it ends with a complete batch at its recovery
     /// point, and has a producer snapshot at that offset.
-    fn matches_clean_shutdown(&mut self, segments: &[Segment]) -> Result<bool, StorageError> {
+    fn matches_clean_shutdown(&mut self, clean_end: Option<Offset>) -> Result<bool, StorageError> {
         let end = self.recovery_point();
-        let Some(last) = segments.last().map(Segment::state) else { return Ok(false) };
-        if !last.end_known || last.next_offset != end {
+        if clean_end != Some(end) {
             return Ok(false);
         }
         let (producers, snapshot_at) = self.load_snapshot(end)?;
