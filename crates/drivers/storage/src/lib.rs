@@ -17,6 +17,7 @@ mod dirty;
 mod disk;
 mod error;
 mod files;
+mod gaps;
 mod index;
 mod journal;
 mod lazy_file;

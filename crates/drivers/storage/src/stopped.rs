@@ -11,9 +11,10 @@ use ottla_protocol::log::{EpochCache, StorageError};
 use crate::damage::{self, BatchInfo, Boundary, Damage, Expected, Found, Verifier};
 use crate::error::IoResultExt;
 use crate::files::bounds::{self, Bounds};
-use crate::files::checkpoint::{self, CLEANER_OFFSETS, LEADER_EPOCHS, LOG_STARTS, Offsets, RECOVERY_POINTS};
+use crate::files::checkpoint::{self, LEADER_EPOCHS, LOG_STARTS, Offsets, RECOVERY_POINTS};
 use crate::files::clean_shutdown;
 use crate::files::names::{self, DirName, FileKind, METADATA_TOPIC};
+use crate::gaps::Gaps;
 use crate::segment::MAX_RELATIVE_OFFSET;
 use crate::{Disk, DiskLock, FileMode, journal};
 
@@ -22,8 +23,6 @@ use crate::{Disk, DiskLock, FileMode, journal};
 pub struct OpenOptions {
     /// Whether the logs may be repaired. Otherwise no file is created or changed.
     pub is_writable: bool,
-    /// Whether to assume that compaction has left offset gaps, even in logs that this node has not compacted itself.
-    pub is_compacted: bool,
 }
 
 /// The segments at a path. The log directory stays locked while this value exists.
@@ -66,7 +65,6 @@ struct Tail {
 struct Checkpoints {
     starts: Offsets,
     recovery_points: Offsets,
-    compacted: Offsets,
     is_unclean: bool,
 }
 
@@ -87,36 +85,34 @@ impl StoppedLogs {
         let has_journal = log_dir.is_some_and(|dir| exists(&dir.join(journal::NAME)));
         let mut logs = Self { segments: Vec::new(), has_journal, warnings: Vec::new(), _lock: lock };
         let checkpoints = log_dir.map(|dir| logs.read_checkpoints(disk, dir)).transpose()?;
-        // Without the checkpoints, nothing shows that a log is not compacted.
-        let is_compacted = options.is_compacted || log_dir.is_none();
         let checkpoints = checkpoints.unwrap_or_default();
         if log_dir == Some(path) {
             let dirs = disk.list(path)?.into_iter().filter(|entry| entry.is_dir).map(|entry| entry.name);
             for name in OrdSet::from_iter(dirs.filter(|it| matches!(names::parse_dir(it), DirName::Partition(..)))) {
-                logs.add_log(disk, &path.join(name), &checkpoints, is_compacted)?;
+                logs.add_log(disk, &path.join(name), &checkpoints)?;
             }
         } else if let (Err(_), Some(dir)) = (disk.list(path), path.parent()) {
-            logs.add_log(disk, dir, &checkpoints, is_compacted)?;
+            logs.add_log(disk, dir, &checkpoints)?;
             logs.segments.retain(|segment| segment.path == path);
         } else {
-            logs.add_log(disk, path, &checkpoints, is_compacted)?;
+            logs.add_log(disk, path, &checkpoints)?;
         }
         Ok(logs)
     }
 
     fn read_checkpoints(&mut self, disk: &dyn Disk, log_dir: &Path) -> io::Result<Checkpoints> {
-        let [starts, recovery_points, compacted] = [LOG_STARTS, RECOVERY_POINTS, CLEANER_OFFSETS].map(|name| {
+        let [starts, recovery_points] = [LOG_STARTS, RECOVERY_POINTS].map(|name| {
             let path = log_dir.join(name);
             self.or_warn(checkpoint::read_offsets(disk, &path), &path)
         });
-        Ok(Checkpoints { starts, recovery_points, compacted, is_unclean: !clean_shutdown::exists(disk, log_dir)? })
+        Ok(Checkpoints { starts, recovery_points, is_unclean: !clean_shutdown::exists(disk, log_dir)? })
     }
 
     fn or_warn<T: Default>(&mut self, result: io::Result<T>, path: &Path) -> T {
         result.map_err(|error| self.warnings.push(format!("ignoring {}: {error}", path.display()))).unwrap_or_default()
     }
 
-    fn add_log(&mut self, disk: &dyn Disk, dir: &Path, known: &Checkpoints, is_compacted: bool) -> io::Result<()> {
+    fn add_log(&mut self, disk: &dyn Disk, dir: &Path, known: &Checkpoints) -> io::Result<()> {
         let partition = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let key = match names::parse_dir(&partition) {
             DirName::Partition(topic, index) => Some((Arc::from(topic), index)),
@@ -124,12 +120,11 @@ impl StoppedLogs {
         };
         let lookup = |offsets: &Offsets| offsets.get(key.as_ref()?).copied();
         let is_metadata = key.as_ref().is_some_and(|(topic, _)| &**topic == METADATA_TOPIC);
-        let has_gaps = !is_metadata && (is_compacted || key.is_none() || lookup(&known.compacted).is_some());
         let checkpointed =
             lookup(&known.starts).unwrap_or_default()..lookup(&known.recovery_points).unwrap_or_default();
         let bounds = match bounds::read_with_id(disk, dir) {
             Some((_, bounds)) if !bounds::is_old_copy(disk, dir, &bounds, checkpointed.clone()) => bounds,
-            Some(_) | None => Bounds { start: checkpointed.start, ..Bounds::default() },
+            Some(_) | None => Bounds { start: checkpointed.start, gaps: Gaps::UNKNOWN, ..Bounds::default() },
         };
         let start = bounds.start.max(bounds.first_base.unwrap_or_default());
         let recovery_point = checkpointed.end.max(bounds.sealed_end().unwrap_or_default());
@@ -140,6 +135,7 @@ impl StoppedLogs {
             let size_bytes = disk.file_len(&path);
             let is_marked = disk.file_len(&FileKind::DamageMarker.path(dir, base)).is_ok();
             let is_complete = size_bytes.as_ref().is_ok_and(|size| *size >= bounds.size_bytes(base));
+            let has_gaps = !is_metadata && bounds.gaps.allows_in(base);
             let expected = Expected {
                 end_offset: end.unwrap_or(Offset::new(base.get().saturating_add(MAX_RELATIVE_OFFSET + 1))),
                 // Apache Kafka's compaction can remove the last batches of a segment.

@@ -54,9 +54,6 @@ enum Command {
 struct Source {
     /// A log directory, a partition directory or a segment file.
     path: PathBuf,
-    /// Accept gaps between offsets, even in logs that this node has not compacted itself.
-    #[arg(long)]
-    compacted: bool,
 }
 
 pub(crate) fn run(args: LogArgs, cx: &Context) -> Result<()> {
@@ -69,7 +66,7 @@ pub(crate) fn run(args: LogArgs, cx: &Context) -> Result<()> {
 
 impl Source {
     fn open(&self, is_writable: bool) -> Result<StoppedLogs> {
-        let options = OpenOptions { is_writable, is_compacted: self.compacted };
+        let options = OpenOptions { is_writable };
         let opened = self.path.canonicalize().and_then(|path| StoppedLogs::open(&RealDisk::default(), &path, options));
         let mut logs = opened.map_err(|error| {
             if error.kind() != io::ErrorKind::WouldBlock {

@@ -1,9 +1,9 @@
 //! `ottla.bounds`: where a log starts, and which sealed segments and leader epochs it has (ADR 0030).
 //!
-//! The file has a header with the log start, and optionally a body with the rest. Each part has its own checksum, so
-//! the body can be cut off, which needs no free space.
+//! The file has a header with the log start and the legal gaps, and optionally a body with the rest. Each part has its
+//! own checksum, so the body can be cut off, which needs no free space.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::Path;
 
@@ -16,6 +16,7 @@ use super::names::{self, DirName};
 use super::{checkpoint, partition_metadata};
 use crate::disk::{read_file, replace_file};
 use crate::error::into_fatal;
+use crate::gaps::Gaps;
 use crate::{Disk, FileMode};
 
 /// The file name.
@@ -24,8 +25,10 @@ pub(crate) const NAME: &str = "ottla.bounds";
 /// maintain the bounds, such as Apache Kafka, removes it before it changes the log.
 pub(crate) const SENTINEL: &str = "09223372036854775807.log.deleted";
 
-const VERSION: i16 = 0;
-const HEADER_BYTES: usize = 18;
+const VERSION: i16 = 1;
+const HEADER_BYTES: usize = 27;
+/// Version 0 does not record the gaps.
+const V0_HEADER_BYTES: usize = 18;
 /// Enough for ten million segments.
 const MAX_BYTES: u64 = 256 << 20;
 
@@ -36,6 +39,7 @@ pub(crate) struct Bounds {
     pub(crate) start: Offset,
     /// The leader epoch of the last deleted record, if it is known.
     pub(crate) epoch_before_start: Option<LeaderEpoch>,
+    pub(crate) gaps: Gaps,
     /// The base offset of the first segment. Any earlier ones are being deleted. `None` if the segments are unknown.
     pub(crate) first_base: Option<Offset>,
     /// Sealed segments that are durable together with their indexes, sorted by base offset.
@@ -122,6 +126,8 @@ impl Bounds {
         content.put_i16(VERSION);
         content.put_i64(self.start.get());
         content.put_i32(self.epoch_before_start.map_or(-1, LeaderEpoch::get));
+        content.put_u8(self.gaps.is_compacted.into());
+        content.put_i64(self.gaps.inherited_end.get());
         content.put_u32(checksum(log, &content));
         if let Some(first_base) = self.first_base {
             content.put_i64(first_base.get());
@@ -141,15 +147,24 @@ impl Bounds {
     }
 
     fn decode(log: LogId, content: &[u8]) -> Option<Self> {
-        let mut header = without_checksum(log, content.get(..HEADER_BYTES)?)?;
-        if header.try_get_i16().ok()? != VERSION {
-            return None;
-        }
+        let header_bytes = match i16::from_be_bytes(*content.first_chunk()?) {
+            0 => V0_HEADER_BYTES,
+            VERSION => HEADER_BYTES,
+            _ => return None,
+        };
+
+        let mut header = without_checksum(log, content.get(..header_bytes)?)?;
+        let version = header.try_get_i16().ok()?;
         let start = Offset::new(header.try_get_i64().ok()?);
         let epoch = header.try_get_i32().ok()?;
         let epoch_before_start = (epoch >= 0).then(|| LeaderEpoch::new(epoch));
-        let mut bounds = Self { start, epoch_before_start, ..Self::default() };
-        if let Some(mut body) = without_checksum(log, content).and_then(|checked| checked.get(HEADER_BYTES..)) {
+        let mut bounds = Self { start, epoch_before_start, gaps: Gaps::UNKNOWN, ..Self::default() };
+        if version > 0 {
+            bounds.gaps.is_compacted = header.try_get_u8().ok()? != 0;
+            bounds.gaps.inherited_end = Offset::new(header.try_get_i64().ok()?);
+        }
+
+        if let Some(mut body) = without_checksum(log, content).and_then(|checked| checked.get(header_bytes..)) {
             bounds.first_base = Some(Offset::new(body.try_get_i64().ok()?));
             for _ in 0..body.try_get_u64().ok()? {
                 let epoch = LeaderEpoch::new(body.try_get_i32().ok()?);
@@ -213,13 +228,19 @@ pub(crate) fn write(disk: &dyn Disk, dir: &Path, log: LogId, bounds: &Bounds) ->
     replace_file(disk, &dir.join(NAME), &bounds.encode(log))
 }
 
+/// Writes the default bounds, which say only that a new log has no gaps. Losing them is safe, so they are not flushed.
+pub(crate) fn write_default(disk: &dyn Disk, dir: &Path, log: LogId) -> io::Result<()> {
+    disk.open(&dir.join(SENTINEL), FileMode::Create)?;
+    disk.open(&dir.join(NAME), FileMode::CreateEmpty)?.write_at(0, &[IoSlice::new(&Bounds::default().encode(log))])
+}
+
 /// Durably cuts off the body, if the file exists.
 pub(crate) fn remove_body(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
     let file = match disk.open(&dir.join(NAME), FileMode::Write) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         other => other?,
     };
-    file.set_len(HEADER_BYTES as u64)?;
+    file.set_len(file.len()?.min(HEADER_BYTES as u64))?;
     file.sync_data()
 }
 
@@ -232,6 +253,22 @@ pub(crate) fn remove(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn version_0_keeps_its_content_and_allows_any_gap() {
+        let log = LogId::METADATA;
+        let mut content = Vec::new();
+        content.put_i16(0);
+        content.put_i64(7);
+        content.put_i32(-1);
+        content.put_u32(checksum(log, &content));
+        content.put_i64(5);
+        content.put_u64(0);
+        content.put_u32(checksum(log, &content));
+
+        let bounds = Bounds::decode(log, &content).unwrap();
+        assert_eq!((bounds.start.get(), bounds.first_base, bounds.gaps), (7, Some(Offset::new(5)), Gaps::UNKNOWN));
+    }
 
     #[test]
     fn a_failed_compaction_does_not_make_a_merged_segment_the_first_one() {

@@ -81,12 +81,6 @@ impl OffsetIndex {
         Ok(self.entries.read_all()?.iter().map(decode).map(absolute).collect())
     }
 
-    /// Returns whether the file has the size and the unused space of an index that Apache Kafka has not trimmed,
-    /// because it was killed. `max_bytes` is `segment.index.bytes`.
-    pub(crate) fn is_preallocated(&self, max_bytes: u32) -> io::Result<bool> {
-        Ok(self.entries.len() == max_bytes as usize / ENTRY_BYTES && self.entries.last()? == Some([0; ENTRY_BYTES]))
-    }
-
     /// Removes the entries at or above `offset`.
     pub(crate) fn truncate(&self, offset: Offset) -> io::Result<()> {
         let relative = offset.get() - self.base.get();

@@ -9,7 +9,7 @@ use ottla_protocol::log::{AppendReport, LogConfig, LogId, LogWrite, PendingBatch
 use super::control::ControlBatch;
 use super::undo::UndoPoint;
 use super::{Log, Shared};
-use crate::error::{IoResultExt, corrupt};
+use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::names::FileKind;
 use crate::files::producer_snapshot::Snapshot;
 use crate::index::AbortedEntry;
@@ -62,6 +62,13 @@ impl Log {
 
     /// Returns whether the log rolled. Sets `undo_point` before the first write of an append that spans segments.
     fn append_all(&self, write: &LogWrite, undo_point: &mut Option<UndoPoint>) -> Result<bool, StorageError> {
+        let end = self.offsets().end;
+        if has_gap(&write.batches, end) {
+            self.record_compaction()?;
+        } else if end == Offset::ZERO {
+            self.record_new_log()?;
+        }
+
         let config = self.config();
         let mut rolled = false;
         let mut rest = write.batches.as_slice();
@@ -155,6 +162,7 @@ impl Log {
         // one, leaving a hole in the log.
         self.sync_dir_entries()?;
         active.seal()?;
+        self.guard_against_lost_tail(active)?;
         active.complete_indexes()?;
         // If the recovery checkpoint has already reached `base`, sync the old segment's indexes now: recovery will
         // trust them, and no later flush would sync them.
@@ -182,12 +190,37 @@ impl Log {
         })?);
         self.segments.write().push(Arc::clone(&segment));
         self.dir_entries.mark_dirty();
-        // Otherwise the next checkpoint records the segment. A log that had only one may have no bounds yet.
-        if is_checkpointed || self.segments.read().len() == 2 {
+        // Otherwise the next checkpoint records the segment.
+        if is_checkpointed {
             self.record_sealed(self.checkpoint_offset())?;
         }
         Ok(segment)
     }
+
+    /// Prepares a roll. Without current bounds, recovery could accept a gap before the next segment as inherited,
+    /// although a power loss has left it.
+    fn guard_against_lost_tail(&self, active: &Segment) -> Result<(), StorageError> {
+        if self.segments.read().len() == 1 {
+            self.record_sealed(self.checkpoint_offset())?;
+        }
+
+        // The disk is too full for the bounds.
+        if self.bounds_file.is_behind() {
+            active.file()?.sync_data().map_err(into_fatal).context("flush", active.path())?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether `batches` skip any offset from `next` on, because they are copies from a compacted log.
+fn has_gap(batches: &[PendingBatch], mut next: Offset) -> bool {
+    for batch in batches {
+        if batch.base_offset > next {
+            return true;
+        }
+        next = Offset::new(batch.base_offset.get() + i64::from(batch.summary.offset_count));
+    }
+    false
 }
 
 /// Returns the base offset for a new segment.

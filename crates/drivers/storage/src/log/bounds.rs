@@ -17,13 +17,14 @@ use super::Log;
 use crate::coverage;
 use crate::error::{IoResultExt, ignore_full_disk, missing};
 use crate::files::bounds::{self, Bounds, Extent};
+use crate::gaps::Gaps;
 use crate::segment::Segment;
 
 /// A log's bounds, and the state of their file.
 #[derive(Debug, Default)]
 pub(super) struct BoundsFile {
-    /// `None` until the log's first roll, checkpoint or deletion, so that an unused log has no file. Locked during a
-    /// write.
+    /// `None` until the log's first roll, checkpoint, deletion or gap. Until then, the file is absent or has the
+    /// unflushed default bounds. Locked during a write.
     bounds: Mutex<Option<Box<Bounds>>>,
     /// Whether the file lacks something that `bounds` has.
     is_behind: AtomicBool,
@@ -51,7 +52,9 @@ impl Log {
     /// Makes the bounds describe a log that has just been recovered. `stored` is the content of the file, and `epochs`
     /// includes those of deleted records.
     pub(super) fn init_bounds(&self, stored: Option<Bounds>, epochs: EpochCache) -> Result<(), StorageError> {
-        if stored.is_none() && self.checkpoint_offset().max(self.active().base) == Offset::ZERO {
+        let stored = stored.filter(|stored| *stored != Bounds::default());
+        let is_new = self.checkpoint_offset().max(self.active().base) == Offset::ZERO && self.gaps() == Gaps::default();
+        if stored.is_none() && is_new {
             return Ok(());
         }
         let mut recovered = Bounds { epochs, ..self.initial_bounds() };
@@ -63,6 +66,35 @@ impl Log {
         }
         *self.bounds_file.bounds.lock() = stored.map(Box::new);
         self.shrink_bounds_without_space(&|bounds| bounds.clone_from(&recovered)).map(drop)
+    }
+
+    /// Tells a later recovery that this log is not inherited, before its first append.
+    pub(super) fn record_new_log(&self) -> Result<(), StorageError> {
+        let current = self.bounds_file.bounds.lock();
+        if current.is_some() || self.id == LogId::METADATA || self.is_deleted() {
+            return Ok(());
+        }
+
+        let written = bounds::write_default(self.disk(), &self.dir, self.id);
+        ignore_full_disk(written.context("write", &self.file(bounds::NAME)))
+    }
+
+    /// Durably allows gaps, whatever `cleanup.policy` becomes. Must succeed before the first gap is written.
+    pub(super) fn record_compaction(&self) -> Result<(), StorageError> {
+        if !self.gaps().is_compacted {
+            self.shrink_bounds(&|bounds| bounds.gaps.is_compacted = true)?;
+            self.gaps.lock().is_compacted = true;
+        }
+        Ok(())
+    }
+
+    /// Records that the records that follow a truncation to `end` are not inherited.
+    pub(super) fn limit_inherited(&self, end: Offset) -> Result<(), StorageError> {
+        if end < self.gaps().inherited_end {
+            self.grow_bounds(&|bounds| bounds.gaps.limit_inherited(end))?;
+            self.gaps.lock().limit_inherited(end);
+        }
+        Ok(())
     }
 
     /// Persists a change before the caller applies it to the log. After an error, the bounds are unchanged.
@@ -176,7 +208,7 @@ impl Log {
     /// Returns the log's bounds without any sealed segment.
     fn initial_bounds(&self) -> Bounds {
         let first_base = self.segments.read().first().map(|first| first.base);
-        let mut bounds = Bounds { first_base, epochs: self.derived().epochs(), ..Bounds::default() };
+        let mut bounds = Bounds { first_base, gaps: self.gaps(), epochs: self.derived().epochs(), ..Bounds::default() };
         self.raise_start_in(&mut bounds, self.offsets().start);
         bounds
     }

@@ -238,10 +238,9 @@ impl Log {
         let config = self.config();
         let derived = Arc::clone(&self.derived);
         let offsets = LogOffsets { recovery_point, ..self.offsets() };
-        let was_compacted = self.was_compacted.load(Ordering::Acquire);
         let log = Self {
             bounds_file: self.bounds_file.for_copy(),
-            ..Self::assemble(shared, self.id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted)
+            ..Self::assemble(shared, self.id, topic, dir, config, segments, derived, offsets, snapshot, self.gaps())
         };
         log.writer.lock().rejects_appends = self.rejects_appends();
         log.mark_modified();

@@ -34,13 +34,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
 use ottla_protocol::log::{
-    DerivedState, DerivedStateWriter, EpochCache, LogConfig, LogId, PendingBatch, ProducerState, StorageError,
+    DerivedState, DerivedStateWriter, EpochCache, LogConfig, LogId, ProducerState, StorageError,
 };
 use parking_lot::{Mutex, RwLock};
 
 use crate::Disk;
 use crate::dirty::DirtyTracker;
 use crate::files::names::FileKind;
+use crate::gaps::Gaps;
 use crate::segment::{Segment, Shared};
 
 pub(crate) use damage::LogScrubber;
@@ -77,8 +78,8 @@ pub(crate) struct Log {
     was_closed_cleanly: bool,
     /// Whether the segments, the leader epochs or the producer state may have changed since the log was opened.
     is_modified: AtomicBool,
-    /// Set once the log has been compacted, after which there may be offset gaps between batches.
-    was_compacted: AtomicBool,
+    /// A copy of the gaps in the bounds, so that reads do not wait while that file is written.
+    gaps: Mutex<Gaps>,
     /// Held by compaction, retention, truncation, the scrubber, repairs and the last step of a move.
     cleaning: Mutex<clean::PausedRound>,
     /// Set permanently when the log is closed or deleted. Aborts a running cleaning round and prevents new ones.
@@ -137,24 +138,18 @@ impl Log {
         segments.first().map_or(offsets.start, |first| first.base.max(offsets.start))
     }
 
-    /// Returns whether there may be offset gaps between batches.
+    /// Returns whether there may be offset gaps anywhere in the log.
     pub(crate) fn allows_gaps(&self) -> bool {
-        self.was_compacted.load(Ordering::Acquire) || self.config().cleanup_policy.compact
+        self.allows_gaps_in(self.offsets().start)
     }
 
-    /// Returns whether `batches` would leave the first offset gap of a log that has never been compacted here.
-    pub(crate) fn is_first_gap(&self, batches: &[PendingBatch]) -> bool {
-        let mut end = self.offsets().end.get();
-        let mut has_gap = |batch: &PendingBatch| {
-            let base = batch.base_offset.get();
-            base > std::mem::replace(&mut end, base + i64::from(batch.summary.offset_count))
-        };
-        !self.was_compacted.load(Ordering::Acquire) && batches.iter().any(&mut has_gap)
+    /// Returns whether there may be offset gaps in the segment with this base offset.
+    fn allows_gaps_in(&self, base: Offset) -> bool {
+        self.gaps().allows_in(base) || self.config().cleanup_policy.compact
     }
 
-    /// Records that there may be offset gaps between batches, whatever `cleanup.policy` becomes.
-    pub(crate) fn mark_compacted(&self) {
-        self.was_compacted.store(true, Ordering::Release);
+    fn gaps(&self) -> Gaps {
+        *self.gaps.lock()
     }
 
     pub(crate) const fn partition(&self) -> PartitionId {

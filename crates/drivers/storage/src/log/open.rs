@@ -18,6 +18,7 @@ use crate::Disk;
 use crate::dirty::DirtyTracker;
 use crate::error::IoResultExt;
 use crate::files::{checkpoint, partition_metadata};
+use crate::gaps::Gaps;
 use crate::segment::Segment;
 
 /// The result of creating or opening a log.
@@ -52,7 +53,8 @@ impl Log {
             end: Offset::ZERO,
         };
         let derived = Arc::default();
-        let log = Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, false);
+        let log =
+            Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, Gaps::default());
         log.dir_entries.mark_dirty();
         Ok(OpenedLog { log, created: true, truncated_bytes: 0, kept_files: Vec::new(), lost_below: None })
     }
@@ -73,10 +75,10 @@ impl Log {
         let derived = Arc::new(recovered.derived);
         let segments = recovered.segments;
         let snapshot = recovered.snapshot;
-        let was_compacted = checkpointed.cleaned_to.is_some();
+        let gaps = recovered.gaps;
         let log = Self {
             was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
-            ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted)
+            ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, gaps)
         };
         // Treat the directory as dirty, because the previous process may have crashed before syncing it.
         log.dir_entries.mark_dirty();
@@ -120,7 +122,7 @@ impl Log {
         derived: Arc<DerivedStateWriter>,
         offsets: LogOffsets,
         snapshot: Option<Offset>,
-        was_compacted: bool,
+        gaps: Gaps,
     ) -> Self {
         Self {
             shared: shared.clone(),
@@ -139,7 +141,7 @@ impl Log {
             epochs_file: DirtyTracker::default(),
             was_closed_cleanly: false,
             is_modified: AtomicBool::new(false),
-            was_compacted: AtomicBool::new(was_compacted),
+            gaps: Mutex::new(gaps),
             cleaning: Mutex::default(),
             is_cleaning_stopped: AtomicBool::new(false),
             is_cleaning_interrupted: AtomicBool::new(false),
@@ -171,6 +173,7 @@ fn prepare_dir(
     }
     // The quorum verifies the segments of the metadata log.
     if id != LogId::METADATA {
+        checkpointed.gaps = listing.bounds.as_ref().map_or(Gaps::UNKNOWN, |bounds| bounds.gaps);
         let restored_end = listing.mark_losses(disk, dir, checkpointed.start.unwrap_or(Offset::ZERO))?;
         checkpointed.recovery_point = checkpointed.recovery_point.max(restored_end);
     }

@@ -210,7 +210,7 @@ impl Log {
                 }
                 continue;
             };
-            if first.header.base_offset > read.from {
+            if first.header.base_offset > read.from.max(segment.base) {
                 self.check_gap(segment, read.from, first.position)?;
             }
             if first.header.base_offset >= upper {
@@ -218,7 +218,7 @@ impl Log {
                 self.verify(segment, &mut Range::of(&cursor, &first), None)?;
                 break;
             }
-            let Some(range) = self.range(cursor, &first, read, upper)? else {
+            let Some(range) = self.range(segment, cursor, &first, read, upper)? else {
                 // The first batch is too large, and later batches cannot be returned without it.
                 return Ok(Located::Nothing(first.header.first_timestamp()));
             };
@@ -242,6 +242,7 @@ impl Log {
     /// `None` if `first` exceeds the limit and `at_least_one` is not set.
     fn range(
         &self,
+        segment: &Segment,
         mut cursor: BatchCursor<'_>,
         first: &BatchInfo,
         read: &LogRead,
@@ -265,7 +266,7 @@ impl Log {
                 range.end = next.position;
                 range.next_offset = base;
             }
-            if base >= upper || next.end() > limit || (base > range.next_offset && !self.allows_gaps()) {
+            if base >= upper || next.end() > limit || (base > range.next_offset && !self.allows_gaps_in(segment.base)) {
                 break;
             }
             range.end = next.end();
@@ -277,7 +278,7 @@ impl Log {
     /// Called when no batch at `position` contains `from`. Succeeds if compaction or retention may have removed that
     /// offset, and reports corruption otherwise.
     fn check_gap(&self, segment: &Segment, from: Offset, position: u64) -> Result<(), StorageError> {
-        if self.allows_gaps() || from < self.local_start() {
+        if self.allows_gaps_in(segment.base) || from < self.local_start() {
             return Ok(());
         }
         Err(segment.damaged(position, &format!("no batch contains offset {from}")))

@@ -155,7 +155,7 @@ impl Search<'_> {
             }
             let (cursor, first) = segment.cursor_at(from)?;
             let Some(first) = first else {
-                if cursor.is_at_end() || self.log.allows_gaps() {
+                if cursor.is_at_end() || self.log.allows_gaps_in(segment.base) {
                     return Ok(());
                 }
                 return Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"));

@@ -96,7 +96,7 @@ impl Log {
         let _flushing = self.flushing.write();
         let mut writer = self.writer.lock();
         self.mark_modified();
-        let result = change();
+        let result = change().and_then(|()| self.limit_inherited(self.offsets().end));
         self.truncations.fetch_add(1, Ordering::AcqRel);
         if self.derived().has_damage() {
             self.publish_damage();
@@ -148,7 +148,9 @@ impl Log {
         // `partition.metadata` must be durable before the checkpoints refer to this log.
         self.sync_dir_entries()?;
         *self.pending_start.lock() = Some(at);
-        let saved = self.lower_checkpoints(at, save_end, &|bounds| *bounds = Bounds { start: at, ..Bounds::default() });
+        let saved = self.lower_checkpoints(at, save_end, &|bounds| {
+            *bounds = Bounds { start: at, gaps: bounds.gaps, ..Bounds::default() }
+        });
         if saved.is_ok() {
             let offsets = LogOffsets { start: at, high_watermark: at, recovery_point: at, end: at };
             self.truncate_in_memory(first, SegmentState::empty(first.base), offsets);

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use ottla_protocol::ids::{Offset, PartitionId};
-use ottla_protocol::log::{CleanReport, LogClean, LogId, StorageError, StorageErrorKind};
+use ottla_protocol::log::{CleanReport, LogClean, LogId, StorageError};
 
 use super::LogManager;
 use super::log_dir::LogDir;
 use crate::error::IoResultExt;
 use crate::files::checkpoint::{self, CLEANER_OFFSETS};
-use crate::log::Log;
 
 impl LogManager {
     /// Runs a cleaning round if one is due according to the log's configuration. The caller must check
@@ -47,20 +46,9 @@ impl LogManager {
             let cleaned_to = || log_dir.cleaned.lock().get(&key).copied();
             log.clean(job, cleaned_to, |cleaned_to| {
                 self.checkpoint_log(log_dir, log)?;
-                // The log's entry in the cleaner checkpoint tells recovery that compaction may have left offset gaps.
                 self.update_cleaner_checkpoint(log_dir, &key, Some(cleaned_to))
             })
         })
-    }
-
-    /// Records that a follower's log has the gaps of its leader's compaction. They would otherwise count as damage once
-    /// `cleanup.policy` no longer includes `compact`. On a full disk, the next append with a gap tries again.
-    pub(super) fn record_leader_compaction(&self, log_dir: &LogDir, log: &Log) -> Result<(), StorageError> {
-        let key = (Arc::clone(&log.topic), log.partition());
-        match self.update_cleaner_checkpoint(log_dir, &key, Some(log.offsets().start)) {
-            Err(error) if error.kind == StorageErrorKind::Full => Ok(()),
-            other => other.map(|()| log.mark_compacted()),
-        }
     }
 
     /// Lowers the cleaner checkpoint after a truncation to `end`, so that records appended later count as dirty.

@@ -261,8 +261,7 @@ impl LogDir {
 
     /// Returns the checkpointed state of one log.
     pub(super) fn checkpointed(&self, key: &(Arc<str>, PartitionId)) -> Checkpointed {
-        let cleaned_to = self.cleaned.lock().get(key).copied();
-        Checkpointed { is_clean: self.clean_shutdown.is_some(), cleaned_to, ..self.checkpoints.get(key) }
+        Checkpointed { is_clean: self.clean_shutdown.is_some(), ..self.checkpoints.get(key) }
     }
 }
 

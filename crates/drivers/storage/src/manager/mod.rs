@@ -287,10 +287,6 @@ impl LogManager {
                     log.append(write)
                 });
             }
-            // The gap before an append that follows a failed one does not come from compaction.
-            if log.is_first_gap(&write.batches) && !log.rejects_appends() {
-                self.record_leader_compaction(log_dir, log)?;
-            }
             log.append(write)
         })
     }

@@ -534,6 +534,7 @@ fn recovery_accepts_a_gap_between_segments_only_from_a_killed_kafka_follower() {
         patch(&mut bytes, at(50), LeaderEpoch::new(0)).unwrap();
         create("00000000000000000050.log").write_at(0, &[IoSlice::new(&bytes)]).unwrap();
         if is_from_kafka {
+            disk.remove_file(&harness.root.join("d0/t-0/ottla.bounds")).unwrap();
             create("00000000000000000050.index").set_len((config().segment_index_bytes / 8 * 8).into()).unwrap();
         }
         let state = open(&harness.start(), config());

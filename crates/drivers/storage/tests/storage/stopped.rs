@@ -30,7 +30,7 @@ fn kafka_log_dir() -> MemDisk {
 }
 
 fn open(disk: &MemDisk) -> StoppedLogs {
-    StoppedLogs::open(disk, Path::new("/data"), OpenOptions { is_writable: true, is_compacted: false }).unwrap()
+    StoppedLogs::open(disk, Path::new("/data"), OpenOptions { is_writable: true }).unwrap()
 }
 
 fn damage(disk: &MemDisk) -> Vec<Range<i64>> {
@@ -48,6 +48,10 @@ fn truncate(disk: &MemDisk, path: &str, len_bytes: u64) {
 fn missing_records_are_found_and_can_be_given_up() {
     for (path, offsets) in [(SECOND, 20..35), (LAST, 35..42)] {
         for len_bytes in [None, Some(0), Some(30)] {
+            if (path, len_bytes) == (SECOND, Some(0)) {
+                // Apache Kafka's compaction can leave an empty segment.
+                continue;
+            }
             let disk = kafka_log_dir();
             assert_eq!(damage(&disk), []);
             len_bytes.map_or_else(|| disk.remove_file(Path::new(path)).unwrap(), |len| truncate(&disk, path, len));

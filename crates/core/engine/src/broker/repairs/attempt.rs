@@ -14,7 +14,7 @@ use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRead, LogRepair, ReadSlice, StorageError, Ticket};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
-use ottla_protocol::records::{BatchHeader, batches};
+use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
 
 use super::{Repairs, report_damage};
 use crate::broker::shared::Shared;
@@ -47,7 +47,7 @@ pub(super) struct Attempt {
     remote_read: Option<Ticket>,
     /// Whether all replicas that were asked have reported that they lack the range.
     is_lacking: bool,
-    /// A replica on which an operator has given the records up, and the empty batch that it has in their place.
+    /// A replica that has given the records up or compacted them away, and an empty batch for their offsets.
     given_up: Option<(NodeId, Bytes)>,
 }
 
@@ -183,6 +183,16 @@ impl Repairs {
             attempt.given_up = attempt.source.map(|source| (source, records.slice(..empty.size_bytes as usize)));
             return self.ask_next_source(attempt, shared, cx);
         }
+
+        // The storage rejects a gap if this replica has never seen one. But the topic may once have been compacted.
+        let log_start = shared.replicas.get(attempt.log).map_or(Offset::ZERO, Replica::log_start_offset);
+        if let Some(first) = headers.peek()
+            && first.base_offset > attempt.range.offsets.start.max(log_start)
+        {
+            let gap = BatchBuilder::new().base_offset(attempt.range.offsets.start).last_offset_delta(0).build();
+            attempt.given_up = attempt.source.map(|source| (source, gap));
+        }
+
         let len: usize = headers.take_while(|header| !is_empty(header)).map(|it| it.size_bytes as usize).sum();
         self.write_repair(attempt, records.slice(..len), cx);
     }

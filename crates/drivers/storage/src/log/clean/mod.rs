@@ -168,7 +168,7 @@ impl Log {
             self.flush(self.offsets().high_watermark)?;
         }
         save(mapping.first_dirty)?;
-        self.mark_compacted();
+        self.record_compaction()?;
         let filter = RecordFilter::new(self, mapping.offset_map, now, self.config().delete_retention_ms);
         Ok(Rewriting::new(self, mapping.segments, filter))
     }

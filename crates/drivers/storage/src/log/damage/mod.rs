@@ -93,7 +93,7 @@ impl Log {
     /// Returns what a scan of `segment` should find.
     pub(super) fn expected(&self, segment: &Segment) -> Expected {
         let state = segment.state();
-        let allows_gaps = self.allows_gaps();
+        let allows_gaps = self.allows_gaps_in(segment.base);
         // Apache Kafka's compaction can remove the last batches of a segment, so a gap there is not damage by itself.
         let is_end_exact = (!allows_gaps || segment.trust().is_marked())
             && state.next_offset.get() - segment.base.get() <= MAX_RELATIVE_OFFSET + 1;

@@ -46,6 +46,10 @@ impl Log {
             Some((Arc::clone(segment), all, at))
         };
         let Some((segment, mut all, at)) = self.segments.read().iter().find_map(find) else { return Ok(0) };
+        if self.config().cleanup_policy.compact || starts_with_gap(&job.records) {
+            // The source may have compacted records that this replica has not.
+            self.record_compaction()?;
+        }
         let mut after = all.split_off(at);
         let (damage, replacement) = self.match_batches(&segment, &mut after, &job.records);
         if replacement.next_offset == damage.offsets.start && !damage.offsets.is_empty() {
@@ -55,7 +59,9 @@ impl Log {
         segment.set_marked(true)?;
         // The transaction index still fits if the same batches come back.
         let is_transactional = replacement.headers.iter().any(|header| header.attributes.is_transactional());
-        if is_transactional && (self.allows_gaps() || damage.bytes.end - damage.bytes.start < replacement.len()) {
+        if is_transactional
+            && (self.allows_gaps_in(segment.base) || damage.bytes.end - damage.bytes.start < replacement.len())
+        {
             self.request_rebuild(segment.base)?;
         }
         if self.space_for(&segment, &damage) < replacement.len() && damage.bytes.start > 0 {
@@ -76,7 +82,7 @@ impl Log {
         let mut damage = ranges.remove(0);
         while let Some(next) = ranges.first().filter(|next| next.bytes.start - damage.bytes.end <= NEARBY_BYTES) {
             let offsets = damage.offsets.start..next.offsets.start;
-            if self.replacement(&offsets, records, u64::MAX).next_offset < offsets.end {
+            if self.replacement(segment, &offsets, records, u64::MAX).next_offset < offsets.end {
                 break;
             }
             let next = ranges.remove(0);
@@ -84,8 +90,8 @@ impl Log {
             damage.offsets.end = next.offsets.end;
             damage.is_unreadable |= next.is_unreadable;
         }
-        let mut replacement = self.replacement(&damage.offsets, records, self.space_for(segment, &damage));
-        if self.allows_gaps() && replacement.restores_all_of(segment, &damage) {
+        let mut replacement = self.replacement(segment, &damage.offsets, records, self.space_for(segment, &damage));
+        if self.allows_gaps_in(segment.base) && replacement.restores_all_of(segment, &damage) {
             // Compaction has removed the other offsets. The replicas that could confirm this may be damaged there too.
             replacement.next_offset = damage.offsets.end;
         }
@@ -112,10 +118,10 @@ impl Log {
 
     /// Returns the leading valid batches of `records` that continue the log within `offsets`: at least one, and no more
     /// than fit in `max_bytes`.
-    fn replacement(&self, offsets: &Range<Offset>, records: &[u8], max_bytes: u64) -> Replacement {
+    fn replacement(&self, segment: &Segment, offsets: &Range<Offset>, records: &[u8], max_bytes: u64) -> Replacement {
         let mut replacement = Replacement { bytes: Vec::new(), headers: Vec::new(), next_offset: offsets.start };
         let log_start = self.offsets().start;
-        let allows_gaps = self.allows_gaps();
+        let allows_gaps = self.allows_gaps_in(segment.base);
         let skip_to = |replacement: &mut Replacement, to: Offset| {
             let gap = replacement.next_offset..to.min(offsets.end);
             if !gap.is_empty() && !allows_gaps {
@@ -252,6 +258,11 @@ impl Log {
         self.publish_damage();
         if is_complete { self.reload(segment, next_base, remaining, || Ok(())) } else { Ok(()) }
     }
+}
+
+/// Returns whether the first batch was made up for a gap. Unlike a stored batch, it has no leader epoch.
+fn starts_with_gap(records: &[u8]) -> bool {
+    parse_header(records).is_ok_and(|header| header.record_count == 0 && header.leader_epoch.is_none())
 }
 
 impl Replacement {

@@ -41,14 +41,14 @@ impl Recovery<'_> {
             replay(&mut self.producers, segments, snapshot_at..first.base, drop)?;
             self.producers_at = first.base;
         }
-        let is_from_kafka = self.was_kafka_killed(segments)?;
         let mut end = self.check_recovery_point_segment(first)?;
         let mut at = first_index + 1;
         while let Some(segment) = segments.get(at) {
-            // Apache Kafka starts a follower's segment at its first batch, even if compaction has left a gap before it.
-            let is_kafka_gap = is_from_kafka && self.allows_gaps() && segment.base > end;
-            if segment.base != end && !is_kafka_gap && !self.is_gap_allowed(end, segment)? {
-                break;
+            if segment.base != end {
+                if !self.is_gap_allowed(end, segment)? {
+                    break;
+                }
+                self.last_gap_end = segment.base;
             }
             if self.producers_at <= segment.base {
                 // Write a producer snapshot at the segment's base offset, just as rolling a segment does. It is needed
@@ -82,12 +82,6 @@ impl Recovery<'_> {
         Ok(end)
     }
 
-    /// Returns whether Apache Kafka was the last to write the log, and was not shut down cleanly.
-    fn was_kafka_killed(&self, segments: &[Segment]) -> Result<bool, StorageError> {
-        let Some(index) = segments.last().map(|last| &last.offset_index) else { return Ok(false) };
-        index.is_preallocated(self.config.segment_index_bytes).context("read", index.file().path())
-    }
-
     /// Removes the segments that follow a torn write, and keeps their batches in other files.
     fn cut_segments(&mut self, removed: &[Segment]) -> Result<(), StorageError> {
         let disk = self.shared.disk.as_ref();
@@ -105,25 +99,33 @@ impl Recovery<'_> {
 
     /// Returns whether `segment` may start after `end`, the end of the previous segment.
     ///
-    /// A gap indicates lost batches, with two exceptions. Either compaction removed the missing offsets, or the
+    /// A gap indicates lost batches, with two exceptions. Either it is inherited and follows no torn write, or the
     /// segment's first batch is valid and ends more than `MAX_RELATIVE_OFFSET` past `end`. In the second case the
     /// segment could not have started at `end`, because the batch's relative offset would not fit in an index entry.
     fn is_gap_allowed(&self, end: Offset, segment: &Segment) -> Result<bool, StorageError> {
         if segment.base <= end {
             return Ok(false);
         }
-        if self.checkpointed.cleaned_to.is_some_and(|to| segment.base <= to) {
+        if self.may_inherit_gap_before(segment.base) {
             return Ok(true);
         }
         let first = segment.scanner_from(0)?.next_checked().context("read", segment.path())?;
         let Step::Batch { header, .. } = first else { return Ok(false) };
-        let is_valid = segment.is_valid_next(&header, segment.base, self.allows_gaps());
+        let is_valid = segment.is_valid_next(&header, segment.base, self.allows_gaps_in(segment));
         Ok(is_valid && header.last_offset().get() - end.get() > MAX_RELATIVE_OFFSET)
     }
 
+    fn may_inherit_gap_before(&self, base: Offset) -> bool {
+        self.checkpointed.gaps.allows_before(base) && self.truncated_bytes == 0
+    }
+
+    fn next_base(&self, segment: &Segment) -> Option<Offset> {
+        self.bases.iter().copied().find(|base| *base > segment.base)
+    }
+
     /// Returns whether compaction may have left offset gaps between batches.
-    fn allows_gaps(&self) -> bool {
-        self.config.cleanup_policy.compact || self.checkpointed.cleaned_to.is_some()
+    fn allows_gaps_in(&self, segment: &Segment) -> bool {
+        self.config.cleanup_policy.compact || self.checkpointed.gaps.allows_in(segment.base)
     }
 
     /// Deletes the segments entirely below the local log start offset. Their deletion was interrupted, so some of their
@@ -152,7 +154,8 @@ impl Recovery<'_> {
             // Transaction markers at or above `aborted_below` are applied and indexed again.
             let bounds = IndexBounds { indexed_below: recovery_point, aborted_below: from.max(self.producers_at) };
             let end = self.check_segment(segment, position, from, &bounds)?;
-            if end >= recovery_point.max(self.producers_at) {
+            let may_end_with_gap = self.next_base(segment).is_some_and(|next| self.may_inherit_gap_before(next));
+            if end >= recovery_point.max(self.producers_at) || may_end_with_gap {
                 return Ok(end);
             }
             // Flushed batches were lost, so the indexes and the producer state are ahead of the log. Rebuild the
@@ -199,7 +202,7 @@ impl Recovery<'_> {
             size_bytes: file.len().context("stat", segment.path())?,
             end_offset: Offset::new(segment.base.get().saturating_add(MAX_RELATIVE_OFFSET + 1)),
             is_end_exact: false,
-            allows_gaps: self.allows_gaps(),
+            allows_gaps: self.allows_gaps_in(segment),
             epochs,
             epochs_end,
         };
@@ -223,6 +226,9 @@ impl Recovery<'_> {
         let BatchHeader { base_offset, leader_epoch, .. } = batch.header;
         let epoch = leader_epoch.unwrap_or(LeaderEpoch::new(0));
         let offsets = base_offset..batch.header.next_offset();
+        if base_offset > segment.state().next_offset {
+            self.last_gap_end = base_offset;
+        }
         segment.recover_batch(batch, self.config.index_interval_bytes)?;
         let is_deleted = Some(base_offset) < self.checkpointed.start;
         if offsets.end > self.recovery_point() || (is_deleted && self.epochs.latest() < Some(epoch)) {
@@ -250,7 +256,7 @@ impl Recovery<'_> {
         while scanner.position() < damage.bytes.end {
             let Ok(Step::Batch { header, .. }) = scanner.next_header() else { return Ok(None) };
             let count = header.next_offset().get() - header.base_offset.get();
-            if count != i64::from(header.record_count) || (self.allows_gaps() && header.base_offset != end) {
+            if count != i64::from(header.record_count) || (self.allows_gaps_in(segment) && header.base_offset != end) {
                 return Ok(None);
             }
             // If the CRC matches, the epoch may be what is damaged.
@@ -283,8 +289,7 @@ impl Recovery<'_> {
             return Ok(true);
         }
         // Damage at the end of a file can stay only if it is known where its offsets end.
-        let next_base = self.bases.iter().copied().find(|base| *base > segment.base);
-        let end = if let Some(next_base) = next_base {
+        let end = if let Some(next_base) = self.next_base(segment) {
             next_base
         } else if is_last
             && !is_torn

@@ -32,6 +32,7 @@ use crate::coverage;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::checkpoint;
 use crate::files::names::{FileKind, parse_segment_file};
+use crate::gaps::Gaps;
 use crate::segment::{Segment, remove_if_exists};
 
 /// A log's entries in the checkpoint files of its log directory. Its bounds, if it has any, override them.
@@ -44,8 +45,8 @@ pub(crate) struct Checkpointed {
     pub(crate) recovery_point: Option<Offset>,
     /// Whether the log directory was shut down cleanly, so that no recovery is needed.
     pub(crate) is_clean: bool,
-    /// The first dirty offset. `Some` means that the log was compacted and may have offset gaps.
-    pub(crate) cleaned_to: Option<Offset>,
+    /// Only the bounds have this value.
+    pub(crate) gaps: Gaps,
 }
 
 /// The state of a log recovery in progress.
@@ -66,6 +67,8 @@ pub(super) struct Recovery<'a> {
     producers_at: Offset,
     /// The offset of the producer snapshot that was loaded.
     pub(super) snapshot: Option<Offset>,
+    /// The end of the last gap between the intact batches that recovery has read.
+    last_gap_end: Offset,
     truncated_bytes: u64,
     kept_files: Vec<PathBuf>,
     /// Set if a batch that was not torn had to be truncated. The log had reached at least this offset.
@@ -79,6 +82,7 @@ pub(super) struct Recovered {
     /// The leader epochs, including the known ones below the log start offset.
     pub(super) all_epochs: EpochCache,
     pub(super) offsets: LogOffsets,
+    pub(super) gaps: Gaps,
     pub(super) truncated_bytes: u64,
     /// The files that keep truncated bytes.
     pub(super) kept_files: Vec<PathBuf>,
@@ -114,6 +118,7 @@ impl<'a> Recovery<'a> {
             producers: ProducerTable::default(),
             producers_at: Offset::ZERO,
             snapshot: None,
+            last_gap_end: Offset::ZERO,
             truncated_bytes: 0,
             kept_files: Vec::new(),
             lost_below: None,
@@ -200,7 +205,11 @@ impl Recovery<'_> {
         let reached = self.checkpointed.recovery_point.max(self.lost_below);
         // After an unclean shutdown, the leader epoch checkpoint may not be durable.
         let epochs_changed = self.epochs != self.checkpointed_epochs || !self.checkpointed.is_clean;
+        // Beyond the recovery point, every gap has been seen.
+        let mut gaps = self.checkpointed.gaps;
+        gaps.limit_inherited(recovery_point.max(self.last_gap_end).min(end));
         Ok(Recovered {
+            gaps,
             lost_below: reached.filter(|reached| *reached > end),
             offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
             derived: DerivedStateWriter::new(self.producers, self.epochs),
