@@ -48,6 +48,8 @@ pub struct StoredSegment {
     pub is_metadata: bool,
     base: Offset,
     expected: Expected,
+    /// The leader epoch at the base offset, if a file records it.
+    first_epoch: Option<LeaderEpoch>,
     /// Set for the last file of a log, whose end no other file reveals.
     tail: Option<Tail>,
 }
@@ -130,6 +132,9 @@ impl StoppedLogs {
         let recovery_point = checkpointed.end.max(bounds.sealed_end().unwrap_or_default());
         let epochs_path = dir.join(LEADER_EPOCHS);
         let epochs = EpochCache::from_entries(self.or_warn(checkpoint::read_epochs(disk, &epochs_path), &epochs_path));
+        // The checkpoint has no checksum and may be outdated, so it is no evidence against a partition's batches.
+        let verified_epochs = if is_metadata { &epochs } else { &bounds.epochs };
+        let epochs_end = if verified_epochs.entries().is_empty() { Offset::ZERO } else { recovery_point };
         let files = OrdSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));
         let segment = |path: PathBuf, base: Offset, end: Option<Offset>, tail| {
             let size_bytes = disk.file_len(&path);
@@ -142,11 +147,12 @@ impl StoppedLogs {
                 is_end_exact: end.is_some() && (!has_gaps || is_marked || !is_complete),
                 size_bytes: size_bytes.unwrap_or(0),
                 allows_gaps: has_gaps,
-                epochs: epochs.clone(),
-                epochs_end: recovery_point,
+                epochs: verified_epochs.clone(),
+                epochs_end,
             };
+            let first_epoch = verified_epochs.epoch_at(base).or(epochs.epoch_at(base));
             let tail = end.is_none().then_some(tail);
-            StoredSegment { path, partition: partition.clone(), is_metadata, base, expected, tail }
+            StoredSegment { path, partition: partition.clone(), is_metadata, base, expected, first_epoch, tail }
         };
         let bases = segment_bases(&files, &bounds);
         for (index, base) in bases.iter().enumerate() {
@@ -244,7 +250,7 @@ impl StoredSegment {
         is_selected: impl Fn(&Damage) -> bool,
     ) -> Result<Vec<PathBuf>, StorageError> {
         let mut ranges = Vec::new();
-        let mut epoch = None;
+        let mut epoch = self.first_epoch;
         for found in self.scan(disk)? {
             match found {
                 Found::Batch(batch) => epoch = batch.header.leader_epoch,

@@ -146,7 +146,10 @@ impl Recovery<'_> {
         // Deleting records raises the recovery point to the log start offset without syncing the indexes.
         let is_raised = self.checkpointed.start.is_some_and(|start| start >= recovery_point);
         let is_synced = recovery_point <= segment.base || !is_raised;
-        if is_synced && let Some((position, from)) = self.last_indexed(segment, recovery_point)? {
+        if is_synced
+            && let Some((position, from)) = self.last_indexed(segment, recovery_point)?
+            && self.check_time_index(segment)?
+        {
             if self.producers_at < from {
                 replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
                 self.producers_at = from;

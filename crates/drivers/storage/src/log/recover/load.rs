@@ -87,6 +87,26 @@ impl Recovery<'_> {
         epoch.is_none_or(|epoch| epoch == header.leader_epoch.unwrap_or(LeaderEpoch::new(0)))
     }
 
+    /// Truncates the time index at the recovery point, and returns whether it then ends with the largest timestamp.
+    /// Recovery continues from that timestamp. Reads only the headers from the last entry on.
+    pub(super) fn check_time_index(&self, segment: &Segment) -> Result<bool, StorageError> {
+        let index = &segment.time_index;
+        index.truncate(self.recovery_point()).context("truncate", index.file().path())?;
+        let last = index.last().context("read", index.file().path())?;
+        let from = last.map_or(segment.base, |last| last.offset);
+        let position = segment.offset_index.floor(from).context("read", segment.offset_index.file().path())?;
+
+        let mut scanner = segment.scanner_from(position)?;
+        let mut newest = None;
+        while let Ok(Step::Batch { header, .. }) = scanner.next_header()
+            && header.next_offset() <= self.recovery_point()
+        {
+            newest = newest.max(Some(header.max_timestamp));
+        }
+
+        Ok(newest.filter(|newest| newest.get() >= 0) == last.map(|last| last.timestamp))
+    }
+
     /// Returns the position and base offset of the last indexed batch that precedes offset `below`, or of the segment's
     /// first batch if there is no such entry. Returns `None` if an index is corrupt or does not point to a matching
     /// batch.

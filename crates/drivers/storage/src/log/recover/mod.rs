@@ -60,7 +60,7 @@ pub(super) struct Recovery<'a> {
     epochs: EpochCache,
     /// The content of the leader epoch checkpoint.
     checkpointed_epochs: EpochCache,
-    /// Whether no file had any leader epochs, so that `epochs` comes from the batch headers.
+    /// Whether no file had usable leader epochs, so that `epochs` comes from the batch headers.
     has_rebuilt_epochs: bool,
     producers: ProducerTable,
     /// Batches below this offset have been applied to `producers`.
@@ -129,17 +129,17 @@ impl<'a> Recovery<'a> {
 impl Recovery<'_> {
     pub(super) fn run(mut self, listing: &Listing) -> Result<Recovered, StorageError> {
         // Unlike the leader epoch checkpoint, the bounds have a checksum.
-        self.epochs = match &listing.bounds {
-            Some(bounds) if bounds.first_base.is_some() => bounds.epochs.clone(),
-            Some(_) | None => self.checkpointed_epochs.clone(),
-        };
+        let bounds = listing.bounds.as_ref().filter(|bounds| bounds.first_base.is_some());
+        self.epochs = bounds.map_or(&self.checkpointed_epochs, |bounds| &bounds.epochs).clone();
         let (mut segments, clean_end) = self.load(&listing.marked)?;
         // If the log changed after the shutdown, the clean shutdown marker cannot be trusted.
         self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(clean_end)?;
         // Below the recovery point, keep the stored epochs, which were written before the recovery point advanced. They
         // are more reliable than the batches, because the CRC does not cover a batch's leader epoch.
         self.epochs.truncate_end(self.recovery_point());
-        self.has_rebuilt_epochs = self.epochs.entries().is_empty();
+        let is_unconfirmed = bounds.is_none() && self.checkpointed.gaps == Gaps::UNKNOWN;
+        self.has_rebuilt_epochs =
+            self.epochs.entries().is_empty() || (is_unconfirmed && !self.do_batches_confirm_epochs(&segments)?);
         if self.has_rebuilt_epochs {
             self.rebuild_epochs(&segments, self.recovery_point())?;
         }
