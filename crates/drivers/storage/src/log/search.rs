@@ -1,5 +1,7 @@
 //! Offset lookup by timestamp. Like a read, it uses only batches that it has verified (ADR 0019).
 
+use std::cmp::Reverse;
+use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
@@ -8,7 +10,10 @@ use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 
 use super::Log;
 use crate::error::corrupt;
-use crate::segment::{BatchCursor, BatchInfo, Boundary, Damage, Segment, Verifier};
+use crate::segment::{BatchCursor, BatchInfo, Boundary, Damage, Segment, Span, Verifier};
+
+/// The size of a [`Span`]. A repeated lookup reads a few of them at most.
+const SPAN_BYTES: u64 = 256 << 10;
 
 type Found = Option<TimestampAndOffset>;
 
@@ -20,6 +25,16 @@ struct Search<'a> {
     /// The segments from `start` on.
     segments: Vec<Arc<Segment>>,
     skips_damage: bool,
+}
+
+/// The result of reading batches.
+enum Reading {
+    /// The record that was searched for.
+    Match(TimestampAndOffset),
+    /// Batches without that record.
+    Passed(Span),
+    /// The segment has no further batches.
+    End,
 }
 
 impl Log {
@@ -56,35 +71,28 @@ impl Search<'_> {
     }
 
     fn first_with_max_timestamp(&self) -> Result<Found, StorageError> {
-        let by_index = |segment: &Segment| {
-            if segment.base < self.start {
-                return self.newest_record_in(segment);
-            }
-            Ok(segment.newest()?.map(|entry| entry.timestamp))
-        };
-        let Some((segment, timestamp)) = self.newest_segment(by_index)? else { return Ok(None) };
-        if let Some(found) = self.first_in(segment, segment.floor_by_time(timestamp)?, timestamp)? {
-            return Ok(Some(found));
-        }
-        // The timestamp is an estimate, or belongs to a batch that is damaged or that compaction has emptied.
-        let Some((segment, timestamp)) = self.newest_segment(|it| self.newest_record_in(it))? else { return Ok(None) };
-        self.first_in(segment, self.start, timestamp)
-    }
-
-    /// Returns the first segment for which `timestamp_of` is largest, and that timestamp.
-    fn newest_segment(
-        &self,
-        timestamp_of: impl Fn(&Segment) -> Result<Option<Timestamp>, StorageError>,
-    ) -> Result<Option<(&Segment, Timestamp)>, StorageError> {
-        let mut newest = None;
+        let mut candidates = Vec::new();
         for segment in &self.segments {
-            if let Some(timestamp) = timestamp_of(segment)?
-                && newest.is_none_or(|(_, newest)| timestamp > newest)
-            {
-                newest = Some((segment.as_ref(), timestamp));
+            if let Some(newest) = segment.newest()? {
+                candidates.push((newest.timestamp, segment));
             }
         }
-        Ok(newest)
+        candidates.sort_by_key(|(upper_bound, _)| Reverse(*upper_bound));
+
+        let mut best = None;
+        for (upper_bound, segment) in candidates {
+            if rank(&best) >= Some((upper_bound, Reverse(segment.base))) {
+                break;
+            }
+
+            let mut found = self.first_in(segment, segment.floor_by_time(upper_bound)?, upper_bound)?;
+            if found.is_none() {
+                // The record with that timestamp is deleted, compacted away or damaged.
+                found = self.newest_record_in(segment)?;
+            }
+            best = std::cmp::max_by_key(best, found, rank);
+        }
+        Ok(best)
     }
 
     /// Fails if the search may have passed over damaged batches below `end`. Their timestamps are unknown, and an index
@@ -107,77 +115,155 @@ impl Search<'_> {
     /// Returns the first record of the log in `segment` whose timestamp is at least `timestamp`. The scan starts at the
     /// batch that contains `from`.
     fn first_in(&self, segment: &Segment, from: Offset, timestamp: Timestamp) -> Result<Found, StorageError> {
-        let mut result = None;
-        self.visit_batches(segment, from, |cursor, found| {
-            if found.header.max_timestamp >= timestamp {
-                each_record(segment, cursor, found, |offset, at| {
-                    if result.is_none() && offset >= self.start && at >= timestamp {
-                        let leader_epoch = found.header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
-                        result = Some(TimestampAndOffset { offset, timestamp: at, leader_epoch });
-                    }
-                })?;
-            }
-            Ok(result.is_none())
-        })?;
-        Ok(result)
-    }
-
-    /// Returns the largest timestamp of the log's records in `segment`.
-    fn newest_record_in(&self, segment: &Segment) -> Result<Option<Timestamp>, StorageError> {
-        let mut newest: Option<Timestamp> = None;
-        self.visit_batches(segment, self.start, |cursor, found| {
-            if found.header.base_offset >= self.start {
-                newest = newest.max(Some(found.header.max_timestamp));
-            } else {
-                each_record(segment, cursor, found, |offset, at| {
-                    newest = if offset >= self.start { newest.max(Some(at)) } else { newest };
-                })?;
-            }
-            Ok(true)
-        })?;
-        Ok(newest.filter(|newest| newest.get() >= 0))
-    }
-
-    /// Visits the log's batches in `segment` that have records, from the offset `from` until `visit` returns `false`.
-    ///
-    /// Fails at damaged or missing batches, which may contain the result, unless it may skip them.
-    fn visit_batches(
-        &self,
-        segment: &Segment,
-        from: Offset,
-        mut visit: impl FnMut(&BatchCursor<'_>, &BatchInfo) -> Result<bool, StorageError>,
-    ) -> Result<(), StorageError> {
-        let skipped_at = |offset| if self.skips_damage { segment.damage_at(offset) } else { None };
-        let mut from = from.max(self.start).max(segment.base);
+        let mut from = from.max(self.start);
         loop {
-            while let Some(damage) = skipped_at(from) {
-                from = damage.offsets.end;
-            }
-            let (cursor, first) = segment.cursor_at(from)?;
-            let Some(first) = first else {
-                if cursor.is_at_end() || self.log.allows_gaps_in(segment.base) {
-                    return Ok(());
-                }
-                return Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"));
-            };
-            let start = Boundary::new(first.position, cursor.previous_end);
-            let mut verifier = Verifier::new(segment.file()?, self.log.expected(segment), start);
-            // The result is usually before the next index entry.
-            verifier.limit_read_ahead(self.log.config().index_interval_bytes.into());
-            let reason = loop {
-                match verifier.next_batch() {
-                    Ok(Some(batch)) if batch.header.record_count == 0 || visit(&cursor, &batch)? => {}
-                    Ok(_) => return Ok(()),
-                    Err(reason) => break reason,
-                }
-            };
-            let at = verifier.boundary();
-            match skipped_at(at.next_offset) {
-                Some(damage) if damage.offsets.end > from => from = damage.offsets.end,
-                Some(_) | None => return Err(segment.damaged(at.position, &reason)),
+            match self.next_span(segment, from, Some(timestamp))? {
+                Reading::Match(found) => return Ok(Some(found)),
+                Reading::Passed(span) => from = span.offsets.end,
+                Reading::End => return Ok(None),
             }
         }
     }
+
+    /// Returns the first of the log's records in `segment` that has their largest timestamp.
+    fn newest_record_in(&self, segment: &Segment) -> Result<Found, StorageError> {
+        let mut from = segment.base.max(self.start);
+        let mut newest = Span { offsets: from..from, newest: None };
+        while let Reading::Passed(span) = self.next_span(segment, from, None)? {
+            from = span.offsets.end;
+            if span.newest > newest.newest {
+                newest = span;
+            }
+        }
+
+        match newest.newest {
+            Some(timestamp) if timestamp.get() >= 0 => self.first_in(segment, newest.offsets.start, timestamp),
+            Some(_) | None => Ok(None),
+        }
+    }
+
+    /// Advances from the offset `from` by one span, or to the first record whose timestamp is at least `target`.
+    fn next_span(&self, segment: &Segment, from: Offset, target: Option<Timestamp>) -> Result<Reading, StorageError> {
+        if let Some(damage) = self.skipped_damage(segment, from) {
+            return Ok(Reading::Passed(Span { offsets: damage.offsets, newest: None }));
+        }
+
+        let Some(known) = segment.span_from(from) else {
+            return self.read_span(segment, from..Offset::new(i64::MAX), target);
+        };
+        if from < known.offsets.start {
+            return self.read_span(segment, from..known.offsets.start, target);
+        }
+
+        let has_match = target.is_some() && known.newest >= target;
+        let has_deleted_records = known.offsets.start < self.start;
+        if has_match || has_deleted_records {
+            return self.read_span(segment, from..known.offsets.end, target);
+        }
+        Ok(Reading::Passed(known))
+    }
+
+    /// Like [`Self::next_span`], but always reads the batches, and only those at `offsets`.
+    ///
+    /// Fails at damaged or missing batches, which may contain the result, unless it may skip them.
+    fn read_span(
+        &self,
+        segment: &Segment,
+        offsets: Range<Offset>,
+        target: Option<Timestamp>,
+    ) -> Result<Reading, StorageError> {
+        let truncations = segment.truncations();
+        let (cursor, first) = segment.cursor_at(offsets.start)?;
+        let Some(first) = first else {
+            if cursor.is_at_end() || self.log.allows_gaps_in(segment.base) {
+                return Ok(Reading::End);
+            }
+            return Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"));
+        };
+
+        let boundary = Boundary::new(first.position, cursor.previous_end);
+        let mut verifier = Verifier::new(segment.file()?, self.log.expected(segment), boundary);
+        // The result is usually before the next index entry.
+        verifier.limit_read_ahead(self.log.config().index_interval_bytes.into());
+
+        let start = offsets.start.min(first.header.base_offset).max(self.start);
+        let mut span = Span { offsets: start..offsets.start, newest: None };
+        while span.offsets.end < offsets.end && verifier.boundary().position - first.position < SPAN_BYTES {
+            let batch = match verifier.next_batch() {
+                Ok(Some(batch)) => batch,
+                Ok(None) if span.offsets.end == offsets.start => return Ok(Reading::End),
+                Err(reason) if self.skipped_damage(segment, span.offsets.end).is_none() => {
+                    return Err(segment.damaged(verifier.boundary().position, &reason));
+                }
+                Ok(None) | Err(_) => return Ok(Reading::Passed(span)),
+            };
+            if let Some(target) = target
+                && let Some(found) = self.first_in_batch(segment, &cursor, &batch, target)?
+            {
+                return Ok(Reading::Match(found));
+            }
+
+            span.newest = span.newest.max(self.newest_in_batch(segment, &cursor, &batch)?);
+            span.offsets.end = batch.header.next_offset();
+        }
+
+        segment.add_span(span.clone(), truncations);
+        Ok(Reading::Passed(span))
+    }
+
+    fn skipped_damage(&self, segment: &Segment, offset: Offset) -> Option<Damage> {
+        if self.skips_damage { segment.damage_at(offset) } else { None }
+    }
+
+    /// Returns the first of the log's records in `batch` whose timestamp is at least `target`.
+    fn first_in_batch(
+        &self,
+        segment: &Segment,
+        cursor: &BatchCursor<'_>,
+        batch: &BatchInfo,
+        target: Timestamp,
+    ) -> Result<Found, StorageError> {
+        if batch.header.record_count == 0 || batch.header.max_timestamp < target {
+            return Ok(None);
+        }
+
+        let leader_epoch = batch.header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+        let mut found = None;
+        each_record(segment, cursor, batch, |offset, timestamp| {
+            if found.is_none() && offset >= self.start && timestamp >= target {
+                found = Some(TimestampAndOffset { offset, timestamp, leader_epoch });
+            }
+        })?;
+        Ok(found)
+    }
+
+    /// Returns the largest timestamp of the log's records in `batch`.
+    fn newest_in_batch(
+        &self,
+        segment: &Segment,
+        cursor: &BatchCursor<'_>,
+        batch: &BatchInfo,
+    ) -> Result<Option<Timestamp>, StorageError> {
+        if batch.header.record_count == 0 {
+            return Ok(None);
+        }
+        if batch.header.base_offset >= self.start {
+            return Ok(Some(batch.header.max_timestamp));
+        }
+
+        let mut newest = None;
+        each_record(segment, cursor, batch, |offset, timestamp| {
+            if offset >= self.start {
+                newest = newest.max(Some(timestamp));
+            }
+        })?;
+        Ok(newest)
+    }
+}
+
+/// Orders the results of a lookup of the largest timestamp. The first record wins a tie.
+fn rank(found: &Found) -> Option<(Timestamp, Reverse<Offset>)> {
+    found.map(|found| (found.timestamp, Reverse(found.offset)))
 }
 
 /// Visits the offset and the timestamp of each record of a batch.

@@ -5,6 +5,7 @@ mod health;
 mod indexing;
 mod newest;
 mod scan;
+mod spans;
 mod truncate;
 mod trust;
 mod verify;
@@ -25,6 +26,7 @@ pub(crate) use self::indexing::IndexBounds;
 use self::newest::Newest;
 pub use self::scan::BatchInfo;
 pub(crate) use self::scan::{BatchScanner, Step};
+pub(crate) use self::spans::Span;
 pub(crate) use self::trust::{Trust, TrustEvent};
 pub use self::verify::{Boundary, Damage, Expected, Found, Verifier};
 use crate::error::{IoResultExt, into_fatal, is_disk_full};
@@ -57,6 +59,8 @@ pub(crate) struct Segment {
     truncations: AtomicU64,
     /// Boxed, because nearly all segments have no damage.
     health: Mutex<Option<Box<Health>>>,
+    /// Sorted and disjoint. Empty unless a lookup has had to read far.
+    spans: Mutex<Vec<Span>>,
     pub(crate) read_handle: SharedHandle,
     _counted: CountedSegment,
 }
@@ -129,6 +133,7 @@ impl Segment {
             state: Mutex::new(SegmentState::empty(base)),
             truncations: AtomicU64::new(0),
             health: Mutex::default(),
+            spans: Mutex::default(),
             read_handle: SharedHandle::default(),
             _counted: shared.open_files.count_segment(),
         })
@@ -160,6 +165,7 @@ impl Segment {
             state: Mutex::new(state),
             truncations: AtomicU64::new(0),
             health: Mutex::default(),
+            spans: Mutex::default(),
             read_handle: SharedHandle::default(),
             _counted: shared.open_files.count_segment(),
         };

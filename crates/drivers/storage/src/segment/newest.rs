@@ -55,7 +55,13 @@ impl Segment {
 
     /// Returns the offset at which to start scanning for the first record at or after `target`.
     pub(crate) fn floor_by_time(&self, target: Timestamp) -> Result<Offset, StorageError> {
-        match self.check_read(self.time_index.floor(target), self.time_index.file().path())? {
+        let floor = match self.newest()? {
+            // The index of the active segment may not have this entry yet.
+            Some(newest) if newest.timestamp == target => Some(newest),
+            Some(_) | None => self.check_read(self.time_index.floor(target), self.time_index.file().path())?,
+        };
+
+        match floor {
             Some(entry) if self.cursor_after(&entry)?.is_some() => Ok(entry.offset),
             Some(_) | None => Ok(self.base),
         }
@@ -73,11 +79,17 @@ impl Segment {
             Some(cursor) => (cursor, last),
             None => (self.cursor()?, None),
         };
-        while let Some(found) = cursor.next_valid()? {
-            newest = later(newest, time_entry(&found.header));
-        }
+        // The file may end before the segment's end offset without any damage, if Apache Kafka has compacted it.
+        let has_unread_batches = loop {
+            match cursor.next_batch() {
+                Ok(Some(found)) => newest = later(newest, time_entry(&found.header)),
+                Ok(None) => break false,
+                Err(error) if error.kind == StorageErrorKind::Corrupt => break true,
+                Err(error) => return Err(error),
+            }
+        };
+
         let offset = Offset::new(cursor.state.next_offset.get() - 1);
-        let has_unread_batches = !cursor.is_at_end();
         if has_unread_batches {
             // The timestamps of the corrupt batches are unknown. Overestimating them is safe, so use the file's
             // modification time.

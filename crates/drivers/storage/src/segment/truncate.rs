@@ -46,6 +46,7 @@ impl Segment {
 
         *state = before;
         self.truncations.fetch_add(1, Ordering::AcqRel);
+        self.spans.lock().clear();
     }
 
     /// Returns a number that changes with every truncation, after the segment's size has been lowered.

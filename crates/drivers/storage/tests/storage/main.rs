@@ -21,6 +21,7 @@ mod journal;
 mod kafka_log_dir;
 mod log_dirs;
 mod logs;
+mod lookup_cost;
 mod metadata_damage;
 mod model;
 mod model_records;

@@ -37,6 +37,7 @@ struct State {
     injector: FaultInjector,
     now: Timestamp,
     locked: Vec<PathBuf>,
+    read_bytes: u64,
 }
 
 #[derive(Debug)]
@@ -69,7 +70,7 @@ impl MemDisk {
     }
 
     fn from_parts(tree: Tree, inodes: Vec<Inode>, injector: FaultInjector, now: Timestamp) -> Self {
-        Self { state: Arc::new(Mutex::new(State { tree, inodes, injector, now, locked: Vec::new() })) }
+        Self { state: Arc::new(Mutex::new(State { tree, inodes, injector, now, locked: Vec::new(), read_bytes: 0 })) }
     }
 
     /// Replaces the fault plan.
@@ -86,6 +87,12 @@ impl MemDisk {
     #[must_use]
     pub fn mutation_count(&self) -> u64 {
         self.state.lock().injector.mutations
+    }
+
+    /// Returns the number of bytes that have been read so far.
+    #[must_use]
+    pub fn read_bytes(&self) -> u64 {
+        self.state.lock().read_bytes
     }
 
     /// Returns an independent disk with the same written and synced content, and no faults.
@@ -325,7 +332,9 @@ impl DiskFile for MemFile {
         if inode.bad_sectors.iter().any(|bad| bad.start < end && position < bad.end) {
             return Err(io::Error::other("input/output error"));
         }
-        Ok(inode.read(position, buffer))
+        let len = inode.read(position, buffer);
+        state.read_bytes += len as u64;
+        Ok(len)
     }
 
     fn write_at(&self, position: u64, bufs: &[IoSlice<'_>]) -> io::Result<()> {
