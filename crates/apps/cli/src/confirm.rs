@@ -61,10 +61,19 @@ impl Confirm {
         cx.begin_wait();
         Ok(true)
     }
+
+    /// Returns whether [`Self::ask`] gets its reply from a person.
+    pub(crate) fn is_interactive(self) -> bool {
+        !self.yes && has_terminal()
+    }
+}
+
+fn has_terminal() -> bool {
+    stdin().is_terminal() && stderr().is_terminal()
 }
 
 fn prompt(question: &str) -> Result<()> {
-    if !stdin().is_terminal() || !stderr().is_terminal() {
+    if !has_terminal() {
         return Err(not_confirmed("this command needs confirmation; nothing was changed")
             .why(format!("there is no terminal on which to ask \"{question}\""))
             .hint("add --yes to confirm, or --dry-run to see what would change"));

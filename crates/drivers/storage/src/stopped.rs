@@ -239,6 +239,21 @@ impl StoredSegment {
         }
     }
 
+    /// Returns how many records in the damaged bytes belong to batches with a valid checksum.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be opened.
+    pub fn count_valid_records(&self, disk: &dyn Disk, damage: &Damage) -> Result<u64, StorageError> {
+        if damage.bytes.is_empty() {
+            return Ok(0);
+        }
+
+        let file = disk.open(&self.path, FileMode::Read).context("open", &self.path)?;
+        let expected = Expected { size_bytes: damage.bytes.end, ..self.expected.clone() };
+        let from = Boundary::new(damage.bytes.start, damage.offsets.start);
+        Ok(Verifier::new(file, expected, from).count_valid_records())
+    }
+
     /// Gives up the records of the damaged ranges that `is_selected` accepts. Returns the files that keep the removed
     /// bytes.
     ///

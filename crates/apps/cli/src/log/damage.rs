@@ -7,7 +7,7 @@ use ottla_storage::damage::{Damage, Found};
 use ottla_storage::stopped::{StoppedLogs, StoredSegment};
 use serde::Serialize;
 
-use super::{Source, storage_error};
+use super::{RepairArgs, Source, storage_error};
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -28,6 +28,8 @@ struct DamagedRange<'a> {
     last_offset: Option<i64>,
     position: u64,
     size_bytes: u64,
+    /// The number of records in the range whose batch has a valid checksum.
+    valid_records: u64,
     reason: String,
 }
 
@@ -42,7 +44,8 @@ pub(super) fn verify(source: &Source, cx: &Context) -> Result<()> {
         .hint("if no replica has an intact copy, give up the records with `ottla log repair`"))
 }
 
-pub(super) fn repair(source: &Source, selected: &[i64], confirm: Confirm, cx: &Context) -> Result<()> {
+pub(super) fn repair(args: &RepairArgs, cx: &Context) -> Result<()> {
+    let RepairArgs { source, offset: selected, remove_valid_records, confirm } = args;
     let is_writable = !confirm.dry_run.is_set();
     if is_writable {
         check_owner(source)?;
@@ -73,11 +76,18 @@ pub(super) fn repair(source: &Source, selected: &[i64], confirm: Confirm, cx: &C
             .why("another replica may still have the records of the other ranges")
             .hint("name the partition directory, and pass --offset for each range that the health check calls unrepairable"));
     }
+
     let offsets: i64 = ranges.iter().filter_map(|it| Some(it.last_offset? - it.first_offset + 1)).sum();
     cx.warn("Ottla repairs damage on its own if any replica has an intact copy. Continue only if none has.");
+    let valid_records: u64 = ranges.iter().map(|range| range.valid_records).sum();
+    cx.note(format!("The repair removes {} with a valid checksum.", plural(valid_records, "record")));
+    if valid_records > 0 && is_writable && !remove_valid_records {
+        confirm_valid_records(valid_records, *confirm, cx)?;
+    }
     if !confirm.ask(cx, format!("Give up the records at {}?", plural(offsets, "offset")))? {
         return Ok(());
     }
+
     for of_segment in ranges.chunk_by(|a, b| a.segment.path == b.segment.path) {
         let is_selected = |damage: &Damage| of_segment.iter().any(|it| it.position == damage.bytes.start);
         let kept = of_segment[0]
@@ -88,6 +98,19 @@ pub(super) fn repair(source: &Source, selected: &[i64], confirm: Confirm, cx: &C
     }
     cx.note("Start the node. It rebuilds the indexes, and consumers skip the offsets that were given up.");
     Ok(())
+}
+
+/// Asks separately about records that may be intact.
+fn confirm_valid_records(count: u64, confirm: Confirm, cx: &Context) -> Result<()> {
+    let records = format!("{} with a valid checksum", plural(count, "record"));
+    let why = "their content may be intact, but their offsets or leader epochs cannot be verified";
+    if !confirm.is_interactive() {
+        return Err(Error::new(Exit::Unsafe, format!("the repair would remove {records}; nothing was changed"))
+            .why(why)
+            .hint("add --remove-valid-records to move them to a .cut file, where consumers cannot read them"));
+    }
+
+    confirm.ask(cx, format!("Remove {records} ({why})?")).map(drop)
 }
 
 /// Rejects a repair whose new files the node could not open, because they would belong to another user.
@@ -109,7 +132,7 @@ fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>
         for found in segment.scan(&RealDisk::default()).map_err(|error| storage_error(&error))? {
             match found {
                 Found::Batch(_) => batches += 1,
-                Found::Damage(damage) => ranges.push(DamagedRange::new(segment, damage)),
+                Found::Damage(damage) => ranges.push(DamagedRange::new(segment, damage)?),
             }
         }
         progress.set_position(done);
@@ -124,18 +147,23 @@ fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>
             (&it.file).into(),
             it.position.into(),
             Cell::bytes(it.size_bytes),
+            it.valid_records.into(),
             (&it.reason).into(),
         ]
     });
-    let table = Table::new(["PARTITION", "FIRST", "LAST", "FILE", "POSITION", "SIZE", "REASON"], rows);
+    let table = Table::new(["PARTITION", "FIRST", "LAST", "FILE", "POSITION", "SIZE", "VALID-RECORDS", "REASON"], rows);
     let summary = format!("No damage in {} with {batches} batches.", plural(logs.segments.len(), "file"));
     cx.print(&Report::new("DamagedRange", &ranges).table(table).if_empty(summary).with_warnings(&logs.warnings))?;
     Ok(ranges)
 }
 
 impl<'a> DamagedRange<'a> {
-    fn new(segment: &'a StoredSegment, Damage { bytes, offsets, reason, .. }: Damage) -> Self {
-        Self {
+    fn new(segment: &'a StoredSegment, damage: Damage) -> Result<Self> {
+        let valid_records =
+            segment.count_valid_records(&RealDisk::default(), &damage).map_err(|error| storage_error(&error))?;
+
+        let Damage { bytes, offsets, reason, .. } = damage;
+        Ok(Self {
             segment,
             partition: &segment.partition,
             file: segment.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
@@ -143,7 +171,8 @@ impl<'a> DamagedRange<'a> {
             last_offset: (!offsets.is_empty()).then(|| offsets.end.get() - 1),
             position: bytes.start,
             size_bytes: bytes.end - bytes.start,
+            valid_records,
             reason,
-        }
+        })
     }
 }

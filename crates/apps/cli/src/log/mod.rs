@@ -38,16 +38,22 @@ enum Command {
         "ottla log repair /var/lib/ottla/orders-0 --dry-run",
         "ottla log repair /var/lib/ottla/orders-0 --offset 1200",
     ]))]
-    Repair {
-        #[command(flatten)]
-        source: Source,
-        /// Give up only the range that contains this offset. Required if there are several, because another replica may
-        /// still have some of them.
-        #[arg(long)]
-        offset: Vec<i64>,
-        #[command(flatten)]
-        confirm: Confirm,
-    },
+    Repair(RepairArgs),
+}
+
+#[derive(Debug, Args)]
+struct RepairArgs {
+    #[command(flatten)]
+    source: Source,
+    /// Give up only the range that contains this offset. Required if there are several, because another replica may
+    /// still have some of them.
+    #[arg(long)]
+    offset: Vec<i64>,
+    /// Confirm the removal of records that have a valid checksum. --yes does not confirm that.
+    #[arg(long)]
+    remove_valid_records: bool,
+    #[command(flatten)]
+    confirm: Confirm,
 }
 
 #[derive(Debug, Args)]
@@ -60,7 +66,7 @@ pub(crate) fn run(args: LogArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Verify(source) => damage::verify(&source, cx),
         Command::Dump(args) => dump::run(&args, cx),
-        Command::Repair { source, offset, confirm } => damage::repair(&source, &offset, confirm, cx),
+        Command::Repair(args) => damage::repair(&args, cx),
     }
 }
 

@@ -123,6 +123,38 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
 }
 
 #[test]
+fn log_repair_needs_a_separate_confirmation_for_records_with_a_valid_checksum() {
+    let dir = TempDir::new("health");
+    let data = dir.join("data");
+    let node = Node::start_on(&data, &[]);
+    let mut client = Client::connect(node.kafka);
+    create_topic(&mut client, "orders", &[1]);
+    for _ in 0..5 {
+        client.produce("orders", batch(&["a", "b"])).unwrap().unwrap();
+    }
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
+
+    // The second batch is lost, the third is intact, and the fourth has a wrong base offset.
+    let segment = dir.join("data/orders-0/00000000000000000000.log");
+    let mut bytes = std::fs::read(&segment).unwrap();
+    let batch_bytes = bytes.len() / 5;
+    bytes[batch_bytes..2 * batch_bytes].fill(0);
+    bytes[3 * batch_bytes] ^= 0x80;
+    std::fs::write(&segment, &bytes).unwrap();
+
+    for (flag, expected) in
+        [("--dry-run", exit::SUCCESS), ("--yes", exit::UNSAFE), ("--remove-valid-records", exit::UNSAFE)]
+    {
+        let (code, ranges) = run_json(&["log", "repair", &data, flag]);
+        assert_eq!((code, &ranges[0]["valid_records"]), (expected, &json!(4)), "{flag}");
+        assert_eq!(std::fs::read(&segment).unwrap(), bytes, "{flag} must change nothing");
+    }
+
+    assert_eq!(run_json(&["log", "repair", &data, "--yes", "--remove-valid-records"]).0, exit::SUCCESS);
+    assert_eq!(run_json(&["log", "verify", &data]), (exit::SUCCESS, json!([])));
+}
+
+#[test]
 fn log_commands_read_a_directory_of_apache_kafka() {
     let log_dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../drivers/storage/testdata/kafka-log");
     assert_eq!(run_json(&["log", "verify", log_dir]), (0, json!([])));

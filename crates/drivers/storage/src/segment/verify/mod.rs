@@ -9,7 +9,7 @@ mod cases;
 #[cfg(test)]
 mod tests;
 
-use std::ops::Range;
+use std::ops::{Range, RangeBounds};
 use std::sync::Arc;
 
 use ottla_protocol::ids::Offset;
@@ -150,6 +150,20 @@ impl Verifier {
         Ok(Some(batch))
     }
 
+    /// Counts the records in all remaining batches whose CRC matches, whatever their offsets and epochs are.
+    pub(crate) fn count_valid_records(mut self) -> u64 {
+        let mut count = 0;
+        let mut from = self.at.position;
+        while let Some(batch) = self.find_header(from, &..) {
+            from = batch.position + 1;
+            if self.check_crc(&batch).is_ok() {
+                count += u64::try_from(batch.header.record_count).unwrap_or(0);
+                from = batch.end();
+            }
+        }
+        count
+    }
+
     /// Returns the batch at `at` if it is intact and continues the log.
     fn check(&mut self, at: Boundary, purpose: Purpose) -> Result<BatchInfo, String> {
         let evidence = self.gather_evidence(at, purpose)?;
@@ -247,7 +261,7 @@ impl Verifier {
     /// Returns the start of the first run of intact batches, at or after `from`, that can end the current damage.
     fn find_run(&mut self, mut from: u64) -> Option<Boundary> {
         let Boundary { position, next_offset, .. } = self.at;
-        while let Some(candidate) = self.find_header(from) {
+        while let Some(candidate) = self.find_header(from, &(next_offset..self.expected.end_offset)) {
             let start = Boundary::new(candidate.position, candidate.header.base_offset);
             from = start.position + 1;
             if let Err(run_end) = self.check_run(start) {
@@ -272,8 +286,8 @@ impl Verifier {
         None
     }
 
-    /// Returns the first header at or after `from` whose offsets fit the rest of the segment.
-    fn find_header(&mut self, from: u64) -> Option<BatchInfo> {
+    /// Returns the first header at or after `from` whose base offset is within `offsets`.
+    fn find_header(&mut self, from: u64, offsets: &impl RangeBounds<Offset>) -> Option<BatchInfo> {
         let mut block = from + MAGIC_AT;
         while block < self.expected.size_bytes {
             let end = ((block / BLOCK_BYTES + 1) * BLOCK_BYTES).min(self.expected.size_bytes);
@@ -287,7 +301,7 @@ impl Verifier {
             for position in magics.into_iter().map(|magic| magic - MAGIC_AT) {
                 self.scanner.seek(position);
                 if let Ok(Step::Batch { header, .. }) = self.scanner.next_header()
-                    && (self.at.next_offset..self.expected.end_offset).contains(&header.base_offset)
+                    && offsets.contains(&header.base_offset)
                 {
                     return Some(BatchInfo { position, header });
                 }
