@@ -29,17 +29,24 @@ pub(crate) fn content(disk: &dyn Disk, path: &Path) -> Vec<u8> {
 
 /// Copies Kafka's log directory to an in-memory disk, omitting files with the given suffixes.
 pub(crate) fn kafka_log_dir(without: &[&str]) -> Harness {
+    Harness::on(&copy_testdata("kafka-log", "log-0", without))
+}
+
+/// Like [`kafka_log_dir`], for one partition of any directory in `testdata`.
+pub(crate) fn copy_testdata(name: &str, partition: &str, without: &[&str]) -> MemDisk {
     let disk = MemDisk::new(1);
-    for (from, to) in [(testdata(), "/data/d0"), (testdata().join("log-0"), "/data/d0/log-0")] {
-        disk.create_dir_all(Path::new(to)).unwrap();
+    for dir in ["", partition] {
+        let from = testdata().with_file_name(name).join(dir);
+        let to = Path::new("/data/d0").join(dir);
+        disk.create_dir_all(&to).unwrap();
         for entry in RealDisk::default().list(&from).unwrap() {
             if !entry.is_dir && !without.iter().any(|end| entry.name.ends_with(end)) {
-                let copy = disk.open(&Path::new(to).join(&entry.name), FileMode::CreateEmpty).unwrap();
+                let copy = disk.open(&to.join(&entry.name), FileMode::CreateEmpty).unwrap();
                 copy.write_at(0, &[IoSlice::new(&content(&RealDisk::default(), &from.join(&entry.name)))]).unwrap();
             }
         }
     }
-    Harness::on(&disk)
+    disk
 }
 
 pub(crate) fn open(harness: &Harness) -> (LogManager, LogState) {

@@ -16,6 +16,7 @@ mod derived;
 mod faults;
 mod full_disk;
 mod gaps;
+mod hints;
 mod idle_logs;
 mod journal;
 mod kafka_log_dir;

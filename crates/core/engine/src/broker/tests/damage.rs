@@ -73,6 +73,21 @@ fn records_are_given_up_like_another_replicas_only_if_no_replica_has_them() {
 }
 
 #[test]
+fn gap_that_the_storage_rejects_is_confirmed_only_if_no_replica_has_the_records() {
+    let gap = BatchBuilder::new().base_offset(DAMAGED.start).last_offset_delta(0).build();
+    for (other, is_confirmed) in
+        [(Ok(batch_at(4)), false), (Err(ErrorCode::CorruptMessage), true), (Err(ErrorCode::KafkaStorageError), false)]
+    {
+        let (mut f, _storage) = Fixture::damaged(&[1, 2, 3]);
+        f.respond_to_repair(Ok(batch_at(5)));
+        f.report(DiskReport::Repaired(f.log, Ok(0)));
+        f.respond_to_repair(other);
+
+        assert_eq!(f.has_job(|job| matches!(job, DiskJob::Repair(repair) if repair.records == gap)), is_confirmed);
+    }
+}
+
+#[test]
 fn log_with_a_future_leader_epoch_is_replaced() {
     let mut f = Fixture::unopened(&[2, 3, 1], &[]);
     let storage = DerivedStateWriter::default();

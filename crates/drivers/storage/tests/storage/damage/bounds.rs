@@ -1,7 +1,8 @@
 //! Recovery compares a log with its `ottla.bounds`, and is safe without that file (ADR 0030).
 
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp};
-use ottla_protocol::log::{LogConfig, LogId};
+use ottla_protocol::log::{LogConfig, LogId, LogRepair};
+use ottla_protocol::records::BatchBuilder;
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, FaultPlan, Operation};
@@ -251,5 +252,27 @@ fn the_bounds_of_another_log_delete_nothing() {
         source.node().truncate_fully(log, at(30)).unwrap();
         let foreign = source.content(&format!("../{topic}-{}/{BOUNDS}", log.partition));
         source.damaged(Moment::Crashed, |it| it.overwrite(BOUNDS, &foreign)).assert_matches(&source, topic);
+    }
+}
+
+#[test]
+fn gaps_that_a_repair_has_copied_outlast_the_policy() {
+    let source = Replica::new(Topic::Compacted);
+    for topic in [Topic::NotYetCompacted, Topic::Plain] {
+        let mut replica =
+            Replica::new(topic).damaged(Moment::Stopped, |replica| delete_segment(replica, &replica.files(".log")[1]));
+        replica.heal(&[&source]);
+
+        if topic == Topic::Plain {
+            // This replica has missed the compaction. The broker confirms the gap once it has asked all replicas.
+            let from = at(replica.damage()[0].start);
+            let records = BatchBuilder::new().base_offset(from).last_offset_delta(0).build();
+            replica.node().repair(&LogRepair { log: LOG, from, records }).unwrap();
+            replica.heal(&[&source]);
+        }
+
+        let mut replica = Replica::start(replica.disk.crash(POWER_LOSS), Topic::Plain);
+        replica.heal(&[]);
+        assert_eq!((replica.damage(), replica.committed_values()), (vec![], source.committed_values()), "{topic:?}");
     }
 }
