@@ -64,6 +64,8 @@ pub enum Feature {
     BatchedSteps,
     /// The first topic is compacted.
     Compaction,
+    /// That topic's `cleanup.policy` changes back and forth, and nodes restart without their cleaner checkpoints.
+    PolicyChanges,
     /// An admin client deletes records.
     DeletedRecords,
     /// An admin client deletes and re-creates topics.
@@ -135,6 +137,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::Tiering, 25),
     (Feature::SickNode, 25),
     (Feature::SelfHealing, 60),
+    (Feature::PolicyChanges, 65),
 ];
 
 /// The features that are never combined.
@@ -156,9 +159,10 @@ const CONFLICTS: &[(Feature, Feature)] = &[
     (Feature::SelfHealing, Feature::DamagedLogs),
     (Feature::VoterChanges, Feature::DamagedMetadata),
     (Feature::VoterChanges, Feature::SwappedDisks),
-    // A topic's deletion would take its added partitions and committed offsets with it.
+    // A topic's deletion would take its added partitions, committed offsets and changed configs with it.
     (Feature::RecreatedTopics, Feature::AddedPartitions),
     (Feature::RecreatedTopics, Feature::DeletedGroups),
+    (Feature::RecreatedTopics, Feature::PolicyChanges),
 ];
 
 impl Feature {
@@ -169,6 +173,7 @@ impl Feature {
             Self::DroppedFsyncs => Some(Self::PowerLosses),
             Self::VoterChanges => Some(Self::SeveralControllers),
             Self::Reassignments | Self::SelfHealing if matches!(replicas, Some(3..)) => Some(Self::FiveBrokers),
+            Self::PolicyChanges => Some(Self::Compaction),
             Self::LogMoves => Some(Self::SeveralLogDirs),
             _ => None,
         }

@@ -107,6 +107,8 @@ pub struct Plan {
     pub adds_partitions: bool,
     /// Whether an operator changes topic and broker configs.
     pub changes_configs: bool,
+    /// Whether an operator changes the first topic's `cleanup.policy`. The checks still treat that topic as compacted.
+    pub changes_policy: bool,
     /// Whether an operator deletes a group and its offsets.
     pub deletes_groups: bool,
     /// Whether replicas are moved between brokers.
@@ -176,6 +178,7 @@ impl Plan {
             recreates_topics: false,
             adds_partitions: false,
             changes_configs: false,
+            changes_policy: false,
             deletes_groups: false,
             reassigns: false,
             heals: false,

@@ -66,6 +66,7 @@ impl Plan {
             recreates_topics: has(Feature::RecreatedTopics),
             adds_partitions: has(Feature::AddedPartitions),
             changes_configs: has(Feature::ConfigChanges),
+            changes_policy: has(Feature::PolicyChanges),
             deletes_groups: has(Feature::DeletedGroups),
             reassigns: has(Feature::Reassignments),
             heals: has(Feature::SelfHealing),
@@ -147,6 +148,10 @@ fn topics_of(seed: u64, features: &Features) -> Vec<PlannedTopic> {
             1 => configs.push(("max.compaction.lag.ms", random.between(500, 5_000).to_string())),
             _ => {}
         }
+    }
+    if features.has(Feature::PolicyChanges) {
+        // The checks expect the latest record of every key.
+        topics[0].configs.retain(|(name, _)| !name.starts_with("retention."));
     }
     topics
 }

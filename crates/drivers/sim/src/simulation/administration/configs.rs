@@ -16,6 +16,7 @@ type Choice = (&'static str, &'static [&'static str]);
 
 const INDEX_INTERVAL: &str = "index.interval.bytes";
 const MIN_ISR: Choice = ("min.insync.replicas", &["1", "2", "2"]);
+const POLICY: Choice = ("cleanup.policy", &["delete", "delete", "compact", "compact", "compact,delete"]);
 const TOPIC_CONFIGS: &[Choice] = &[
     (INDEX_INTERVAL, &["0", "500", "3000", "20000"]),
     ("segment.ms", &["200", "700", "1500"]),
@@ -133,6 +134,10 @@ impl Simulation {
 
     fn pick_config(&mut self, machine: usize) -> (ConfigResource, Choice) {
         let random = &mut self.probe_random;
+        if self.plan.changes_policy && (!self.plan.changes_configs || random.chance(1, 2)) {
+            return (ConfigResource::topic(&self.plan.topics[0].name), POLICY);
+        }
+
         // A re-created topic would lose its changes.
         if self.plan.recreates_topics || random.chance(1, 3) {
             let broker = ConfigResource::broker(self.plan.node_id(machine));

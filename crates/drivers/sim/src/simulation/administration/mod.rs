@@ -35,7 +35,7 @@ impl Simulation {
         if self.plan.adds_partitions {
             self.maybe_add_partition();
         }
-        if self.plan.changes_configs {
+        if self.plan.changes_configs || self.plan.changes_policy {
             self.change_configs();
         }
         if self.plan.deletes_groups {

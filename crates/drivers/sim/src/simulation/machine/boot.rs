@@ -27,6 +27,9 @@ impl Machine {
         self.incarnation += 1;
         self.heal_disk();
         self.forget_damaged_metadata();
+        if self.plan.changes_policy {
+            self.remove_cleaner_checkpoints();
+        }
         let startup_failure = |why: String| Some(Anomaly { name: "no-start", detail: why });
         let manager = match self.open_log_dirs() {
             Ok(manager) => manager,

@@ -6,7 +6,7 @@ use ottla_engine::event::{DamageChange, PartitionName};
 use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
-use ottla_storage::MemDisk;
+use ottla_storage::{Disk as _, MemDisk};
 
 use super::Machine;
 use crate::checkers::Anomaly;
@@ -18,6 +18,14 @@ impl Machine {
             return None;
         }
         Some((&self.disk, self.opened(log)?.path.as_path()))
+    }
+
+    /// Removes a hint that must not decide whether a log may have gaps.
+    pub(super) fn remove_cleaner_checkpoints(&self) {
+        for log_dir in self.plan.log_dirs {
+            // The file may not exist yet.
+            let _ = self.disk.remove_file(&Path::new(log_dir).join("cleaner-offset-checkpoint"));
+        }
     }
 
     /// Returns whether the disk is full or fails.
