@@ -48,14 +48,18 @@ pub fn run(input: &[u8]) {
     let Some((end, edits)) = input.split_first() else { return };
     let disk = if end & 1 == 0 { disks.crashed.copy() } else { disks.stopped.copy() };
     let paths = files(&disk);
+    let is_compacted = end & 2 != 0;
+    let mut gaps = is_compacted;
     for edit in edits.as_chunks::<5>().0.iter().take(MAX_EDITS) {
-        apply(&disk, &paths[usize::from(edit[0]) % paths.len()], *edit);
+        let path = &paths[usize::from(edit[0]) % paths.len()];
+        apply(&disk, path, *edit);
+        // Without its bounds or their sentinel, any log may have been compacted.
+        gaps |= path.extension().is_some_and(|extension| extension == "bounds" || extension == "deleted");
     }
-    let gaps = end & 2 != 0;
     let is_intact = is_intact(&disk);
-    let (node, first) = recover_and_read(&disk, gaps);
+    let (node, first) = recover_and_read(&disk, is_compacted, gaps);
     drop(node);
-    let (node, second) = recover_and_read(&disk, gaps);
+    let (node, second) = recover_and_read(&disk, is_compacted, gaps);
     second.assert_same_state(&first, is_intact && first.state.derived.damage().ranges.is_empty());
     // The log must accept appends, and a clean shutdown must not change it.
     let epoch = second.state.derived.epochs().latest().unwrap_or(LeaderEpoch::new(0));
@@ -65,7 +69,7 @@ pub fn run(input: &[u8]) {
     node.append(&write).expect("a recovered log accepts appends");
     node.stop(1).expect("the disk has no faults");
     drop(node);
-    let (_, third) = recover_and_read(&disk, gaps);
+    let (_, third) = recover_and_read(&disk, is_compacted, gaps);
     assert_eq!(third.state.log_end_offset.get(), base_offset.get() + 2, "the appended batch survives");
     assert_eq!(third.state.truncated_bytes, 0, "{:?}", third.state);
     third.assert_same_reads(&second);
@@ -115,10 +119,10 @@ impl Observed {
 }
 
 /// Opens the log and reads all of it.
-fn recover_and_read(disk: &MemDisk, gaps: bool) -> (LogManager, Observed) {
+fn recover_and_read(disk: &MemDisk, is_compacted: bool, gaps: bool) -> (LogManager, Observed) {
     let node = start(disk, JournalConfig::NONE).expect("the log directory belongs to this node");
     node.scan().expect("the disk has no faults");
-    let state = node.open(&open_request(gaps)).expect("recovery succeeds for any file content");
+    let state = node.open(&open_request(is_compacted)).expect("recovery succeeds for any file content");
     assert!(state.log_start_offset <= state.high_watermark, "{state:?}");
     assert!(state.high_watermark <= state.log_end_offset, "{state:?}");
     assert!(state.recovery_point <= state.log_end_offset, "{state:?}");
