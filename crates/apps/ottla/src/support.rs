@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::anyhow;
+use ottla_engine::config::Validate as _;
 use ottla_operations::migration::{NodeSupport, Objection, Severity};
 use ottla_server::config::{
     NodeConfig, Properties, REMOTE_STORAGE_URL, Sources, Status, broker, check_metadata_version, check_properties,

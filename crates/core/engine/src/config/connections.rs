@@ -8,9 +8,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_protocol::config::prefix::{self, CREATION_RATE, MAX_CONNECTIONS, is_security_property};
 
 use super::reader::Reader;
-use super::security_keys::{self, CREATION_RATE, MAX_CONNECTIONS, is_security_property};
 use super::{ConfigError, Listener, listener};
 
 const PER_IP: &str = "max.connections.per.ip";
@@ -44,7 +44,7 @@ pub struct Capacity {
 #[must_use]
 pub fn is_connection_property(name: &str) -> bool {
     is_security_property(name)
-        || [MAX_CONNECTIONS, CREATION_RATE, PER_IP, PER_IP_OVERRIDES].contains(&security_keys::unprefixed(name))
+        || [MAX_CONNECTIONS, CREATION_RATE, PER_IP, PER_IP_OVERRIDES].contains(&prefix::unprefixed(name))
 }
 
 impl Reader<'_> {
@@ -57,7 +57,7 @@ impl Reader<'_> {
             },
         };
         let of_listener = |name: &str, key: &str| {
-            let value = self.layers.properties.get(&security_keys::prefixed(name, key));
+            let value = self.layers.properties.get(&prefix::prefixed(name, key));
             value.and_then(|value| value.trim().parse().ok()).unwrap_or(UNLIMITED)
         };
         let listeners = listeners.iter().map(|it| (it.name.clone(), capacity(&|key| of_listener(&it.name, key))));

@@ -9,9 +9,8 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::ConfigType;
-use super::key::{ConfigKey, Unit};
-use super::value::ConfigValue;
+use super::value::{ConfigValue, Validate as _};
+use super::{ConfigKey, ConfigType, Unit};
 
 /// Unparsed config values by name.
 pub type ConfigMap = BTreeMap<String, String>;

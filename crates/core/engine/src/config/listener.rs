@@ -8,12 +8,11 @@ use core::fmt;
 
 use ottla_access::SecurityProtocol;
 
+use super::broker::DEFAULT_LISTENER;
 use super::error::ConfigError;
 use super::layers::Properties;
 use crate::primitives::endpoint::host_with_port;
 
-/// Binds to localhost, so that a node accepts only local connections by default.
-pub(super) const DEFAULT_LISTENER: &str = "PLAINTEXT://localhost:9092";
 const DEFAULT_CONTROLLER_LISTENER: &str = "CONTROLLER://localhost:9093";
 /// Kafka's default for `listeners`.
 const WILDCARD_LISTENER: &str = "PLAINTEXT://:9092";

@@ -1,13 +1,10 @@
-//! Definitions of all broker, topic, group and client metrics configs: name, type, default, validator, update mode and
-//! support status.
+//! Validates and resolves the configs that [`ottla_protocol::config`] defines.
 //!
 //! The same tables drive `server.properties` parsing, CreateTopics, the config-altering APIs, DescribeConfigs and the
-//! node's typed settings. Values stay unparsed until [`ConfigKey::check`] validates them.
+//! node's typed settings. Values stay unparsed until [`Validate::check`] validates them.
 
 mod balancer;
-pub mod broker;
 pub(crate) mod classic_group;
-mod client_metrics;
 mod cluster;
 pub mod cluster_defaults;
 mod connections;
@@ -15,9 +12,7 @@ pub mod consumer_group;
 pub(crate) mod cordoned;
 mod dynamic;
 mod error;
-mod group;
 mod groups;
-mod key;
 mod layers;
 mod listener;
 mod memory;
@@ -40,7 +35,6 @@ mod transactions;
 mod value;
 
 pub(crate) use balancer::{BalancerConfig, BalancerMode};
-pub use client_metrics::CLIENT_METRICS;
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig, SoleVoter};
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
 pub use dynamic::DYNAMIC_SECURITY;
@@ -49,24 +43,25 @@ pub(crate) use dynamic::{
     TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable,
 };
 pub use error::ConfigError;
-pub use group::GROUP;
 pub use groups::GroupsConfig;
-pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 pub use layers::{ConfigMap, LayerValue, Layers, Properties, Source, format_value};
 pub use listener::Listener;
 pub use memory::{MEMORY_MAX_BYTES, MemoryConfig, StateKind};
 pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
+pub use ottla_protocol::config::prefix::{is_security_property, prefixed, unprefixed};
+pub use ottla_protocol::config::{
+    CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Status, Synonym, Unit, UpdateMode, Validator, broker,
+};
 pub use registry::RegistryConfig;
 pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};
 pub use remote_storage::{REMOTE_STORAGE_READ_ONLY, REMOTE_STORAGE_URL, RemoteStorageConfig, Store};
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
-pub use security_keys::{is_security_property, prefixed, unprefixed};
 pub use share_partition::SharePartitionConfig;
 pub use share_state::ShareStateConfig;
 pub use throttled_replicas::ThrottledReplicas;
 pub use transactions::TransactionsConfig;
-pub use value::ConfigValue;
+pub use value::{ConfigValue, Validate};
 
 pub use crate::primitives::endpoint::host_with_port;
 pub use topic_config::{ElectionConfig, TopicConfig};

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use ottla_access::SecurityProtocol;
+use ottla_protocol::config::prefix::{self, is_security_property};
 use ottla_protocol::ids::NodeId;
 
 use super::classic_group;
@@ -16,7 +17,6 @@ use super::consumer_group::{self, Assignor, Migration};
 use super::cordoned::{self, CORDONED_LOG_DIRS};
 use super::error::ConfigError;
 use super::groups::{GroupsConfig, codec};
-use super::key::Status;
 use super::layers::{ConfigMap, Layers, Properties};
 use super::listener::{self, Listener, controller_names};
 use super::memory::{MemoryConfig, SIMULATED_MEMORY_BYTES};
@@ -24,11 +24,12 @@ use super::reader::Reader;
 use super::registry::RegistryConfig;
 use super::remote_storage::{RemoteStorageConfig, is_plugin_property};
 use super::security::SecurityConfig;
-use super::security_keys::{self, is_security_property};
+use super::security_keys;
 use super::share_partition::SharePartitionConfig;
 use super::share_state::ShareStateConfig;
 use super::transactions::TransactionsConfig;
-use super::{GROUP, broker, names, topic};
+use super::value::Validate as _;
+use super::{GROUP, Status, broker, names, topic};
 
 /// The errors and warnings from validating each property individually.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -46,7 +47,7 @@ pub fn check_properties(properties: &Properties) -> PropertyReport {
     let mut report = PropertyReport::default();
     for (name, value) in properties {
         let error = |message: String| ConfigError { key: name.clone(), message };
-        let unprefixed = security_keys::unprefixed(name);
+        let unprefixed = prefix::unprefixed(name);
         let Some(key) = broker::find(unprefixed) else {
             if is_security_property(name) && !broker::is_not_applicable(unprefixed) {
                 let message = "is not a security property that Ottla supports, and ignoring it could be unsafe";

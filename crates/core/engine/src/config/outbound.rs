@@ -6,9 +6,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_access::SecurityProtocol::{self, Plaintext};
+use ottla_protocol::config::prefix::{self, MECHANISMS};
 
 use super::reader::Reader;
-use super::security_keys::{self, MECHANISMS};
+use super::security_keys;
 use super::{ConfigError, Listener, Properties, QuorumConfig, listener};
 
 const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
@@ -29,7 +30,7 @@ impl Outbound {
     pub(super) fn client_properties(&self, properties: &Properties) -> Properties {
         let all = security_keys::for_listener(properties, &[&self.listener], self.protocol);
         let (mut found, of_mechanisms): (Properties, Properties) =
-            all.into_iter().partition(|(key, _)| security_keys::without_mechanism(key) == key);
+            all.into_iter().partition(|(key, _)| prefix::without_mechanism(key) == key);
         found.insert("security.protocol".to_owned(), self.protocol.name().to_owned());
         if let Some(mechanism) = &self.mechanism {
             let prefix = format!("{}.", mechanism.to_lowercase());
@@ -138,7 +139,7 @@ pub(super) fn check_mechanisms(properties: &Properties, listener: &Listener) -> 
         None if enabled.is_empty() => format!("the listener {name} uses {protocol} but enables no mechanism"),
         None => return Ok(()),
     };
-    let own = security_keys::prefixed(name, ENABLED_MECHANISMS);
+    let own = prefix::prefixed(name, ENABLED_MECHANISMS);
     let key = if properties.contains_key(&own) { &own } else { ENABLED_MECHANISMS };
     Err(ConfigError::new(key, format!("{problem}; choose from {}", MECHANISMS.join(", "))))
 }

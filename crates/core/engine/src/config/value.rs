@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use regex_automata::util::syntax;
 
-use super::key::{ConfigKey, ConfigType, Status, Validator};
 use super::offset_reset::OffsetReset;
+use super::{ConfigKey, ConfigType, Status, Validator};
 
 /// The only `replica.selector.class` that Ottla implements.
 pub(super) const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -28,148 +28,151 @@ pub enum ConfigValue {
     Text(String),
 }
 
-impl ConfigKey {
+/// Parses values by the definition of their config.
+pub trait Validate {
     /// Parses and validates `text` as a value of this config.
     ///
     /// # Errors
     ///
     /// Returns a message that describes the valid values if `text` is too long, has the wrong type or fails the
     /// validator.
-    pub fn check(&self, text: &str) -> Result<ConfigValue, String> {
-        if text.len() > super::MAX_VALUE_BYTES {
-            return Err(format!("the value of {} is longer than {} bytes", self.name, super::MAX_VALUE_BYTES));
-        }
-        let value = self.parse(text)?;
-        self.check_range(&value).map_err(|expected| self.invalid(text, &expected))?;
-        Ok(value)
-    }
+    fn check(&self, text: &str) -> Result<ConfigValue, String>;
 
     /// Like [`Self::check`], but also rejects non-default values of a config that Ottla does not support yet.
     ///
     /// # Errors
     ///
     /// Fails if [`Self::check`] does, or if the value is not supported.
-    pub fn check_supported(&self, text: &str) -> Result<ConfigValue, String> {
+    fn check_supported(&self, text: &str) -> Result<ConfigValue, String>;
+
+    /// Returns the parsed default value.
+    fn default_value(&self) -> Option<ConfigValue>;
+}
+
+impl Validate for ConfigKey {
+    fn check(&self, text: &str) -> Result<ConfigValue, String> {
+        if text.len() > super::MAX_VALUE_BYTES {
+            return Err(format!("the value of {} is longer than {} bytes", self.name, super::MAX_VALUE_BYTES));
+        }
+        let value = parse(self, text)?;
+        check_range(self, &value).map_err(|expected| invalid(self, text, &expected))?;
+        Ok(value)
+    }
+
+    fn check_supported(&self, text: &str) -> Result<ConfigValue, String> {
         let value = self.check(text)?;
         match self.status {
             // Special case: the value is a Java class name, and Ottla implements only one selector.
             _ if self.name == "replica.selector.class" && !["", RACK_AWARE].contains(&text.trim()) => {
-                Err(self.unsupported(text))
+                Err(unsupported(self, text))
             }
             Status::Supported | Status::NoEffect => Ok(value),
             Status::Unsupported | Status::UnsupportedFatal => {
-                let default = self.default.map(|default| self.parse(default));
+                let default = self.default.map(|default| parse(self, default));
                 if default == Some(Ok(value.clone())) || (default.is_none() && text.is_empty()) {
                     Ok(value)
                 } else {
-                    Err(self.unsupported(text))
+                    Err(unsupported(self, text))
                 }
             }
         }
     }
 
-    /// Returns the parsed default value.
-    #[must_use]
-    pub fn default_value(&self) -> Option<ConfigValue> {
-        self.default.and_then(|text| self.parse(text).ok())
+    fn default_value(&self) -> Option<ConfigValue> {
+        self.default.and_then(|text| parse(self, text).ok())
     }
+}
 
-    fn parse(&self, text: &str) -> Result<ConfigValue, String> {
-        let trimmed = text.trim();
-        match self.kind {
-            ConfigType::Boolean if trimmed.eq_ignore_ascii_case("true") => Ok(ConfigValue::Boolean(true)),
-            ConfigType::Boolean if trimmed.eq_ignore_ascii_case("false") => Ok(ConfigValue::Boolean(false)),
-            ConfigType::Boolean => Err(self.invalid(text, "true or false")),
-            ConfigType::Int => self.integer(trimmed, i32::MIN.into(), i32::MAX.into(), "a 32-bit integer"),
-            ConfigType::Short => self.integer(trimmed, i16::MIN.into(), i16::MAX.into(), "a 16-bit integer"),
-            ConfigType::Long => self.integer(trimmed, i64::MIN, i64::MAX, "a 64-bit integer"),
-            ConfigType::Double => match trimmed.parse::<f64>() {
-                Ok(number) if !number.is_nan() => Ok(ConfigValue::Double(number)),
-                Ok(_) | Err(_) => Err(self.invalid(text, "a number")),
-            },
-            ConfigType::List if trimmed.is_empty() => Ok(ConfigValue::List(Vec::new())),
-            ConfigType::List => {
-                let mut items: Vec<String> = Vec::new();
-                for item in trimmed.split(',').map(str::trim) {
-                    // As in Apache Kafka, duplicates in a list of enumerated values are dropped (KIP-1161).
-                    if !matches!(self.validator, Validator::ListOf(_)) || !items.iter().any(|known| known == item) {
-                        items.push(item.to_owned());
-                    }
+fn parse(key: &ConfigKey, text: &str) -> Result<ConfigValue, String> {
+    let trimmed = text.trim();
+    match key.kind {
+        ConfigType::Boolean if trimmed.eq_ignore_ascii_case("true") => Ok(ConfigValue::Boolean(true)),
+        ConfigType::Boolean if trimmed.eq_ignore_ascii_case("false") => Ok(ConfigValue::Boolean(false)),
+        ConfigType::Boolean => Err(invalid(key, text, "true or false")),
+        ConfigType::Int => integer(key, trimmed, i32::MIN.into(), i32::MAX.into(), "a 32-bit integer"),
+        ConfigType::Short => integer(key, trimmed, i16::MIN.into(), i16::MAX.into(), "a 16-bit integer"),
+        ConfigType::Long => integer(key, trimmed, i64::MIN, i64::MAX, "a 64-bit integer"),
+        ConfigType::Double => match trimmed.parse::<f64>() {
+            Ok(number) if !number.is_nan() => Ok(ConfigValue::Double(number)),
+            Ok(_) | Err(_) => Err(invalid(key, text, "a number")),
+        },
+        ConfigType::List if trimmed.is_empty() => Ok(ConfigValue::List(Vec::new())),
+        ConfigType::List => {
+            let mut items: Vec<String> = Vec::new();
+            for item in trimmed.split(',').map(str::trim) {
+                // As in Apache Kafka, duplicates in a list of enumerated values are dropped (KIP-1161).
+                if !matches!(key.validator, Validator::ListOf(_)) || !items.iter().any(|known| known == item) {
+                    items.push(item.to_owned());
                 }
-                Ok(ConfigValue::List(items))
             }
-            ConfigType::String | ConfigType::Class => Ok(ConfigValue::Text(trimmed.to_owned())),
-            ConfigType::Password => Ok(ConfigValue::Text(text.to_owned())),
+            Ok(ConfigValue::List(items))
         }
+        ConfigType::String | ConfigType::Class => Ok(ConfigValue::Text(trimmed.to_owned())),
+        ConfigType::Password => Ok(ConfigValue::Text(text.to_owned())),
     }
+}
 
-    fn integer(&self, text: &str, min: i64, max: i64, expected: &str) -> Result<ConfigValue, String> {
-        match text.parse::<i64>() {
-            Ok(number) if (min..=max).contains(&number) => Ok(ConfigValue::Integer(number)),
-            Ok(_) | Err(_) => Err(self.invalid(text, expected)),
+fn integer(key: &ConfigKey, text: &str, min: i64, max: i64, expected: &str) -> Result<ConfigValue, String> {
+    match text.parse::<i64>() {
+        Ok(number) if (min..=max).contains(&number) => Ok(ConfigValue::Integer(number)),
+        Ok(_) | Err(_) => Err(invalid(key, text, expected)),
+    }
+}
+
+/// Applies the validator. The error describes the valid values.
+fn check_range(key: &ConfigKey, value: &ConfigValue) -> Result<(), String> {
+    match (key.validator, value) {
+        (Validator::AtLeast(min) | Validator::Between(min, _), ConfigValue::Integer(n)) if *n < min => {
+            Err(format!("at least {min}"))
         }
-    }
-
-    /// Applies the validator. The error describes the valid values.
-    fn check_range(&self, value: &ConfigValue) -> Result<(), String> {
-        match (self.validator, value) {
-            (Validator::AtLeast(min) | Validator::Between(min, _), ConfigValue::Integer(n)) if *n < min => {
-                Err(format!("at least {min}"))
-            }
-            (Validator::AtLeast(min), ConfigValue::Double(n)) if *n < min as f64 => Err(format!("at least {min}")),
-            (Validator::Between(_, max), ConfigValue::Integer(n)) if *n > max => Err(format!("no more than {max}")),
-            (Validator::BetweenOr(min, max, other), ConfigValue::Integer(n))
-                if !(min..=max).contains(n) && *n != other =>
-            {
-                Err(format!("from {min} to {max}, or {other}"))
-            }
-            (Validator::Fraction(min, _), ConfigValue::Double(n)) if *n < min => Err(format!("at least {min}")),
-            (Validator::Fraction(_, max), ConfigValue::Double(n)) if *n > max => Err(format!("no more than {max}")),
-            (Validator::OneOf(names), ConfigValue::Text(text)) if !names.contains(&text.as_str()) => {
-                Err(format!("one of: {}", names.join(", ")))
-            }
-            (Validator::OneOfIgnoringCase(names), ConfigValue::Text(text))
-                if !names.contains(&text.to_ascii_lowercase().as_str()) =>
-            {
-                Err(format!("one of: {}", names.join(", ")))
-            }
-            (Validator::ListOf(names), ConfigValue::List(items)) => check_items(names, items),
-            (Validator::NonEmpty, ConfigValue::Text(text)) if text.is_empty() => Err("non-empty".to_owned()),
-            (Validator::OffsetReset, ConfigValue::Text(text)) if OffsetReset::parse(text).is_none() => {
-                Err("earliest, latest, or by_duration: followed by an ISO 8601 duration such as PT1H".to_owned())
-            }
-            (Validator::NotInternal, ConfigValue::Text(text)) if text.starts_with("__") => {
-                Err("a name that does not start with __".to_owned())
-            }
-            (Validator::Ids, ConfigValue::List(items))
-                if !items.iter().all(|item| item.parse::<i32>().is_ok_and(|id| id >= 0)) =>
-            {
-                Err("numbers separated by commas".to_owned())
-            }
-            (Validator::ThrottledReplicas, ConfigValue::List(items)) => check_throttled(items),
-            (Validator::ClientMatch, ConfigValue::List(items)) => check_client_match(items),
-            _ => Ok(()),
+        (Validator::AtLeast(min), ConfigValue::Double(n)) if *n < min as f64 => Err(format!("at least {min}")),
+        (Validator::Between(_, max), ConfigValue::Integer(n)) if *n > max => Err(format!("no more than {max}")),
+        (Validator::BetweenOr(min, max, other), ConfigValue::Integer(n)) if !(min..=max).contains(n) && *n != other => {
+            Err(format!("from {min} to {max}, or {other}"))
         }
-    }
-
-    /// Returns the message in Apache Kafka's form, which tools match.
-    fn invalid(&self, text: &str, expected: &str) -> String {
-        let text = if self.is_sensitive() { "[hidden]" } else { text };
-        let subject = if self.kind == ConfigType::String { "String" } else { "Value" };
-        format!("Invalid value {text} for configuration {}: {subject} must be {expected}", self.name)
-    }
-
-    fn unsupported(&self, text: &str) -> String {
-        let default = self.default.unwrap_or("");
-        let text = if self.is_sensitive() { "[hidden]" } else { text };
-        if self.status == Status::UnsupportedFatal {
-            return format!(
-                "{}={text} is not supported by Ottla, and ignoring it could be unsafe; remove it",
-                self.name
-            );
+        (Validator::Fraction(min, _), ConfigValue::Double(n)) if *n < min => Err(format!("at least {min}")),
+        (Validator::Fraction(_, max), ConfigValue::Double(n)) if *n > max => Err(format!("no more than {max}")),
+        (Validator::OneOf(names), ConfigValue::Text(text)) if !names.contains(&text.as_str()) => {
+            Err(format!("one of: {}", names.join(", ")))
         }
-        format!("{}={text} is not supported by Ottla yet; only the default ('{default}') is supported", self.name)
+        (Validator::OneOfIgnoringCase(names), ConfigValue::Text(text))
+            if !names.contains(&text.to_ascii_lowercase().as_str()) =>
+        {
+            Err(format!("one of: {}", names.join(", ")))
+        }
+        (Validator::ListOf(names), ConfigValue::List(items)) => check_items(names, items),
+        (Validator::NonEmpty, ConfigValue::Text(text)) if text.is_empty() => Err("non-empty".to_owned()),
+        (Validator::OffsetReset, ConfigValue::Text(text)) if OffsetReset::parse(text).is_none() => {
+            Err("earliest, latest, or by_duration: followed by an ISO 8601 duration such as PT1H".to_owned())
+        }
+        (Validator::NotInternal, ConfigValue::Text(text)) if text.starts_with("__") => {
+            Err("a name that does not start with __".to_owned())
+        }
+        (Validator::Ids, ConfigValue::List(items))
+            if !items.iter().all(|item| item.parse::<i32>().is_ok_and(|id| id >= 0)) =>
+        {
+            Err("numbers separated by commas".to_owned())
+        }
+        (Validator::ThrottledReplicas, ConfigValue::List(items)) => check_throttled(items),
+        (Validator::ClientMatch, ConfigValue::List(items)) => check_client_match(items),
+        _ => Ok(()),
     }
+}
+
+/// Returns the message in Apache Kafka's form, which tools match.
+fn invalid(key: &ConfigKey, text: &str, expected: &str) -> String {
+    let text = if key.is_sensitive() { "[hidden]" } else { text };
+    let subject = if key.kind == ConfigType::String { "String" } else { "Value" };
+    format!("Invalid value {text} for configuration {}: {subject} must be {expected}", key.name)
+}
+
+fn unsupported(key: &ConfigKey, text: &str) -> String {
+    let default = key.default.unwrap_or("");
+    let text = if key.is_sensitive() { "[hidden]" } else { text };
+    if key.status == Status::UnsupportedFatal {
+        return format!("{}={text} is not supported by Ottla, and ignoring it could be unsafe; remove it", key.name);
+    }
+    format!("{}={text} is not supported by Ottla yet; only the default ('{default}') is supported", key.name)
 }
 
 fn check_items(names: &[&str], items: &[String]) -> Result<(), String> {

@@ -20,7 +20,8 @@ use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::cordoned::CORDONED_LOG_DIRS;
 use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig,
-    REMOTE_STORAGE_URL, Source, Status, UpdateMode, broker, is_reconfigurable, is_security_property, topic, unprefixed,
+    REMOTE_STORAGE_URL, Source, Status, UpdateMode, Validate as _, broker, is_reconfigurable, is_security_property,
+    topic, unprefixed,
 };
 use crate::metadata::{self, ConfigResource, Image, InternalTopic, MetadataCause, ResourceType, names};
 

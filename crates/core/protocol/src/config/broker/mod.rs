@@ -20,6 +20,9 @@ mod transactions;
 
 use super::{ConfigKey, ConfigType, Status, UpdateMode, Validator};
 
+/// Binds to localhost, so that a node accepts only local connections by default.
+pub const DEFAULT_LISTENER: &str = "PLAINTEXT://localhost:9092";
+
 type Row = ConfigKey;
 
 const fn key(
@@ -54,7 +57,7 @@ const TABLES: &[&[ConfigKey]] = &[
 
 /// Kafka properties that do not apply to Ottla: Java classes, metrics reporters, and the tuning of tiered storage,
 /// Kerberos and SASL logins. They are safe to ignore, and are listed so that they are not reported as typos.
-pub(super) const NOT_APPLICABLE: &[&str] = &[
+pub const NOT_APPLICABLE: &[&str] = &[
     "group.streams.topology.description.plugin.class",
     "kafka.metrics.polling.interval.secs",
     "kafka.metrics.reporters",
@@ -111,7 +114,8 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
 }
 
 /// Returns whether only the active controller applies this property, so that it has one dynamic value per cluster.
-pub(crate) fn is_balancer_property(name: &str) -> bool {
+#[must_use]
+pub fn is_balancer_property(name: &str) -> bool {
     balancer::KEYS.iter().any(|key| key.name == name)
 }
 
@@ -125,7 +129,8 @@ pub fn is_not_applicable(name: &str) -> bool {
 /// of the authorizer and of remote storage belong to plugins, the share coordinator's intervals are internal, and the
 /// throttles exist only as dynamic configs. `kafka-reassign-partitions` and other tools take a listed throttle for one
 /// that is set.
-pub(crate) fn is_always_described(name: &str) -> bool {
+#[must_use]
+pub fn is_always_described(name: &str) -> bool {
     !name.starts_with("rsm.config.")
         && !name.starts_with("rlmm.config.")
         && !matches!(

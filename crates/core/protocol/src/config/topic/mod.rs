@@ -3,9 +3,7 @@
 //! Source: "Topic Configs" in the Kafka 4.4 documentation.
 
 pub mod restore;
-pub(super) mod schema_validation;
-
-use alloc::format;
+pub mod schema_validation;
 
 use super::ConfigType::{Boolean, Double, Int, List, Long, String};
 use super::Status::Supported;
@@ -13,14 +11,14 @@ use super::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf
 use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 
 /// The valid values of `compression.type`.
-pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
+const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
 /// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
 pub const EXTENSIONS: &[ConfigKey] = &{
     let mut keys = [restore::KEY; schema_validation::KEYS.len() + 2];
     keys[schema_validation::KEYS.len()] = key(
-        ottla_protocol::balancer::MOVING_PARTITIONS,
+        crate::balancer::MOVING_PARTITIONS,
         List,
         "",
         Validator::Ids,
@@ -33,7 +31,7 @@ pub const EXTENSIONS: &[ConfigKey] = &{
 };
 
 /// The only topic config that Apache Kafka does not document. It is listed only if it is set.
-pub(super) const INTERNAL_SEGMENT_BYTES: &str = "internal.segment.bytes";
+pub const INTERNAL_SEGMENT_BYTES: &str = "internal.segment.bytes";
 
 /// Apache Kafka's topic configs, sorted by name.
 pub const KEYS: &[ConfigKey] = &[
@@ -396,25 +394,6 @@ pub const KEYS: &[ConfigKey] = &[
 pub fn find(name: &str) -> Option<&'static ConfigKey> {
     let standard = KEYS.binary_search_by(|key| key.name.cmp(name)).ok().map(|index| &KEYS[index]);
     standard.or_else(|| EXTENSIONS.iter().find(|key| key.name == name))
-}
-
-/// Returns the configs to list when describing a topic that has these overrides.
-pub(crate) fn described(overrides: &super::ConfigMap) -> impl Iterator<Item = &'static ConfigKey> {
-    let is_set = |key: &&ConfigKey| overrides.contains_key(key.name);
-    let standard = KEYS.iter().filter(move |key| key.name != INTERNAL_SEGMENT_BYTES || is_set(key));
-    standard.chain(EXTENSIONS.iter().filter(is_set))
-}
-
-/// Validates a single topic override.
-///
-/// # Errors
-///
-/// Returns a message for the client if the name is unknown, or if the value is invalid or not supported yet.
-pub fn check(name: &str, value: &str) -> Result<(), alloc::string::String> {
-    let Some(key) = find(name) else {
-        return Err(format!("Unknown topic config name: {name}"));
-    };
-    key.check_supported(value).map(drop)
 }
 
 pub(super) const fn key(

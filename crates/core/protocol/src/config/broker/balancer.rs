@@ -1,8 +1,7 @@
 //! Properties of self-healing, maintenance and the removal of brokers.
 
-use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
-
 use super::{Row, key};
+use crate::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
 use crate::config::ConfigType::{Int, List, Long, String};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::ClusterWide;

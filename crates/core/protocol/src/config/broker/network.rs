@@ -5,13 +5,12 @@ use crate::config::ConfigType::{Boolean, Int, List, Long, String};
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, PerBroker, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, OneOf};
-use crate::config::listener;
 
 pub(super) const KEYS: &[Row] = &[
     key(
         "listeners",
         List,
-        Some(listener::DEFAULT_LISTENER),
+        Some(super::DEFAULT_LISTENER),
         Any,
         PerBroker,
         Supported,

@@ -1,18 +1,17 @@
 //! The topic configs for broker-side schema validation. The `confluent.*` names are those of Confluent Server.
 
-use ottla_protocol::records::SubjectNameStrategy;
-
 use super::key;
 use crate::config::ConfigKey;
 use crate::config::ConfigType::{Boolean, String};
 use crate::config::Status::Supported;
 use crate::config::Validator::{Any, OneOf};
+use crate::records::SubjectNameStrategy;
 
 /// The configs for record keys: id validation, subject name strategy and payload validation.
-pub(in crate::config) const FOR_KEYS: [&str; 3] =
+pub const FOR_KEYS: [&str; 3] =
     ["confluent.key.schema.validation", "confluent.key.subject.name.strategy", "ottla.key.payload.validation"];
 /// The same for record values.
-pub(in crate::config) const FOR_VALUES: [&str; 3] =
+pub const FOR_VALUES: [&str; 3] =
     ["confluent.value.schema.validation", "confluent.value.subject.name.strategy", "ottla.value.payload.validation"];
 
 pub(in crate::config) const KEYS: &[ConfigKey] = &[

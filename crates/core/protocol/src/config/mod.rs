@@ -1,0 +1,15 @@
+//! Definitions of all broker, topic, group and client metrics configs.
+//!
+//! Nodes validate and describe configs by these tables. The commands read them too, so that they can judge a change to
+//! any Kafka cluster.
+
+pub mod broker;
+mod client_metrics;
+mod group;
+mod key;
+pub mod prefix;
+pub mod topic;
+
+pub use client_metrics::CLIENT_METRICS;
+pub use group::GROUP;
+pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
