@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::CertificateDer;
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoClientAuth, NoServerSessionStorage};
 use rustls::sign::SingleCertAndKey;
@@ -29,6 +29,7 @@ pub struct ServerTls {
 #[derive(Clone)]
 struct Loaded {
     config: Arc<ServerConfig>,
+    verifier: Arc<dyn ClientCertVerifier>,
     leaf: CertificateDer<'static>,
     expires_at_seconds: i64,
 }
@@ -83,6 +84,22 @@ impl ServerTls {
         result.map(drop).map_err(|error| explain::describe(&error))
     }
 
+    /// Returns the principal name that a client with this certificate chain would get. Returns `None` if the chain is
+    /// empty, or if the listener would not request it.
+    ///
+    /// # Errors
+    /// Describes why the chain is not trusted, or that no rule matches its subject.
+    pub fn check_client(&self, chain: &[CertificateDer<'_>]) -> Result<Option<String>, String> {
+        let verifier = self.loaded.current().verifier;
+        let Some((leaf, intermediates)) = chain.split_first() else { return Ok(None) };
+        if !verifier.offer_client_auth() {
+            return Ok(None);
+        }
+
+        verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).map_err(|error| explain::describe(&error))?;
+        subject_name(leaf).and_then(|subject| self.rules.apply(&subject)).map(Some).map_err(|error| error.message)
+    }
+
     pub(crate) fn handshake(&self, client: ClientConnection) -> Result<ServerConnection, rustls::Error> {
         let mut from = Connection::from(client);
         let mut to = Connection::from(ServerConnection::new(self.config())?);
@@ -133,13 +150,13 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions)
         .map_err(|_| protocols::no_usable_suite())?
-        .with_client_cert_verifier(verifier)
+        .with_client_cert_verifier(Arc::clone(&verifier))
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(identity.key)));
     config.ignore_client_order = true;
     // Disable session resumption. It skips verification, so it could admit a client whose certificate has expired.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
-    Ok(Loaded { config: Arc::new(config), leaf, expires_at_seconds: identity.expires_at_seconds })
+    Ok(Loaded { config: Arc::new(config), verifier, leaf, expires_at_seconds: identity.expires_at_seconds })
 }
 
 fn client_verifier(

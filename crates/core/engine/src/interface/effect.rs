@@ -19,7 +19,7 @@ use ottla_protocol::records::{SchemaRules, ValidationRules};
 use ottla_protocol::remote::RemoteJob;
 
 use crate::config::ConfigMap;
-use crate::interface::input::{Input, RequestId};
+use crate::interface::input::{Input, Origin, RequestId};
 use crate::interface::peer::Call;
 
 /// How the driver completes a request.
@@ -126,9 +126,9 @@ pub enum Effect {
     /// Send a request to another node. A result always arrives, as either [`Input::PeerResponse`] or
     /// [`Input::ConnectionRefused`].
     Call(Box<Call>),
-    /// Check that the driver could apply these overrides as a [`SecurityChange::Configs`]. The result arrives as
-    /// [`Input::ConfigsChecked`].
-    CheckConfigs(RequestId, ConfigMap),
+    /// Check that the driver could apply these overrides as a [`SecurityChange::Configs`], and that the client
+    /// could then connect again to undo them. The result arrives as [`Input::ConfigsChecked`].
+    CheckConfigs(RequestId, ConfigMap, Arc<Origin>),
     /// Write a denial to the audit log.
     Denied(Box<Denial>),
     /// Apply a change to the open connections.

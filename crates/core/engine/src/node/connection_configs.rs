@@ -7,6 +7,7 @@
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
@@ -51,7 +52,7 @@ impl Node {
         match checked.and_then(|()| self.overrides_after(&updates).map_err(invalid_request)) {
             Ok(None) => return Some(request),
             Ok(Some(overrides)) => {
-                io.effects.push(Effect::CheckConfigs(request.id, overrides));
+                io.effects.push(Effect::CheckConfigs(request.id, overrides, Arc::clone(&request.origin)));
                 self.connection_configs.checking.insert(request.id, (request, from));
             }
             Err(error) => self.reject_configs(&request, &error, io),

@@ -16,7 +16,7 @@ pub use config::{JwksSource, ServerConfig};
 pub use key_set::KeySet;
 use ottla_access::Principal;
 use ottla_access::scram::ScramCredential;
-pub use password::{inspect_password, verify_password};
+pub use password::{has_password, inspect_password, verify_password};
 pub use token::{inspect_token, verify_token};
 
 use crate::Mechanism;

@@ -51,6 +51,17 @@ pub fn verify_password(user: &str, password: &str, environment: Environment<'_>)
     Err(AuthError::new(Some(user), if exists { "wrong password" } else { "unknown user" }))
 }
 
+/// Returns whether [`verify_password`] would accept some password of `user`.
+#[must_use]
+pub fn has_password(user: &str, environment: Environment<'_>) -> bool {
+    let passwords = &environment.config.passwords;
+    if passwords.static_users.contains(user) {
+        // An empty password is never accepted.
+        return !passwords.static_logins.contains(&static_key(user, ""));
+    }
+    passwords.credential(user, environment).is_some()
+}
+
 /// The passwords that a listener can check without running PBKDF2. Only their keyed hashes are kept.
 pub(super) struct Passwords {
     static_users: BTreeSet<String>,

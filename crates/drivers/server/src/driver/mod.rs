@@ -540,10 +540,10 @@ fn route_effect(
         Effect::SecurityChanged(change) => {
             return driver.with_security_sink(|sink| sink.on_changed(change)).unwrap_or_default();
         }
-        Effect::CheckConfigs(request, overrides) => {
+        Effect::CheckConfigs(request, overrides, origin) => {
             let checker = Arc::clone(driver);
             return drop(driver.runtime.spawn_blocking(move || {
-                let result = checker.with_security_sink(|sink| sink.check_configs(&overrides));
+                let result = checker.with_security_sink(|sink| sink.check_configs(&overrides, &origin));
                 checker.step(result.map(|result| Input::ConfigsChecked(request, result)));
             }));
         }

@@ -187,7 +187,11 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
             net.security.audit().authentication_failed(security.name(), address, None, "the TLS handshake timed out");
             return None;
         };
-        accepted.map(|(stream, principal)| (Transport::tls(stream), principal)).ok()?
+        let (stream, principal) = accepted.ok()?;
+        if let Some(chain) = stream.get_ref().1.peer_certificates() {
+            peer.login.certificates.get_or_init(|| chain.to_vec());
+        }
+        (Transport::tls(stream), principal)
     } else {
         let (transport, write_half) = Transport::plaintext(socket);
         peer.outbox.open(write_half);

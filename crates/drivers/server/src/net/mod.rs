@@ -28,6 +28,7 @@ use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{ConfigMap, NodeConfig, StateKind};
 use ottla_engine::effect::{Denial, SecurityChange};
+use ottla_engine::input::Origin;
 use ottla_engine::memory::BudgetReport;
 use ottla_runtime::connection::Admission;
 use ottla_usage::TrackerStats;
@@ -39,7 +40,7 @@ use crate::events::EventLog;
 use crate::fairness::FairSemaphore;
 use crate::faults::Faults;
 use crate::frame::budget::Budget;
-use crate::security::Security;
+use crate::security::{Requester, Security};
 use accept::AcceptRate;
 use clients::Clients;
 use closed_connections::ClosedConnections;
@@ -282,8 +283,10 @@ impl SecuritySink for Net {
         }
     }
 
-    fn check_configs(&self, overrides: &ConfigMap) -> Result<(), String> {
-        self.security.check_overrides(overrides)
+    fn check_configs(&self, overrides: &ConfigMap, origin: &Origin) -> Result<(), String> {
+        let peer = self.connections.peer(origin.connection).ok_or("The connection has closed.")?;
+        let node_connections = self.connections.of_nodes_at(origin.address);
+        self.security.check_overrides(overrides, &Requester { origin, login: &peer.login, node_connections })
     }
 
     fn before_ready(&self) -> Result<(), String> {

@@ -23,6 +23,7 @@ use tokio::sync::Notify;
 
 use super::peer::{Abort, Peer};
 use crate::fairness::{Holdings, Owner};
+use crate::security::OPERATOR_CONNECTIONS;
 
 /// The most connections beyond the clients' limit that may wait for their first request.
 const MAX_SPARE: usize = 256;
@@ -73,6 +74,14 @@ struct Admitted {
     clients: Holdings<Owner>,
 }
 
+impl Admitted {
+    /// Raises a configured limit, so that the connections of nodes cannot take the room that an operator needs.
+    fn with_room_for_operator(&self, max_connections: u32) -> usize {
+        let of_nodes = self.count - self.clients.len();
+        (max_connections as usize).max(of_nodes + max_connections.min(OPERATOR_CONNECTIONS) as usize)
+    }
+}
+
 impl OpenConnections {
     pub(super) fn new(client_descriptors: usize, node_descriptors: usize, max_bytes: u64) -> Arc<Self> {
         let (state, closed, opened) = Default::default();
@@ -81,7 +90,11 @@ impl OpenConnections {
 
     /// Returns the limit for clients.
     pub(super) fn max(&self, limits: &ConnectionLimits) -> usize {
-        self.client_descriptors.min(self.max_by_memory()).min(limits.node.max_connections as usize)
+        self.max_by_resources().min(limits.node.max_connections as usize)
+    }
+
+    fn max_by_resources(&self) -> usize {
+        self.client_descriptors.min(self.max_by_memory())
     }
 
     fn max_by_memory(&self) -> usize {
@@ -145,9 +158,11 @@ impl OpenConnections {
             return false;
         }
         state.over_budget += u64::from(!is_node && state.admitted.count >= self.max_by_memory());
-        let listener_max = limits.listeners.get(&**listener).map_or(usize::MAX, |it| it.max_connections as usize);
+        let listener_max = limits.listeners.get(&**listener).map_or(u32::MAX, |it| it.max_connections);
         let of_listener = state.by_listener.entry(Arc::clone(listener)).or_default();
-        let limits = [(&*of_listener, listener_max), (&state.admitted, self.max(limits))];
+        let listener_max = of_listener.with_room_for_operator(listener_max);
+        let node_max = state.admitted.with_room_for_operator(limits.node.max_connections).min(self.max_by_resources());
+        let limits = [(&*of_listener, listener_max), (&state.admitted, node_max)];
         if let Some((full, _)) = limits.iter().find(|(admitted, max)| admitted.count >= *max) {
             let has_more = |(_, count): &(u64, usize)| *count > full.clients.count_of(&owner) + 1;
             let victim = full.clients.oldest_of_largest().filter(has_more);
@@ -193,6 +208,17 @@ impl OpenConnections {
     /// The number of connections accepted since startup.
     pub(super) fn opened(&self) -> u64 {
         self.opened.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn peer(&self, connection: ConnectionId) -> Option<Arc<Peer>> {
+        self.state.lock().peers.get(&connection.0).cloned()
+    }
+
+    /// The number of connections that nodes have opened from this address.
+    pub(super) fn of_nodes_at(&self, address: IpAddr) -> usize {
+        let state = self.state.lock();
+        let nodes = state.peers.values().filter(|peer| peer.is_node.load(Ordering::Relaxed));
+        nodes.filter(|peer| peer.origin.address.to_canonical() == address.to_canonical()).count()
     }
 
     pub(super) fn peers(&self) -> Vec<Arc<Peer>> {
@@ -351,6 +377,17 @@ mod tests {
         let mut connections =
             [("A", "a"), ("B", "a"), ("B", "a"), ("B", "a"), ("B", "b")].map(|it| fixture.request(it.0, it.1));
         assert_eq!(close_displaced(&mut connections), "o-o-o");
+    }
+
+    #[test]
+    fn nodes_do_not_use_up_a_configured_limit() {
+        let mut fixture = Fixture(OpenConnections::new(100, 5, u64::MAX), Fixture::new().1);
+        fixture.1.node.max_connections = 2;
+
+        for listener in ["A", "B"] {
+            let mut connections = ["node", "node", "a", "a", "a"].map(|user| fixture.request(listener, user));
+            assert_eq!(close_displaced(&mut connections), "oooo-");
+        }
     }
 
     #[test]

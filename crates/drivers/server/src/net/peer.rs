@@ -12,6 +12,7 @@ use ottla_runtime::connection::Throttle;
 use super::admin_changes::LastCommit;
 use super::outbox::Outbox;
 use crate::fairness::Owner;
+use crate::security::LoginMethod;
 
 /// One connection.
 #[derive(Debug)]
@@ -26,6 +27,7 @@ pub(super) struct Peer {
     pub(super) owner: OnceLock<Owner>,
     /// The principal, if the client has authenticated with a password.
     pub(super) password_login: OnceLock<Principal>,
+    pub(super) login: LoginMethod,
     /// Whether the connection counts against the clients' limit, so that its requests need no further admission.
     pub(super) is_admitted: AtomicBool,
     /// Whether the connection comes from another node, and therefore never has to make room for a client.
@@ -83,6 +85,7 @@ impl Peer {
             throttle: Throttle::default(),
             owner: OnceLock::new(),
             password_login: OnceLock::new(),
+            login: LoginMethod::default(),
             is_admitted: AtomicBool::new(false),
             is_node: AtomicBool::new(false),
             may_be_node: OnceLock::new(),

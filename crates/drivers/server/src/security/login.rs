@@ -151,6 +151,11 @@ impl Logins {
         }
     }
 
+    /// Returns whether some password would log `user` in with PLAIN.
+    pub(super) fn has_password(&self, user: &str) -> bool {
+        self.with_environment(&self.shared.users(), |environment| ottla_sasl::server::has_password(user, environment))
+    }
+
     /// Charges the attempt as a failure, and waits until it may be verified. Delaying the response instead would not
     /// slow down guessing, because a client can treat any slow response as a failure. Returns the users to verify it
     /// against and, if that needs a hash, the right to use the hashing thread.

@@ -10,6 +10,7 @@
 //! | [`jwks`] | keeps the keys of an OAuth provider current |
 //! | [`reload`] | polls for replaced certificates and dynamic configs |
 //! | [`http`] | authenticates and authorizes HTTP requests; the engine authorizes Kafka requests |
+//! | [`lockout`] | rejects a dynamic config that its requester could not undo |
 //! | [`audit`] | logs and counts denials and authentications |
 //! | [`denials`] | remembers the latest denials for the web console |
 
@@ -19,6 +20,7 @@ mod failures;
 pub(crate) mod http;
 mod jwks;
 mod listener;
+mod lockout;
 mod login;
 mod reconfigure;
 mod reload;
@@ -49,6 +51,7 @@ use reload::Reloader;
 
 pub(crate) use audit::Audit;
 pub(crate) use listener::ListenerSecurity;
+pub(crate) use lockout::{LoginMethod, OPERATOR_CONNECTIONS, Requester};
 pub(crate) use settings::Settings;
 
 const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
@@ -158,9 +161,10 @@ impl Security {
         self.settings.apply().map(drop).map_err(overrides::with_remedy)
     }
 
-    /// Checks with blocking I/O that dynamic overrides could be applied. An error is a message for the client.
-    pub(crate) fn check_overrides(&self, overrides: &ConfigMap) -> Result<(), String> {
-        self.settings.check(overrides)
+    /// Checks with blocking I/O that dynamic overrides could be applied and undone. An error is for the client.
+    pub(crate) fn check_overrides(&self, overrides: &ConfigMap, requester: &Requester<'_>) -> Result<(), String> {
+        let new = self.settings.check(overrides)?;
+        requester.check_can_return(&self.settings(), &new, self.current_acls())
     }
 
     /// Makes the users and ACLs in the metadata of `driver` available. Call this before any port is served.

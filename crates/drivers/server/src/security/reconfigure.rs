@@ -88,21 +88,25 @@ impl DynamicSettings {
         Ok(is_changed)
     }
 
-    /// Checks with blocking I/O that `overrides` could be applied.
+    /// Checks with blocking I/O that `overrides` could be applied, and returns the settings that would result.
     ///
     /// # Errors
     /// A message for the client.
-    pub(super) fn check(&self, overrides: &ConfigMap) -> Result<(), String> {
+    pub(super) fn check(&self, overrides: &ConfigMap) -> Result<Settings, String> {
         let current = self.current();
         let settings = overrides::apply(&self.base, overrides).and_then(|config| {
             let settings = Settings::load(config.clone(), Some(&current), overrides, &self.shared);
             settings.map_err(|error| overrides::redact(error, overrides, &config.properties))
         });
-        let Err(error) = settings.and_then(|settings| settings.check_succeeds(&current)) else {
-            // Setting the same path again is how Kafka's operators ask for a file to be reloaded.
-            self.changed.notify_one();
-            return Ok(());
+        let error = match settings.and_then(|settings| settings.check_succeeds(&current).map(|()| settings)) {
+            Ok(settings) => {
+                // Setting the same path again is how Kafka's operators ask for a file to be reloaded.
+                self.changed.notify_one();
+                return Ok(settings);
+            }
+            Err(error) => error,
         };
+
         // Even a redacted message would tell the client something about whatever a provider can read.
         let is_about = |name: &str| name.ends_with(unprefixed(&error.key));
         if overrides.iter().any(|(name, value)| is_about(name) && value.contains("${")) {

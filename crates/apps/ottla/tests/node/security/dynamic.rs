@@ -6,7 +6,7 @@ use ottla_protocol::messages::IncrementalAlterConfigsRequest;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_tls::generate::Authority;
 
-use super::cluster::{CLEAR, CONTROLLER, MUTUAL, Secured, TlsClient};
+use super::cluster::{CLEAR, CLIENT, CONTROLLER, MUTUAL, Secured, TlsClient};
 use super::credentials::{der, issue, key_store, password};
 use super::login::{PLAIN, REJECTED};
 use crate::testkit::{call, wait_until};
@@ -121,4 +121,58 @@ fn a_change_that_would_lock_the_nodes_out_is_rejected() {
     let error = alter(&cluster, CLEAR_USERS, Some(&login("b"))).unwrap_err();
     assert!(error.contains("nodes could not log in"), "{error}");
     alter(&cluster, CLEAR_USERS, Some(&login("a").replace(';', r#" user_alice="b";"#))).unwrap();
+}
+
+#[test]
+fn a_login_change_is_rejected_only_if_its_requester_could_not_undo_it() {
+    let module = "org.apache.kafka.common.security.plain.PlainLoginModule";
+    let cluster = Secured::start(&[]);
+    let with_plain = || {
+        let mut client = cluster.connect();
+        client.log_in(PLAIN, "admin", &password("admin")).unwrap();
+        client
+    };
+
+    let client_changes = [
+        ("listener.name.client.sasl.enabled.mechanisms", "OAUTHBEARER".to_owned()),
+        ("listener.name.client.plain.sasl.jaas.config", format!(r#"{module} required user_admin="";"#)),
+        ("listener.name.client.connections.max.reauth.ms", "1".to_owned()),
+        ("listener.name.client.ssl.client.auth", "required".to_owned()),
+        ("listener.name.client.max.connections", "0".to_owned()),
+    ];
+    for (name, value) in &client_changes {
+        assert_locks_out(with_plain(), name, value);
+    }
+    assert_locks_out(cluster.admin(), "listener.name.mutual.ssl.client.auth", "none");
+    for rules in ["RULE:^CN=node$/node/", "RULE:^CN=node$/node/,RULE:^.*$/guest/"] {
+        assert_locks_out(cluster.admin(), "listener.name.mutual.ssl.principal.mapping.rules", rules);
+    }
+
+    // An operator on another listener can undo them.
+    for (name, value) in &client_changes {
+        alter(&cluster, name, Some(value)).unwrap();
+    }
+}
+
+#[test]
+fn a_truststore_must_keep_the_certificate_of_its_requester() {
+    let cluster = Secured::start(&["--set=listener.name.client.ssl.client.auth=requested"]);
+    let certified = || {
+        let mut client = cluster.certified(0, CLIENT, "admin");
+        client.log_in(PLAIN, "admin", &password("admin")).unwrap();
+        client
+    };
+    let name = "listener.name.client.ssl.truststore.location";
+    let foreign = Authority::new("Another authority").unwrap();
+    let both = format!("{}{}", foreign.certificate_pem(), cluster.authority.certificate_pem());
+
+    assert_locks_out(certified(), name, &write(&cluster, "foreign.pem", foreign.certificate_pem()));
+    alter_through(certified(), name, Some(&write(&cluster, "both.pem", &both))).unwrap();
+    alter_through(certified(), "listener.name.client.ssl.client.auth", Some("required")).unwrap();
+}
+
+#[track_caller]
+fn assert_locks_out(requester: TlsClient, name: &str, value: &str) {
+    let error = alter_through(requester, name, Some(value)).expect_err(name);
+    assert!(error.contains("could not connect again"), "{name}: {error}");
 }

@@ -213,7 +213,7 @@ impl Node {
             Effect::IdTaken => self.fatal = Some("the id is taken".into()),
             Effect::Ready => self.is_ready = true,
             Effect::Call(call) => self.calls.push(*call),
-            Effect::CheckConfigs(id, overrides) => {
+            Effect::CheckConfigs(id, overrides, _) => {
                 let is_usable = !overrides.values().any(|value| value == "unusable");
                 return Some(Input::ConfigsChecked(id, if is_usable { Ok(()) } else { Err("unusable".into()) }));
             }

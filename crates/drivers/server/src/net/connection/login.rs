@@ -78,6 +78,7 @@ impl Connection {
             self.drain(self.audit(failure));
         }
         if let Some((mechanism, principal)) = authenticated {
+            self.registration.peer.login.mechanism.get_or_init(|| mechanism);
             if mechanism != Mechanism::OAuthBearer {
                 self.registration.peer.password_login.get_or_init(|| principal.clone());
                 // Close the connection if any user was deleted during the password check, because it may have been this

@@ -525,7 +525,7 @@ impl Machine {
             // Simulated connections have no passwords, certificates or limits, and there is no audit log.
             Effect::Denied(_)
             | Effect::SecurityChanged(SecurityChange::UserDeleted(_) | SecurityChange::Configs(_)) => {}
-            Effect::CheckConfigs(id, _) => self.schedule_report(now, Input::ConfigsChecked(id, Ok(()))),
+            Effect::CheckConfigs(id, ..) => self.schedule_report(now, Input::ConfigsChecked(id, Ok(()))),
             Effect::Remote(ticket, job) => self.start_remote_job(now, ticket, *job),
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
             Effect::Call(call) => {
