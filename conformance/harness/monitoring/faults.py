@@ -66,7 +66,7 @@ def missing_dead_letter_topic(cluster):
     cluster.ottla("topic", "create", "jobs", "-p", 1, "-r", 3)
     cluster.ottla("produce", "jobs", "poison")
     configs = ["share.delivery.count.limit=2", "errors.deadletterqueue.topic.name=dlq.jobs"]
-    cluster.ottla("config", "set", "--group", "workers", *configs)
+    cluster.ottla("config", "set", "--group", "workers", *configs, "--yes")
     cluster.ottla("group", "seek", "workers", "--create", "--share", "--topic", "jobs", "--to", "@earliest", "--yes")
     command = [str(word) for word in cluster.command("consume", "jobs", "--share-group", "workers")]
     read_end, write_end = os.pipe()

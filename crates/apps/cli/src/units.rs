@@ -10,6 +10,7 @@ use jiff::tz::TimeZone;
 pub(crate) use ottla_operations::now_ms;
 pub(crate) use ottla_operations::offsets::Position;
 pub(crate) use ottla_operations::text::{format_count, plural};
+pub use ottla_operations::units::format_time;
 pub(crate) use ottla_operations::units::{format_bytes, parse_bytes, parse_count, parse_duration};
 
 /// Parses `@earliest`, `@latest`, an offset, a shift such as `-10`, or a time (see [`parse_time`]).
@@ -91,16 +92,6 @@ pub(crate) fn format_duration(duration: Duration) -> String {
         60..3_600 => two_units((60, "m"), (1, "s")),
         3_600..86_400 => two_units((3_600, "h"), (60, "m")),
         _ => two_units((86_400, "d"), (3_600, "h")),
-    }
-}
-
-/// Formats milliseconds since the Unix epoch in the local time zone, in a form that [`parse_time`] accepts.
-#[must_use]
-pub fn format_time(timestamp_ms: i64) -> String {
-    match Timestamp::from_millisecond(timestamp_ms) {
-        Ok(time) => time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
-        // Print an out-of-range timestamp as a number. Producers can set any value.
-        Err(_) => format!("@{timestamp_ms}"),
     }
 }
 

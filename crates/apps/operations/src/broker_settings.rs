@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, NodeId};
+use ottla_protocol::config::broker;
 
 use crate::Listing;
 
@@ -12,17 +13,8 @@ const RETENTION_MS: &str = "log.retention.ms";
 /// The properties that set the retention time, in order of precedence, with their units in ms.
 const RETENTION_TIMES: [(&str, i64); 3] =
     [(RETENTION_MS, 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)];
-const OTHER_SETTINGS: [&str; 9] = [
-    "authorizer.class.name",
-    "log.cleaner.delete.retention.ms",
-    "log.cleaner.min.compaction.lag.ms",
-    "log.cleanup.policy",
-    "log.message.timestamp.type",
-    "log.retention.bytes",
-    "message.max.bytes",
-    "offsets.retention.minutes",
-    "unclean.leader.election.enable",
-];
+/// Compared in addition to the dynamic configs that can cost records.
+const OTHER_SETTINGS: [&str; 3] = ["authorizer.class.name", "message.max.bytes", "offsets.retention.minutes"];
 /// Compared like a setting, because a broker with another authorizer may not reveal it.
 const ACCESS: &str = "access for this user";
 
@@ -32,7 +24,7 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
     if brokers.len() < 2 {
         return found;
     }
-    let names = RETENTION_TIMES.iter().map(|(name, _)| *name).chain(OTHER_SETTINGS);
+    let names = RETENTION_TIMES.iter().map(|(name, _)| *name).chain(compared_as_text());
     let names = Vec::from_iter(names.map(str::to_owned));
     let resources = Vec::from_iter(brokers.iter().copied().map(ConfigResource::Broker));
     let mut brokers_by_value = BTreeMap::<&str, BTreeMap<String, Vec<NodeId>>>::new();
@@ -45,7 +37,7 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
                 if let Some(ms) = retention_ms(&entries) {
                     add(RETENTION_MS, ms.to_string());
                 }
-                for name in OTHER_SETTINGS {
+                for name in compared_as_text() {
                     add(name, value_of(&entries, name).unwrap_or("not set").to_owned());
                 }
             }
@@ -66,6 +58,11 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
         }
     }
     found
+}
+
+fn compared_as_text() -> impl Iterator<Item = &'static str> {
+    let risky = broker::keys().filter(|key| key.update.cost().risks_records() && key.name != RETENTION_MS);
+    risky.map(|key| key.name).chain(OTHER_SETTINGS)
 }
 
 fn value_of<'a>(entries: &'a [ConfigEntry], name: &str) -> Option<&'a str> {

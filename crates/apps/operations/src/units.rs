@@ -72,6 +72,16 @@ fn scale(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     (digits.checked_mul(u128::from(*factor))? / divisor).try_into().ok()
 }
 
+/// Formats milliseconds since the Unix epoch in the local time zone, in a form that the commands accept.
+#[must_use]
+pub fn format_time(timestamp_ms: i64) -> String {
+    match jiff::Timestamp::from_millisecond(timestamp_ms) {
+        Ok(time) => time.to_zoned_datetime(jiff::tz::TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
+        // Print an out-of-range timestamp as a number. Producers can set any value.
+        Err(_) => format!("@{timestamp_ms}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

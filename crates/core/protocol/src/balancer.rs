@@ -18,14 +18,6 @@ pub const STATUS_TAG: u32 = 20_300;
 /// second that producers have recently written to the replica, as a big-endian `u64`.
 pub const WRITE_RATE_TAG: u32 = 20_300;
 
-/// Returns whether a broker or topic config records the progress of an operation on the nodes of one cluster. Such a
-/// config must not be restored from a backup, or exported.
-#[must_use]
-pub fn is_operation_state(name: &str) -> bool {
-    [MAINTENANCE_BROKERS, DECOMMISSIONING_BROKERS, REMOVED_LOG_DIRS, FILLING_BROKERS, MOVING_PARTITIONS].contains(&name)
-        || name.ends_with(".replication.throttled.replicas")
-}
-
 /// Returns the value of a [`WRITE_RATE_TAG`] among a partition's tagged fields, or 0.
 #[must_use]
 pub fn write_rate(partition: &crate::messages::describe_log_dirs_response::DescribeLogDirsPartition) -> u64 {

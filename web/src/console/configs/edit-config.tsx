@@ -33,13 +33,13 @@ export function EditConfig({ resource, config }: { resource: ConfigResource; con
     <ChangeDialog<AlteredConfigs>
       title={`Edit ${config.name}`}
       action="Save"
-      risk="This config determines which records are kept."
+      risk={config.owner === "state" ? "An operation sets this config." : `A change can cost ${config.cost}.`}
       path="configs/alter"
       body={isReset || value !== (config.value ?? "") ? body : null}
       preview={({ changes, impact }) => (
         <>
           {!config.is_sensitive && <Diff lines={changes.flatMap(diffOf)} />}
-          {impact && <ImpactPreview impact={impact} />}
+          {impact && <ImpactPreview impact={impact} isAboutRecords={config.cost === "records"} />}
         </>
       )}
       done={() => `Saved ${config.name}.`}

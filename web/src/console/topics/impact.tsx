@@ -6,7 +6,8 @@ import { Missing } from "../ui/loaded";
 const MAX_GROUPS = 3;
 
 /** How many records a change deletes, and which groups lose records that they have not consumed. */
-export function ImpactPreview({ impact: { summary, groups, warnings } }: { impact: Impact }) {
+export function ImpactPreview({ impact, isAboutRecords = true }: { impact: Impact; isAboutRecords?: boolean }) {
+  const { summary, groups, warnings } = impact;
   const rest = groups.slice(MAX_GROUPS);
   return (
     <>
@@ -21,7 +22,7 @@ export function ImpactPreview({ impact: { summary, groups, warnings } }: { impac
             {rest.map(describe)}
           </details>
         )}
-        {groups.length + warnings.length === 0 && <p>No consumer group loses unread records.</p>}
+        {isAboutRecords && groups.length + warnings.length === 0 && <p>No consumer group loses unread records.</p>}
       </div>
       <Missing reasons={warnings} />
     </>

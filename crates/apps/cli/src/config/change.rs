@@ -1,6 +1,6 @@
 //! `ottla config set` and `unset`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use futures_util::future::join;
@@ -8,6 +8,7 @@ use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_operations::configs::ConfigChange;
 use ottla_operations::impact::Impact;
 use ottla_operations::responsive::missing_controller;
+use ottla_protocol::config::Cost;
 use serde::Serialize;
 
 use super::{ResourceArgs, describe, find, parse_setting, readable};
@@ -97,9 +98,7 @@ async fn apply(
     let changes: Vec<_> = values.iter().map(|(key, value)| change(key, value.as_deref(), &entries, resource)).collect();
     let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
     let report = Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows));
-    let effective = Vec::from_iter(values.iter().filter_map(|(key, value)| {
-        Some(ConfigChange::new(resource, entries.iter().find(|it| it.name == *key)?, value.clone()))
-    }));
+    let effective = ConfigChange::plan(&admin, resource, &entries, &values).await?;
     if options.confirm.dry_run.is_set() || effective.iter().any(ConfigChange::is_destructive) {
         let (responsive, forwarder) = cx.responsive_admins().await?;
         let (validation, impact) =
@@ -114,7 +113,7 @@ async fn apply(
             Some(error) => cx.warn(error.to_string()),
             None => {}
         }
-        if !options.confirm.ask(cx, format!("Change the configs of {resource}? Deleted records cannot be restored."))? {
+        if !options.confirm.ask(cx, question(resource, &effective))? {
             return Ok(());
         }
         admin.alter_configs(resource, &values).await.map_err(explain)?;
@@ -124,6 +123,17 @@ async fn apply(
     }
     undo_commands(resource, &changes).for_each(|command| cx.note_undo(&command));
     Ok(())
+}
+
+fn question(resource: &ConfigResource, changes: &[ConfigChange]) -> String {
+    let costs = changes.iter().map(ConfigChange::cost).filter(|cost| *cost != Cost::Nothing);
+    let names = Vec::from_iter(BTreeSet::from_iter(costs.map(Cost::name)));
+
+    if names.is_empty() {
+        format!("Change the configs of {resource}?")
+    } else {
+        format!("Change the configs of {resource}? This can cost {}.", names.join(" and "))
+    }
 }
 
 fn change<'a>(

@@ -6,6 +6,8 @@ mod values;
 use clap::{Args, Subcommand};
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, ErrorCode, NodeId};
+use ottla_operations::configs::scope;
+use ottla_protocol::config::Cost;
 use serde::Serialize;
 
 pub use self::values::parse_setting;
@@ -27,9 +29,9 @@ pub(crate) struct ConfigArgs {
 enum Command {
     /// Show configs and where their values come from.
     Get(GetArgs),
-    /// Set configs. Asks first if the change can delete records, as a shorter retention does.
+    /// Set configs. Asks first if the change can cost records, restore points or access.
     Set(change::SetArgs),
-    /// Remove configs, so that their defaults apply.
+    /// Remove configs, so that their defaults apply. Asks first like `set`.
     Unset(change::UnsetArgs),
     /// Show what a config does, and every place that sets it.
     Explain(ExplainArgs),
@@ -128,6 +130,8 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
         #[serde(flatten)]
         item: Item<'a>,
         r#type: Option<&'static str>,
+        owner: Option<&'static str>,
+        cost: Option<&'static str>,
         documentation: Option<&'a str>,
         synonyms: Vec<serde_json::Value>,
     }
@@ -140,14 +144,25 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
         .iter()
         .map(|it| serde_json::json!({ "key": it.name, "value": it.value, "source": it.source.name() }));
     let documentation = entry.documentation.as_deref();
-    let explanation =
-        Explanation { item: item(entry), r#type: entry.type_name, documentation, synonyms: synonyms.collect() };
+    let is_dynamic = !entry.is_read_only;
+    let owner = is_dynamic.then(|| scope(&resource).owner(&entry.name).name());
+    let cost = is_dynamic.then(|| scope(&resource).cost(&entry.name));
+    let explanation = Explanation {
+        item: item(entry),
+        r#type: entry.type_name,
+        owner,
+        cost: cost.map(Cost::name),
+        documentation,
+        synonyms: synonyms.collect(),
+    };
     let fields = [
         ("Key", (&entry.name).into()),
         ("Value", value(entry)),
         ("Source", source_meaning(entry.source).into()),
         ("Type", entry.type_name.into()),
         ("Changes", if entry.is_read_only { "need a restart" } else { "apply without a restart" }.into()),
+        ("Owner", owner.into()),
+        ("Can cost", cost.map(|cost| cost.to_string()).into()),
     ];
     let rows = entry.synonyms.iter().enumerate().map(|(index, it)| {
         let effect = if index == 0 { Cell::from("applies").good() } else { "overridden".into() };

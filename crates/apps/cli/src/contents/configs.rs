@@ -2,8 +2,8 @@
 
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_operations::configs::{ConfigChange, can_delete_records, parse_value};
-use ottla_protocol::balancer::is_operation_state;
+use ottla_operations::configs::{ConfigChange, overrides, parse_value, required_cluster_config, scope};
+use ottla_protocol::config::{Owner, Scope, cost};
 
 use super::file::{ClusterFile, Configs};
 use super::plan::{Action, Plan};
@@ -12,15 +12,6 @@ use crate::config::{find, read_entries};
 use crate::error::{Error, Exit, Result};
 
 const HIDDEN: &str = "(hidden)";
-
-/// Returns the configs that are set for a resource itself, except for those that operations in progress set.
-pub(super) fn overrides<'a>(
-    resource: &ConfigResource,
-    entries: &'a [ConfigEntry],
-) -> impl Iterator<Item = &'a ConfigEntry> + use<'a> {
-    let source = resource.source();
-    entries.iter().filter(move |it| it.source == source && !is_operation_state(&it.name))
-}
 
 impl Plan<'_> {
     pub(super) async fn add_cluster_configs(
@@ -37,7 +28,16 @@ impl Plan<'_> {
         for (name, value) in configs.iter().filter(|(name, _)| !name.starts_with("listener.name.")) {
             find(&entries, name, &resource).map_err(|error| self.invalid(value.line, error))?;
         }
-        let may_unset = |name: &str| scopes.contains(Kind::ClusterConfigs, name);
+
+        let required = required_cluster_config(admin).await?;
+        if let Some(name) = required
+            && scopes.contains(Kind::ClusterConfigs, name)
+            && !configs.contains_key(name)
+        {
+            self.warnings.push(format!("{name} is not in the file, but is kept because the cluster requires a value"));
+        }
+
+        let may_unset = |name: &str| scopes.contains(Kind::ClusterConfigs, name) && Some(name) != required;
         self.add_configs(admin, resource, configs, &entries, may_unset).await
     }
 
@@ -50,9 +50,9 @@ impl Plan<'_> {
         entries: &[ConfigEntry],
         may_unset: impl Fn(&str) -> bool,
     ) -> Result<()> {
-        let current = |name: &str| overrides(&resource, entries).find(|it| it.name == name);
+        let current = |name: &str| overrides(&resource, entries, Owner::Portable).find(|it| it.name == name);
         let mut values = Vec::new();
-        for (name, value) in self.parse_configs(declared)? {
+        for (name, value) in self.parse_configs_in(scope(&resource), declared)? {
             match current(&name) {
                 Some(entry) if entry.is_sensitive => {
                     self.warnings.push(format!("{name} of {resource} is hidden, so it cannot be compared"));
@@ -61,7 +61,7 @@ impl Plan<'_> {
                 Some(_) | None => values.push((name, Some(value))),
             }
         }
-        for entry in overrides(&resource, entries).filter(|it| !declared.contains_key(&it.name)) {
+        for entry in overrides(&resource, entries, Owner::Portable).filter(|it| !declared.contains_key(&it.name)) {
             if may_unset(&entry.name) {
                 values.push((entry.name.clone(), None));
             } else if resource != ConfigResource::Cluster {
@@ -76,10 +76,9 @@ impl Plan<'_> {
         if let Err(error) = admin.validate_configs(&resource, &values).await {
             return Err(self.failed(line_of(declared, &error).or(line), &task, error));
         }
-        let mut effects = Vec::new();
+        let effects = ConfigChange::plan(admin, &resource, entries, &values).await?;
         for (name, value) in &values {
             let entry = entries.iter().find(|it| it.name == *name);
-            effects.extend(entry.map(|entry| ConfigChange::new(&resource, entry, value.clone())));
             let is_hidden = entry.map_or(resource == ConfigResource::Cluster, |it| it.is_sensitive);
             let shown = [current(name).map(|it| it.value.clone().unwrap_or_default()), value.clone()];
             let shown = shown.map(|value| value.map(|value| if is_hidden { HIDDEN.to_owned() } else { value }));
@@ -98,7 +97,7 @@ impl Plan<'_> {
     pub(super) fn check_retention_changes(&self) -> Result<()> {
         let mut changes = self.steps.iter().filter_map(|step| {
             let Action::AlterConfigs { resource, values, .. } = &step.action else { return None };
-            values.iter().find(|(name, _)| can_delete_records(name)).map(|(name, _)| (resource, name))
+            values.iter().find(|(name, _)| can_lose_records_at_once(resource, name)).map(|(name, _)| (resource, name))
         });
         let (Some((ConfigResource::Cluster, default)), Some((topic, name))) = (changes.next(), changes.next()) else {
             return Ok(());
@@ -109,18 +108,38 @@ impl Plan<'_> {
             .hint("apply them one after the other, beginning with the one that keeps more"))
     }
 
-    /// Converts the values with units.
+    /// Checks the configs of a new topic, and converts the values with units.
     pub(super) fn parse_configs(&self, configs: &Configs) -> Result<Vec<(String, String)>> {
+        self.parse_configs_in(Scope::Topic, configs)
+    }
+
+    fn parse_configs_in(&self, scope: Scope, configs: &Configs) -> Result<Vec<(String, String)>> {
         let mut parsed = Vec::new();
         for (name, value) in configs {
-            if is_operation_state(name) {
-                return Err(self.invalid(value.line, format!("{name} belongs to an operation in progress")));
-            }
+            self.check_portable(scope, name, value.line)?;
             let invalid = |why| self.invalid(value.line, format!("{name} is invalid")).why(why);
             parsed.push((name.clone(), parse_value(name, &value.0).map_err(invalid)?));
         }
         Ok(parsed)
     }
+
+    /// A file can be applied to any cluster at any time, so it may hold only settings.
+    fn check_portable(&self, scope: Scope, name: &str, line: Option<u64>) -> Result<()> {
+        match scope.owner(name) {
+            Owner::Portable => Ok(()),
+            Owner::ThisCluster => Err(self
+                .invalid(line, format!("{name} is a property of one cluster"))
+                .hint("remove it from the file; `ottla config set` changes it")),
+            Owner::Operation(operation) => {
+                Err(self.invalid(line, format!("{name} is the state of {operation}")).hint("remove it from the file"))
+            }
+        }
+    }
+}
+
+fn can_lose_records_at_once(resource: &ConfigResource, name: &str) -> bool {
+    let cost = scope(resource).cost(name);
+    cost.deletes_records() || cost == cost::UNCLEAN_ELECTION
 }
 
 /// Returns the line of the config that a broker's error names.

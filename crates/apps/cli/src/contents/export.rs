@@ -5,10 +5,11 @@ use ottla_access::quota::EntityName;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode};
 use ottla_operations::acls::{self, spelling};
+use ottla_operations::configs::overrides;
 use ottla_operations::reassign::Move;
 use ottla_operations::registry::{ErrorKind, SubjectVersion, Version};
+use ottla_protocol::config::Owner;
 
-use super::configs::overrides;
 use super::file::{ClusterFile, ConfigValue, Configs, DEFAULT_ENTITY, Grant, Quota, Schema, Section, Topic, User};
 use super::located::Located;
 use super::schemas::own_level;
@@ -67,8 +68,12 @@ fn section<T>(entries: impl IntoIterator<Item = T>) -> Section<T> {
 }
 
 fn configs(resource: &ConfigResource, entries: &[ConfigEntry], cx: &Context) -> Configs {
+    for entry in overrides(resource, entries, Owner::ThisCluster) {
+        cx.warn(format!("{} is a property of this cluster only, so it is left out", entry.name));
+    }
+
     let mut configs = Configs::new();
-    for entry in overrides(resource, entries) {
+    for entry in overrides(resource, entries, Owner::Portable) {
         match &entry.value {
             Some(value) => _ = configs.insert(entry.name.clone(), ConfigValue(value.clone()).into()),
             None => cx.warn(format!("{} of {resource} is hidden, so it is left out", entry.name)),

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_operations::configs::{self, ConfigChange, inherited_value};
+use ottla_operations::configs::{self, ConfigChange, inherited_value, related_names, scope};
 use ottla_operations::impact::Impact;
+use ottla_protocol::config::Cost;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -42,6 +43,10 @@ struct Config {
     is_overridden: bool,
     /// The value that applies without an override.
     inherited_value: Option<String>,
+    /// Whose the config is: `setting`, `this cluster`, or the `state` of an operation. Null if it is read-only.
+    owner: Option<&'static str>,
+    /// What a change can cost: `nothing`, `records`, `restore points` or `access`. Null if it is read-only.
+    cost: Option<&'static str>,
     is_read_only: bool,
     is_sensitive: bool,
     type_name: Option<&'static str>,
@@ -54,7 +59,8 @@ async fn list(user: User, resource: Resource) -> Result<List<Config>> {
     require_running(&user, &resource).await?;
     let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
     let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
-    Ok(entries.needs(&permission)?.into_iter().map(|entry| Config::new(entry, &resource)).collect())
+    let entries = entries.needs(&permission)?;
+    Ok(entries.iter().map(|entry| Config::new(entry.clone(), &resource, &entries)).collect())
 }
 
 /// Rejects a broker that is not in the metadata. The client would wait for it, in case it is just starting.
@@ -91,9 +97,12 @@ impl Resource {
 }
 
 impl Config {
-    fn new(entry: ConfigEntry, resource: &ConfigResource) -> Self {
+    fn new(entry: ConfigEntry, resource: &ConfigResource, entries: &[ConfigEntry]) -> Self {
+        let is_dynamic = !entry.is_read_only;
         Self {
-            inherited_value: inherited_value(&entry, resource),
+            inherited_value: inherited_value(resource, &entry.name, entries),
+            owner: is_dynamic.then(|| scope(resource).owner(&entry.name).name()),
+            cost: is_dynamic.then(|| scope(resource).cost(&entry.name).name()),
             is_overridden: entry.source == resource.source(),
             source: entry.source.name(),
             documentation: entry.documentation.as_deref().map(configs::without_tags),
@@ -118,7 +127,7 @@ struct AlterConfigs {
 #[derive(Serialize, JsonSchema)]
 struct AlteredConfigs {
     changes: Vec<ConfigChange>,
-    /// In a dry run, what the change deletes. Null if it cannot delete records.
+    /// In a dry run, what the change costs. Null if it is harmless.
     impact: Option<Impact>,
 }
 
@@ -161,7 +170,11 @@ impl Change for AlterConfigs {
     }
 
     fn confirmation(&self) -> Option<&str> {
-        self.changes.keys().any(|key| configs::can_delete_records(key)).then_some(&self.resource.name)
+        let scope = scope(&self.resource.parse().ok()?);
+        let mut names = self.changes.keys();
+        names
+            .any(|name| scope.cost(name) != Cost::Nothing || scope.owner(name).is_operation())
+            .then_some(&self.resource.name)
     }
 
     fn permission(&self) -> String {
@@ -173,21 +186,24 @@ impl Change for AlterConfigs {
             return Err(ApiError::invalid("name at least one config"));
         }
         let resource = self.resource.parse()?;
-        let names = Vec::from_iter(self.changes.keys().cloned());
+        let names = Vec::from_iter(self.changes.keys().flat_map(|name| related_names(scope(&resource), name)));
         require_running(user, &resource).await?;
         let entries =
             user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
+        let entries = entries.unwrap_or_default();
+
         let mut values = Vec::new();
-        let mut changes = Vec::new();
         for (name, value) in self.changes {
             // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would
             // silently have no effect.
-            let entry = entries.iter().flatten().find(|it| it.name == name);
-            let entry = entry.ok_or_else(|| ApiError::invalid(format!("{resource} has no config {name}")))?;
+            if !entries.iter().any(|entry| entry.name == name) {
+                return Err(ApiError::invalid(format!("{resource} has no config {name}")));
+            }
             let value = value.map(|value| parse_value(&name, &value)).transpose()?;
-            changes.push(ConfigChange::new(&resource, entry, value.clone()));
             values.push((name, value));
         }
+        let changes = ConfigChange::plan(user.admin(), &resource, &entries, &values).await?;
+
         if mode == Mode::Apply {
             user.admin().alter_configs(&resource, &values).await?;
             return Ok(AlteredConfigs { changes, impact: None });

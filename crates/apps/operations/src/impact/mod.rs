@@ -2,17 +2,20 @@
 //!
 //! The counts are upper bounds, because they count offsets, which include compacted records and transaction markers.
 
+mod restore_points;
 mod retention;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata, OffsetSpec};
-use ottla_client::{Admin, IsolationLevel, Offset, Result, TopicPartition};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, TopicPartition};
+use ottla_protocol::config::{Cost, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::retention::{Sizes, deleted_bytes};
+use crate::backup::BackupStatus;
 use crate::configs::{ConfigChange, TIERING};
 use crate::diagnostics::tiered_sizes;
 use crate::groups::Offsets;
@@ -21,7 +24,7 @@ use crate::seek::{Trim, plan_trim};
 use crate::text::{abbreviate, format_count, plural};
 use crate::topics::{is_tiered, partition_sizes};
 use crate::units::format_bytes;
-use crate::{DETAIL_TIMEOUT, groups};
+use crate::{DETAIL_TIMEOUT, groups, now_ms};
 
 /// The effect of a destructive change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -86,6 +89,32 @@ impl Impact {
         if !changes.iter().any(ConfigChange::is_destructive) {
             return Ok(None);
         }
+
+        let mut impact = Self::default();
+        if changes.iter().any(is_counted) {
+            impact = Self::of_cleanup(admin, resource, changes).await?;
+        }
+
+        for change in changes {
+            if let Some(operation) = change.bypassed_operation() {
+                impact
+                    .say(format!("{} is the state of {operation}. A change by hand bypasses its checks.", change.name));
+            }
+            if let Some(risk) = change.cost().risk()
+                && !is_counted(change)
+            {
+                impact.say(risk.consequence.to_owned());
+            }
+        }
+
+        if changes.iter().any(|change| matches!(change.cost(), Cost::RestorePoints(_))) {
+            impact.add_restore_points(admin, changes).await;
+        }
+        Ok(Some(impact))
+    }
+
+    /// Counts the records that retention, compaction and the end of tiering delete.
+    async fn of_cleanup(admin: &Admin, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<Self> {
         let metadata = admin.metadata().await?;
         let admin = &admin.limited_to(DETAIL_TIMEOUT);
         let mut impact = Self::default();
@@ -111,7 +140,7 @@ impl Impact {
             }
         }
         let untiered = if let ConfigResource::Topic(name) = resource
-            && changes.iter().any(ConfigChange::ends_tiering)
+            && changes.iter().any(|change| change.cost() == cost::TIERING)
         {
             metadata.topic(name)
         } else {
@@ -129,9 +158,30 @@ impl Impact {
             let records = plural(compacted.into_iter().fold(0, u64::saturating_add), "record");
             impact.summary.push(format!("Of up to {records}, compaction will keep only the last one of each key."));
         }
-        impact.summary.extend(changes.iter().filter_map(retention::other_risk).map(str::to_owned));
         impact.add_lagging_groups(admin, &at_risk).await;
-        Ok(Some(impact))
+        Ok(impact)
+    }
+
+    async fn add_restore_points(&mut self, admin: &Admin, changes: &[ConfigChange]) {
+        match BackupStatus::read(&admin.limited_to(DETAIL_TIMEOUT)).await {
+            Ok(Some(backup)) => {
+                for sentence in changes.iter().filter_map(|change| restore_points::describe(change, &backup, now_ms()))
+                {
+                    self.say(sentence);
+                }
+            }
+            Ok(None) => self.say("Backups are off, so no restore point is lost until they are turned on.".to_owned()),
+            // Apache Kafka makes no backups.
+            Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
+            Err(error) => self.warnings.push(format!("cannot tell which restore points are lost: {error}")),
+        }
+    }
+
+    /// Adds a sentence to the summary, unless another change has the same effect.
+    fn say(&mut self, sentence: String) {
+        if !self.summary.contains(&sentence) {
+            self.summary.push(sentence);
+        }
     }
 
     /// Finds the groups that consume these partitions.
@@ -227,6 +277,11 @@ impl Impact {
         }
         self.groups.sort_by_key(|group| (group.member_count == 0, Reverse(group.unread_records)));
     }
+}
+
+/// Returns whether the records that a change deletes can be counted.
+fn is_counted(change: &ConfigChange) -> bool {
+    [cost::RETENTION, cost::CLEANUP_POLICY, cost::TIERING].contains(&change.cost())
 }
 
 /// Extends a trim to the end of its log.

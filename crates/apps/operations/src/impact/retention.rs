@@ -98,20 +98,6 @@ pub(super) async fn changed_policies(
     policies
 }
 
-/// Describes a destructive change whose effect cannot be counted.
-pub(super) fn other_risk(change: &ConfigChange) -> Option<&'static str> {
-    let name = change.name.trim_start_matches("log.");
-    (change.is_destructive() && !change.ends_tiering() && !NAMES.contains(&name)).then_some(
-        if name.starts_with("unclean.") {
-            "If all in-sync replicas of a partition fail, it will lose the records that only they have."
-        } else if name.ends_with("delete.retention.ms") {
-            "Tombstones will be removed sooner, so a slow consumer can miss the deletion of a key."
-        } else {
-            "Other data may be removed sooner."
-        },
-    )
-}
-
 /// Estimates the bytes that a trim deletes, assuming that the partition's records have the same size.
 pub(super) fn deleted_bytes(trim: &Trim, sizes: &Sizes) -> Option<u64> {
     if trim.deleted_records == 0 {
@@ -154,7 +140,12 @@ mod tests {
             documentation: None,
             synonyms: Vec::new(),
         });
-        let change = ConfigChange { name: name.into(), before: None, after: Some(value.into()) };
+        let change = ConfigChange {
+            scope: crate::configs::scope(resource),
+            name: name.into(),
+            before: None,
+            after: Some(value.into()),
+        };
         Policy::after(&Vec::from_iter(entries), resource, &[change]).unwrap()
     }
 

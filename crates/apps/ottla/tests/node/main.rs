@@ -8,6 +8,7 @@ mod activity;
 mod api_versions;
 mod backup_commands;
 mod cluster;
+mod config_costs;
 mod console;
 mod crash;
 mod explorer;

@@ -14,24 +14,10 @@ use ottla_protocol::messages::describe_configs_response::DescribeConfigsResource
 use super::remote_storage::{BACKUP_INTERVAL, BACKUP_RETENTION};
 use super::{ConfigKey, ConfigMap, Layers, Properties, Source, Status, broker, format_value, topic};
 
-/// The topic configs and broker properties for which a different value can lose records or committed offsets.
-const CRITICAL: [&str; 15] = [
-    "cleanup.policy",
-    "delete.retention.ms",
-    "flush.messages",
-    "flush.ms",
-    "log.cleaner.enable",
-    "max.compaction.lag.ms",
-    "message.timestamp.type",
-    "min.compaction.lag.ms",
-    "min.insync.replicas",
-    "offsets.retention.minutes",
-    "producer.id.expiration.ms",
-    "retention.bytes",
-    "retention.ms",
-    "transactional.id.expiration.ms",
-    "unclean.leader.election.enable",
-];
+/// The properties that need a restart, and so have no cost in their definition, but for which a different value can
+/// lose records or committed offsets.
+const CRITICAL_READ_ONLY: [&str; 3] =
+    ["log.cleaner.enable", "offsets.retention.minutes", "transactional.id.expiration.ms"];
 
 /// The compared properties that are not the default of a topic config.
 const BROKER_PROPERTIES: [&str; 17] = [
@@ -53,10 +39,6 @@ const BROKER_PROPERTIES: [&str; 17] = [
     "transaction.state.log.replication.factor",
     "transactional.id.expiration.ms",
 ];
-
-/// The topic configs by which records are deleted.
-const DELETING: [&str; 5] =
-    ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
 
 /// One broker's entries in a DescribeConfigs response for [`property_names`], with synonyms.
 pub type Description = Vec<DescribeConfigsResourceResult>;
@@ -116,7 +98,7 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
         let is_settled = theirs.contains(&ours) && (is_own || theirs.len() == 1);
         if !is_settled && !cluster_wide.iter().any(|layer| is_set(key, layer)) {
             let theirs = theirs.into_iter().collect::<Vec<_>>().join(" or ");
-            let list = if CRITICAL.contains(&key.name) { &mut result.critical } else { &mut result.harmless };
+            let list = if is_critical(key) { &mut result.critical } else { &mut result.harmless };
             list.push(format!("{name} is {ours} on this node, but {theirs} on the other brokers"));
         }
     }
@@ -140,8 +122,12 @@ pub(crate) fn for_backup(layers: Layers<'_>) -> Properties {
 /// one node could delete records or fail to back them up.
 #[must_use]
 pub fn pinned(defaults: &Properties) -> Properties {
-    let names = keys().filter(|key| DELETING.contains(&key.name)).chain(backup_keys()).flat_map(names_of);
+    let names = keys().filter(|key| key.update.cost().deletes_records()).chain(backup_keys()).flat_map(names_of);
     names.filter_map(|name| Some((name.into(), defaults.get(name)?.clone()))).collect()
+}
+
+fn is_critical(key: &ConfigKey) -> bool {
+    key.update.cost().risks_records() || CRITICAL_READ_ONLY.contains(&key.name)
 }
 
 fn backup_keys() -> impl Iterator<Item = &'static ConfigKey> {
@@ -211,7 +197,7 @@ mod tests {
 
     #[test]
     fn every_listed_name_is_compared() {
-        assert!(CRITICAL.iter().chain(&BROKER_PROPERTIES).all(|name| keys().any(|key| key.name == *name)));
+        assert!(CRITICAL_READ_ONLY.iter().chain(&BROKER_PROPERTIES).all(|name| keys().any(|key| key.name == *name)));
         assert!(property_names().all(|name| broker::find(name).is_some()));
     }
 

@@ -51,10 +51,9 @@ pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use ottla_protocol::config::prefix::{is_security_property, prefixed, unprefixed};
 pub use ottla_protocol::config::{
-    CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Status, Synonym, Unit, UpdateMode, Validator, broker,
+    CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator, broker,
 };
 pub use registry::RegistryConfig;
-pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};
 pub use remote_storage::{REMOTE_STORAGE_READ_ONLY, REMOTE_STORAGE_URL, RemoteStorageConfig, Store};
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use share_partition::SharePartitionConfig;

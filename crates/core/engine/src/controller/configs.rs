@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
@@ -14,14 +13,13 @@ use ottla_protocol::messages::alter_configs_response::{self, AlterConfigsRespons
 use ottla_protocol::messages::incremental_alter_configs_request::IncrementalAlterConfigsRequest;
 use ottla_protocol::messages::incremental_alter_configs_response::{self, IncrementalAlterConfigsResponse};
 
-use super::Controller;
 use super::features::MIN_INSYNC_REPLICAS;
+use super::{Controller, operation_state};
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::cordoned::CORDONED_LOG_DIRS;
 use crate::config::{
-    CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig,
-    REMOTE_STORAGE_URL, Source, Status, UpdateMode, Validate as _, broker, is_reconfigurable, is_security_property,
-    topic, unprefixed,
+    ConfigMap, ConfigType, ConfigValue, ElectionConfig, Layers, NodeConfig, REMOTE_STORAGE_URL, Scope, Source, Status,
+    UpdateMode, Validate as _, broker, is_reconfigurable, topic, unprefixed,
 };
 use crate::metadata::{self, ConfigResource, Image, InternalTopic, MetadataCause, ResourceType, names};
 
@@ -306,36 +304,26 @@ impl Controller {
     }
 }
 
-fn find(kind: ResourceType, name: &str) -> Option<&'static ConfigKey> {
-    match kind {
-        ResourceType::Topic => topic::find(name),
-        ResourceType::Broker => broker::find(unprefixed(name)),
-        ResourceType::ClientMetrics => CLIENT_METRICS.iter().find(|key| key.name == name),
-        ResourceType::Group => GROUP.iter().find(|key| key.name == name),
-        ResourceType::BrokerLogger => None,
-    }
-}
-
 /// Checks that the key can be updated dynamically on this resource.
 fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
     if resource.kind != ResourceType::Broker {
         return Ok(());
     }
     let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
-    let key = unprefixed(name);
-    // Every listener's property is dynamic, except that a client must not choose the URLs that a node reads OAuth keys
-    // and tokens from (CVE-2025-27817).
-    let is_for_listener = key != name && is_security_property(key) && !key.starts_with("sasl.oauthbearer.");
-    match if is_for_listener { Some(UpdateMode::PerBroker) } else { find(resource.kind, name).map(|key| key.update) } {
+    match Scope::Broker.update_mode(name) {
         Some(UpdateMode::ReadOnly) => reject(format!("Cannot update these configs dynamically: [{name}]")),
-        Some(UpdateMode::PerBroker) if resource.name.is_empty() => reject(format!(
+        Some(UpdateMode::PerBroker(..)) if resource.name.is_empty() => reject(format!(
             "Cannot update these configs at default cluster level, broker id must be specified: [{name}]"
         )),
-        Some(_) if !resource.name.is_empty() && broker::is_balancer_property(name) => {
+        Some(_) if !resource.name.is_empty() && has_one_value_per_cluster(name) => {
             reject(format!("{name} applies to the whole cluster, so it cannot be set for one broker."))
         }
-        Some(UpdateMode::PerBroker | UpdateMode::ClusterWide) | None => Ok(()),
+        Some(UpdateMode::PerBroker(..) | UpdateMode::ClusterWide(..)) | None => Ok(()),
     }
+}
+
+fn has_one_value_per_cluster(name: &str) -> bool {
+    broker::is_balancer_property(name) || Scope::Broker.owner(name).is_operation()
 }
 
 /// Computes the overrides that result from an update.
@@ -351,15 +339,22 @@ impl Editor<'_> {
         if !changes.iter().all(|(name, _)| seen.insert(name.as_str())) {
             return Err(ApiError::new(ErrorCode::InvalidRequest, "Error due to duplicate config keys"));
         }
-        let mut result = if update.replaces_all { ConfigMap::new() } else { self.image.configs.get(resource).clone() };
+
+        let scope = resource.kind.scope();
+        let current = self.image.configs.get(resource);
+        let mut result =
+            if update.replaces_all { operation_state::kept_by_replacement(scope, current) } else { current.clone() };
         for (name, change) in changes {
-            // An empty list of brokers is removed, so that Apache Kafka never inherits it.
-            let is_kept =
-                |value: &String| !value.is_empty() || ![MAINTENANCE_BROKERS, DECOMMISSIONING_BROKERS].contains(&&*name);
-            match self.new_value(resource, &name, change)?.filter(is_kept) {
+            match self.new_value(resource, &name, change)? {
+                // Empty state is removed, so that Apache Kafka never inherits it.
+                Some(value) if value.is_empty() && operation_state::is_own_state(scope, &name) => result.remove(&name),
                 Some(value) => result.insert(name, value),
                 None => result.remove(&name),
             };
+        }
+
+        if update.replaces_all {
+            operation_state::check_replacement(scope, current, &result)?;
         }
         Ok(result)
     }
@@ -404,7 +399,7 @@ impl Editor<'_> {
         operation: &str,
         edit: impl FnOnce(&mut Vec<String>),
     ) -> Result<String, ApiError> {
-        let key = find(resource.kind, name).filter(|key| key.kind == ConfigType::List).ok_or_else(|| {
+        let key = resource.kind.scope().find(name).filter(|key| key.kind == ConfigType::List).ok_or_else(|| {
             let message = format!("Can't {operation} to key {name} because its type is not LIST.");
             ApiError::new(ErrorCode::InvalidConfig, message)
         })?;
@@ -446,7 +441,7 @@ fn check_value(resource: &ConfigResource, name: &str, value: &str) -> Outcome {
         ResourceType::ClientMetrics => check_client_metrics(name, value),
         ResourceType::Group | ResourceType::BrokerLogger => {
             let unknown = || reject(format!("Unknown {} config name: {name}", resource.kind.name()));
-            let key = find(resource.kind, name).ok_or_else(unknown)?;
+            let key = resource.kind.scope().find(name).ok_or_else(unknown)?;
             key.check_supported(value).map(drop).map_err(reject)
         }
     }
@@ -457,7 +452,7 @@ fn check_value(resource: &ConfigResource, name: &str, value: &str) -> Outcome {
 fn check_client_metrics(name: &str, value: &str) -> Outcome {
     let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
     let unknown = || invalid(format!("Unknown client metrics configuration: {name}"));
-    let key = find(ResourceType::ClientMetrics, name).ok_or_else(unknown)?;
+    let key = Scope::ClientMetrics.find(name).ok_or_else(unknown)?;
     let is_number = value.trim().parse::<i32>().is_ok();
     let reject = |message| if is_number { invalid(message) } else { ApiError::new(ErrorCode::InvalidConfig, message) };
     key.check(value).map(drop).map_err(reject)

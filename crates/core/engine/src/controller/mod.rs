@@ -23,6 +23,7 @@ mod leadership;
 mod membership;
 mod memory;
 mod mutation_quota;
+mod operation_state;
 mod partition_change;
 mod partitions;
 mod placement;

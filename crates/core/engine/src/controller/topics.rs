@@ -91,6 +91,7 @@ impl Controller {
         names::check_new(&topic.name)?;
         self.check_name_available(&topic.name)?;
         let mut overrides = self.check_overrides(topic, checked)?;
+        super::operation_state::remove_copied(&mut overrides);
         self.check_new_restore(&topic.name, &overrides)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
         if let Some(internal) = InternalTopic::by_name(&topic.name, &self.config) {

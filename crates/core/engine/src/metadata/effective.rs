@@ -1,11 +1,13 @@
 //! Computes effective configurations from the metadata image and the node's static properties.
 
+use alloc::string::String;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 
-use crate::config::{ConfigMap, Layers, NodeConfig, TopicConfig};
+use crate::config::{ConfigMap, ConfigValue, Layers, NodeConfig, Source, TopicConfig, format_value, topic};
 
 use super::image::{ConfigResource, Image, Topic};
 use super::internal_topic::InternalTopic;
@@ -27,6 +29,24 @@ pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicC
         internal.restrict(Arc::make_mut(&mut effective.log));
     }
     effective
+}
+
+/// Returns the effective values of the configs that decide which of a topic's records are deleted.
+#[must_use]
+pub fn cleanup_configs(image: &Image, config: &NodeConfig, topic: &Topic) -> Vec<(&'static str, String)> {
+    let own = Some((image.configs.get(&ConfigResource::topic(&topic.name)), Source::DynamicTopic));
+    let is_tiered = topic_config(image, config, topic).log.tiering.is_some();
+
+    let mut values = Vec::new();
+    for key in topic::KEYS.iter().filter(|key| key.update.cost().deletes_records()) {
+        let (mut value, _) = layers(image, config).effective(key, own).expect("every topic config has a default");
+        // A tiered topic ignores the compaction that it inherits.
+        if is_tiered && let ConfigValue::List(policies) = &mut value {
+            policies.retain(|policy| policy != "compact");
+        }
+        values.push((key.name, format_value(key, &value)));
+    }
+    values
 }
 
 /// Computes the configurations of many topics from one image. Topics with equal overrides share one computation and its

@@ -17,8 +17,8 @@ mod viewer;
 
 pub use change::{Change, HostedPartition};
 pub(crate) use coordinator_topics::{CoordinatorTopic, has_backup};
-pub use effective::topic_config;
 pub(crate) use effective::{TopicConfigs, layers};
+pub use effective::{cleanup_configs, topic_config};
 pub(crate) use features::{
     ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, STREAMS_VERSION,
     TRANSACTION_VERSION,

@@ -13,7 +13,6 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_protocol::balancer::is_operation_state;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{
@@ -23,9 +22,8 @@ use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
 pub use self::issued::IssuedIds;
 pub use self::share_groups::ShareGroups;
-use crate::config::{
-    BACKUP_REQUEST, NodeConfig, PURGE_REQUEST, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults,
-};
+use crate::config::topic::restore::RESTORE_ID;
+use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults};
 use crate::metadata::{ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, topic_config};
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::batches::{Content, VersionedRecord};
@@ -183,10 +181,7 @@ impl Source {
             MetadataRecord::RegisterBrokerRecord(_)
             | MetadataRecord::RegisterControllerRecord(_)
             | MetadataRecord::ProducerIdsRecord(_) => false,
-            MetadataRecord::ConfigRecord(it) if is_operation_state(&it.name) => false,
-            MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
-                it.resource_name.is_empty() && ![BACKUP_REQUEST, PURGE_REQUEST].contains(&&*it.name)
-            }
+            MetadataRecord::ConfigRecord(config) => is_restored(config),
             MetadataRecord::PartitionRecord(partition) => {
                 position += 1;
                 *partition = assign(partition, target, &others, position);
@@ -214,6 +209,18 @@ impl Source {
         topics.sort_by_key(|topic| Self::refers_to_offsets(topic));
         topics
     }
+}
+
+/// Returns whether a dynamic config means the same in the new cluster.
+fn is_restored(config: &ConfigRecord) -> bool {
+    // Without its restore id, a partial topic would be published as if it were complete.
+    if config.name == RESTORE_ID {
+        return true;
+    }
+
+    let kind = ResourceType::from_code(config.resource_type).expect("the image has written the record");
+    let is_for_one_broker = kind == ResourceType::Broker && !config.resource_name.is_empty();
+    !is_for_one_broker && kind.scope().owner(&config.name) == Owner::Portable
 }
 
 /// Assigns a partition to the restoring node and to some `others`. `position` spreads the replicas and the preferred

@@ -1,7 +1,9 @@
 //! Configs of client metrics subscriptions (KIP-714).
 
 use super::ConfigType::{Int, List};
-use super::{ConfigKey, ConfigType, Status, UpdateMode, Validator};
+use super::Cost::Nothing;
+use super::Owner::Portable;
+use super::{ConfigKey, ConfigType, Cost, Owner, Status, UpdateMode, Validator};
 
 /// All configs of a client metrics subscription. They are stored but never sent to clients: like Apache Kafka without a
 /// telemetry receiver plugin, Ottla does not advertise the telemetry APIs.
@@ -11,6 +13,7 @@ pub const CLIENT_METRICS: &[ConfigKey] = &[
         Int,
         "300000",
         Validator::Between(100, 3_600_000),
+        (Portable, Nothing),
         "Interval at which matching clients push their metrics.",
     ),
     key(
@@ -18,6 +21,7 @@ pub const CLIENT_METRICS: &[ConfigKey] = &[
         List,
         "",
         Validator::ClientMatch,
+        (Portable, Nothing),
         "Selects the subscription's clients, as a comma-separated list of attribute=regex. If empty, all clients \
          match.",
     ),
@@ -26,6 +30,7 @@ pub const CLIENT_METRICS: &[ConfigKey] = &[
         List,
         "",
         Validator::Any,
+        (Portable, Nothing),
         "Name prefixes of the metrics that matching clients push. An empty list selects none, and * selects all.",
     ),
 ];
@@ -35,6 +40,7 @@ const fn key(
     kind: ConfigType,
     default: &'static str,
     validator: Validator,
+    (owner, cost): (Owner, Cost),
     doc: &'static str,
 ) -> ConfigKey {
     ConfigKey {
@@ -42,7 +48,7 @@ const fn key(
         kind,
         default: Some(default),
         validator,
-        update: UpdateMode::ClusterWide,
+        update: UpdateMode::ClusterWide(owner, cost),
         status: Status::NoEffect,
         doc,
         synonyms: &[],

@@ -1,8 +1,10 @@
 //! Group configs (KIP-848, KIP-932, KIP-1071) and the broker properties that supply their defaults.
 
 use super::ConfigType::{Boolean, Int, List, String};
+use super::Cost::Nothing;
+use super::Owner::Portable;
 use super::Validator::{Any, AtLeast, Between, NotInternal, OffsetReset, OneOf};
-use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
+use super::{ConfigKey, ConfigType, Cost, Owner, Status, Synonym, Unit, UpdateMode, Validator, cost};
 
 /// All group configs, sorted by name.
 pub const GROUP: &[ConfigKey] = &[
@@ -11,6 +13,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "1000",
         AtLeast(0),
+        (Portable, Nothing),
         &[same("group.consumer.assignment.interval.ms")],
         "Minimum time between two assignment computations for this consumer group.",
     ),
@@ -19,6 +22,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "5000",
         AtLeast(1),
+        (Portable, Nothing),
         &[same("group.consumer.heartbeat.interval.ms")],
         "Heartbeat interval for the members of this consumer group.",
     ),
@@ -27,6 +31,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "45000",
         AtLeast(1),
+        (Portable, Nothing),
         &[same("group.consumer.session.timeout.ms")],
         "Time without a heartbeat after which a member is removed from this consumer group.",
     ),
@@ -35,6 +40,7 @@ pub const GROUP: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
+        (Portable, cost::DEAD_LETTER_COPIES),
         &[],
         "Whether dead-letter records include the original record's content, rather than only its topic, partition and \
          offset.",
@@ -44,6 +50,7 @@ pub const GROUP: &[ConfigKey] = &[
         String,
         "",
         NotInternal,
+        (Portable, cost::DEAD_LETTERS),
         &[],
         "Dead-letter topic for records that this share group fails to process. An empty value disables it.",
     ),
@@ -52,6 +59,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "1000",
         AtLeast(0),
+        (Portable, Nothing),
         &[same("group.share.assignment.interval.ms")],
         "Minimum time between two assignment computations for this share group.",
     ),
@@ -60,6 +68,7 @@ pub const GROUP: &[ConfigKey] = &[
         String,
         "latest",
         OffsetReset,
+        (Portable, Nothing),
         &[],
         "Where this share group starts in a partition that it has not consumed before: earliest, latest, or \
          by_duration:<ISO 8601 duration>.",
@@ -69,6 +78,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "5",
         AtLeast(2),
+        (Portable, cost::DELIVERY_LIMIT),
         &[same("group.share.delivery.count.limit")],
         "Maximum number of times that this share group delivers a record.",
     ),
@@ -77,6 +87,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "5000",
         AtLeast(1),
+        (Portable, Nothing),
         &[same("group.share.heartbeat.interval.ms")],
         "Heartbeat interval for the members of this share group.",
     ),
@@ -85,6 +96,7 @@ pub const GROUP: &[ConfigKey] = &[
         String,
         "read_uncommitted",
         OneOf(&["read_uncommitted", "read_committed"]),
+        (Portable, Nothing),
         &[],
         "Whether this share group receives records of open and aborted transactions (read_uncommitted) or not \
          (read_committed).",
@@ -94,6 +106,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "2000",
         Between(100, 10_000),
+        (Portable, Nothing),
         &[same("group.share.partition.max.record.locks")],
         "Maximum number of records per partition that this share group can have acquired at once.",
     ),
@@ -102,6 +115,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "30000",
         Between(1000, 3_600_000),
+        (Portable, Nothing),
         &[same("group.share.record.lock.duration.ms")],
         "How long a member of this share group holds an acquired record before it can be redelivered.",
     ),
@@ -110,6 +124,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "60000",
         AtLeast(0),
+        (Portable, Nothing),
         &[same("group.share.max.release.backoff.ms")],
         "Longest time that a record of this share group waits before it is delivered again.",
     ),
@@ -118,6 +133,7 @@ pub const GROUP: &[ConfigKey] = &[
         String,
         "off",
         OneOf(&["off", "fixed", "exponential"]),
+        (Portable, Nothing),
         &[],
         "Whether a record that is released, or whose lock expires, waits before it is delivered again, and whether \
          each delivery doubles that wait.",
@@ -127,6 +143,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "2000",
         AtLeast(0),
+        (Portable, Nothing),
         &[],
         "How long a record of this share group waits after its first delivery, unless share.release.backoff.mode is \
          off. Each wait varies by up to 20%.",
@@ -136,6 +153,7 @@ pub const GROUP: &[ConfigKey] = &[
         Boolean,
         "true",
         Any,
+        (Portable, Nothing),
         &[],
         "Whether members of this share group may renew the lock on an acquired record.",
     ),
@@ -144,6 +162,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "45000",
         AtLeast(1),
+        (Portable, Nothing),
         &[same("group.share.session.timeout.ms")],
         "Time without a heartbeat after which a member is removed from this share group.",
     ),
@@ -152,6 +171,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "1000",
         AtLeast(0),
+        (Portable, Nothing),
         &[same("group.streams.assignment.interval.ms")],
         "Minimum time between two assignment computations for this streams group.",
     ),
@@ -160,6 +180,7 @@ pub const GROUP: &[ConfigKey] = &[
         String,
         "sticky",
         OneOf(&["sticky"]),
+        (Portable, Nothing),
         &[same("group.streams.assignors")],
         "Server-side task assignor that this streams group uses.",
     ),
@@ -168,6 +189,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "5000",
         AtLeast(1),
+        (Portable, Nothing),
         &[same("group.streams.heartbeat.interval.ms")],
         "Heartbeat interval for the members of this streams group.",
     ),
@@ -176,6 +198,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "3000",
         AtLeast(0),
+        (Portable, Nothing),
         &[same("group.streams.initial.rebalance.delay.ms")],
         "How long the first rebalance of this streams group waits for more members to join.",
     ),
@@ -184,6 +207,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "0",
         AtLeast(0),
+        (Portable, Nothing),
         &[same("group.streams.num.standby.replicas")],
         "Number of standby replicas per task in this streams group.",
     ),
@@ -192,6 +216,7 @@ pub const GROUP: &[ConfigKey] = &[
         List,
         "",
         Any,
+        (Portable, Nothing),
         &[same("group.streams.rack.aware.assignment.tags")],
         "Client tags used to spread this streams group's standby tasks across racks or zones.",
     ),
@@ -200,6 +225,7 @@ pub const GROUP: &[ConfigKey] = &[
         Int,
         "45000",
         AtLeast(1),
+        (Portable, Nothing),
         &[same("group.streams.session.timeout.ms")],
         "Time without a heartbeat after which a member is removed from this streams group.",
     ),
@@ -210,6 +236,7 @@ const fn key(
     kind: ConfigType,
     default: &'static str,
     validator: Validator,
+    (owner, cost): (Owner, Cost),
     synonyms: &'static [Synonym],
     doc: &'static str,
 ) -> ConfigKey {
@@ -218,7 +245,7 @@ const fn key(
         kind,
         default: Some(default),
         validator,
-        update: UpdateMode::ClusterWide,
+        update: UpdateMode::ClusterWide(owner, cost),
         status: Status::Supported,
         doc: ConfigKey::doc(doc),
         synonyms,

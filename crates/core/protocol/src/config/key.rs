@@ -1,5 +1,8 @@
 //! The definition of a config key.
 
+use super::cost::Cost;
+use super::owner::Owner;
+
 /// The type of a value, with its code in DescribeConfigs (KIP-569).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(i8)]
@@ -58,14 +61,36 @@ pub enum Validator {
 }
 
 /// The dynamic update mode of a broker property (KIP-226). Topic, group and client metrics configs are always dynamic.
+///
+/// A config cannot be dynamic without saying whose it is, and what a change can cost (ADR 0036).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UpdateMode {
     /// A change requires a restart.
     ReadOnly,
     /// Can be updated at runtime for a single broker.
-    PerBroker,
+    PerBroker(Owner, Cost),
     /// Can be updated at runtime for a single broker or as a cluster-wide default.
-    ClusterWide,
+    ClusterWide(Owner, Cost),
+}
+
+impl UpdateMode {
+    /// Returns whose the config is. One that needs a restart counts as a setting, for the broker to reject.
+    #[must_use]
+    pub const fn owner(self) -> Owner {
+        match self {
+            Self::ReadOnly => Owner::Portable,
+            Self::PerBroker(owner, _) | Self::ClusterWide(owner, _) => owner,
+        }
+    }
+
+    /// Returns what a change at runtime can cost.
+    #[must_use]
+    pub const fn cost(self) -> Cost {
+        match self {
+            Self::ReadOnly => Cost::Nothing,
+            Self::PerBroker(_, cost) | Self::ClusterWide(_, cost) => cost,
+        }
+    }
 }
 
 /// Ottla's level of support for a config.

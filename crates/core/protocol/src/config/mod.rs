@@ -5,11 +5,17 @@
 
 pub mod broker;
 mod client_metrics;
+pub mod cost;
 mod group;
 mod key;
+mod owner;
 pub mod prefix;
+mod scope;
 pub mod topic;
 
 pub use client_metrics::CLIENT_METRICS;
+pub use cost::{Cost, Risk, Trigger};
 pub use group::GROUP;
 pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
+pub use owner::Owner;
+pub use scope::Scope;

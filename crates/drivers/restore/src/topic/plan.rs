@@ -5,12 +5,11 @@ use std::sync::Arc;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_collections::OrdMap;
 use ottla_engine::config::topic::restore::RESTORE_ID_PREFIX;
-use ottla_engine::config::{ConfigMap, NodeConfig};
+use ottla_engine::config::{ConfigMap, NodeConfig, Owner, Scope};
 use ottla_engine::metadata::{
-    ConfigResource, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic, topic_config,
+    ConfigResource, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic, cleanup_configs,
 };
 use ottla_engine::restore::Source;
-use ottla_protocol::balancer::is_operation_state;
 use ottla_protocol::ids::{PartitionId, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::{crc32c, parse_header};
@@ -118,29 +117,18 @@ impl TopicRestore {
         point.parse().ok().map(At::Point)
     }
 
-    /// Returns the topic's own configs, without the throttles of a reassignment.
+    /// Returns the topic's own configs, without the state of operations.
     #[must_use]
     pub fn overrides(&self) -> ConfigMap {
         let mut configs = self.restore.source.image().configs.get(&ConfigResource::topic(&self.topic.name)).clone();
-        configs.retain(|name, _| !is_operation_state(name));
+        configs.retain(|name, _| Scope::Topic.owner(name) == Owner::Portable);
         configs
     }
 
     /// Returns the configs that decided which records the source deleted, including those that it inherited.
     #[must_use]
-    pub fn cleanup_configs(&self) -> [(&'static str, String); 3] {
-        let log = topic_config(self.restore.source.image(), &self.restore.config, &self.topic).log;
-        let policy = match (log.cleanup_policy.compact, log.cleanup_policy.delete) {
-            (true, true) => "compact,delete",
-            (true, false) => "compact",
-            (false, true) => "delete",
-            (false, false) => "",
-        };
-        [
-            ("cleanup.policy", policy.to_owned()),
-            ("retention.bytes", log.retention_bytes.map_or(-1, i128::from).to_string()),
-            ("retention.ms", log.retention_ms.unwrap_or(-1).to_string()),
-        ]
+    pub fn cleanup_configs(&self) -> Vec<(&'static str, String)> {
+        cleanup_configs(self.restore.source.image(), &self.restore.config, &self.topic)
     }
 
     /// Downloads the first batch of each partition, and returns the earliest of their timestamps.

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use ottla_engine::api::ListenerType::{Broker, Controller};
-use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, Validator, broker, topic};
+use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, UpdateMode, Validator, broker, topic};
 use ottla_protocol::api::ApiKey;
 use ottla_server::http::Metric;
 
@@ -103,6 +103,9 @@ how to set them. This page lists the properties of [brokers](#broker), [topics](
 - **Not supported, prevents start-up**: the same, but ignoring the value would be unsafe, so the node does not start.
 
 Where a property is not supported or has no effect, the description gives its meaning in Apache Kafka.
+
+A dynamic config has an [owner and a cost](../configuration.md#change-configs-at-runtime). A property without them needs
+a restart, except that a TLS or SASL property with a listener's prefix belongs to this cluster and can cost access.
 ";
 
 #[test]
@@ -126,7 +129,8 @@ fn configuration_reference_is_current() {
         for (status, title) in statuses {
             let rows: String = keys.iter().filter(|key| key.status == status).map(|key| config_row(key)).collect();
             if !rows.is_empty() {
-                let header = "| Property | Type | Default | Description |\n|---|---|---|---|";
+                let header =
+                    "| Property | Type | Default | Owner | Can cost | Description |\n|---|---|---|---|---|---|";
                 write!(text, "\n### {title}\n\n{header}\n{rows}").unwrap();
             }
         }
@@ -156,7 +160,13 @@ fn config_row(key: &ConfigKey) -> String {
     let synonym = key.synonyms.first().map(|synonym| format!(" Broker default: `{}`.", synonym.name));
     let default = default.unwrap_or_default();
     let synonym = synonym.unwrap_or_default();
-    format!("| `{}` | {kind}{valid} | {default} | {}{synonym} |\n", key.name, escape(key.doc))
+    let facts = match key.update {
+        UpdateMode::ReadOnly => " | ".to_owned(),
+        UpdateMode::PerBroker(owner, cost) | UpdateMode::ClusterWide(owner, cost) => {
+            format!("{} | {cost}", owner.name())
+        }
+    };
+    format!("| `{}` | {kind}{valid} | {default} | {facts} | {}{synonym} |\n", key.name, escape(key.doc))
 }
 
 const METRICS: &str = "\

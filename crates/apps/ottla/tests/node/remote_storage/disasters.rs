@@ -59,7 +59,7 @@ fn a_backup_outlasts_an_empty_restart_and_an_abandoned_restore_until_it_is_delet
     fs::write(segment, content).unwrap();
     assert!(site.on_store(&["backup", "verify"], &own).1.contains("wrong checksum"));
     fs::remove_file(segment).unwrap();
-    assert_eq!(run(&restored, &["config", "set", "--cluster", "ottla.backup.request=1"]).0, 0);
+    assert_eq!(run(&restored, &["config", "set", "--cluster", "ottla.backup.request=1", "--yes"]).0, 0);
     wait_until(|| failed_checks(&restored).contains("has disappeared"));
 }
 

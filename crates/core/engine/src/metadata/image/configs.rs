@@ -5,8 +5,8 @@ use alloc::string::{String, ToString as _};
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
-use crate::config::ConfigMap;
 use crate::config::topic::restore::RESTORE_ID;
+use crate::config::{ConfigMap, Scope};
 
 /// The memory of an override in a controller's two images, without its texts.
 const OVERRIDE_BYTES: usize = 384;
@@ -28,6 +28,17 @@ pub enum ResourceType {
 }
 
 impl ResourceType {
+    /// Returns where the configs of such a resource are defined.
+    pub(crate) const fn scope(self) -> Scope {
+        match self {
+            Self::Topic => Scope::Topic,
+            Self::Broker => Scope::Broker,
+            Self::BrokerLogger => Scope::Logger,
+            Self::ClientMetrics => Scope::ClientMetrics,
+            Self::Group => Scope::Group,
+        }
+    }
+
     /// Returns the resource type for a wire code.
     #[must_use]
     pub const fn from_code(code: i8) -> Option<Self> {

@@ -3,6 +3,8 @@
 use super::{Row, key};
 use crate::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
 use crate::config::ConfigType::{Int, List, Long, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::{Operation, Portable};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::ClusterWide;
 use crate::config::Validator::{Any, AtLeast, Between, Ids, OneOf};
@@ -14,7 +16,7 @@ pub(super) const KEYS: &[Row] = &[
         String,
         Some("recommend"),
         OneOf(&["off", "recommend", "on"]),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Whether the cluster heals itself. With on, the active controller replaces dead brokers and voters, fills new \
          brokers, relieves full disks and repairs rack placement. With recommend, health checks and the console show \
@@ -25,7 +27,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("900000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How long a broker or a voter must be down before self-healing replaces it. A new active controller starts \
          this wait again.",
@@ -35,7 +37,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("80"),
         Between(10, 100),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Usage of a volume above which self-healing moves replicas off it, until it is 5 points below.",
     ),
@@ -44,7 +46,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("52428800"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Rate at which each broker sends and fetches the replicas that self-healing moves. It must exceed the rate at \
          which those partitions are written. leader.replication.throttled.rate and follower.replication.throttled.rate \
@@ -55,7 +57,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Topics that self-healing never moves, even off a dead broker. A name that ends with * is a prefix.",
     ),
@@ -64,7 +66,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("30000"),
         AtLeast(100),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Interval at which the active controller looks for something to heal.",
     ),
@@ -73,7 +75,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Ids,
-        ClusterWide,
+        ClusterWide(Operation("self-healing"), Nothing),
         Supported,
         "Set by self-healing: the new brokers that do not have their share of the data yet.",
     ),
@@ -82,7 +84,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Ids,
-        ClusterWide,
+        ClusterWide(Operation("`ottla broker maintenance`"), Nothing),
         Supported,
         "Set by `ottla broker maintenance`: the brokers that lead a partition only if no other in-sync replica can, \
          and that self-healing does not replace.",
@@ -92,7 +94,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Ids,
-        ClusterWide,
+        ClusterWide(Operation("`ottla broker remove`"), Nothing),
         Supported,
         "Set by `ottla broker remove`: the brokers that get no new replicas, and cannot become voters.",
     ),
@@ -101,7 +103,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Any,
-        ClusterWide,
+        ClusterWide(Operation("`ottla broker remove`"), Nothing),
         Supported,
         "Set when a broker is removed: the ids of the log directories with which no broker can register.",
     ),

@@ -2,9 +2,11 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Class, Int, List, Long, String};
+use crate::config::Owner::Portable;
 use crate::config::Status::{NoEffect, Supported, UnsupportedFatal};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf};
+use crate::config::cost;
 
 pub(super) const KEYS: &[Row] = &[
     key(
@@ -129,7 +131,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("86400000"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, cost::PRODUCER_EXPIRY),
         Supported,
         "How long a partition retains the sequence numbers of an idle idempotent producer. After that, the producer's \
          retries can no longer be deduplicated.",

@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Int, List, Long, Short, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf, OneOfIgnoringCase};
@@ -49,7 +51,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1048588"),
         AtLeast(524_288),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Size of the largest write buffer that Kafka's group coordinator keeps for reuse.",
     ),
@@ -258,7 +260,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Default minimum time between two assignment computations for a consumer group. Unless this is set \
          explicitly, Ottla uses 1 ms plus 0.1 ms per group member.",

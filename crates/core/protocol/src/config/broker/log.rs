@@ -2,9 +2,12 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Double, Int, List, Long, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::{Portable, ThisCluster};
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, PerBroker, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf};
+use crate::config::cost;
 
 pub(super) const KEYS: &[Row] = &[
     key(
@@ -31,7 +34,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Any,
-        PerBroker,
+        PerBroker(ThisCluster, Nothing),
         Supported,
         "Log directories that get no new replicas, or * for all. A broker whose directories are all cordoned gets no \
          new partitions. Takes effect from metadata.version 4.3.",
@@ -41,7 +44,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("2"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Number of logs per log directory to recover in parallel after an unclean shutdown. Ottla currently ignores \
          this value.",
@@ -69,7 +72,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1073741824"),
         AtLeast(1_048_576),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Size at which a partition's log rolls to a new segment. Default for the topic config segment.bytes.",
     ),
@@ -78,7 +81,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         None,
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Segment age at which a partition's log rolls to a new segment. Default for the topic config segment.ms; if \
          unset, log.roll.hours applies.",
@@ -98,7 +101,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         None,
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum random time subtracted from the segment roll age, so that partitions do not all roll at once. \
          Default for the topic config segment.jitter.ms.",
@@ -118,7 +121,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         None,
         Any,
-        ClusterWide,
+        ClusterWide(Portable, cost::RETENTION),
         Supported,
         "How long records are retained before their segment is deleted; -1 means no time limit. Default for the topic \
          config retention.ms; if unset, log.retention.minutes or log.retention.hours applies.",
@@ -147,7 +150,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("-1"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, cost::RETENTION),
         Supported,
         "Size per partition above which the oldest segments are deleted; -1 means no size limit. Default for the \
          topic config retention.bytes.",
@@ -166,7 +169,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some("delete"),
         ListOf(&["compact", "delete"]),
-        ClusterWide,
+        ClusterWide(Portable, cost::CLEANUP_POLICY),
         Supported,
         "How old data is removed: delete (by retention limits), compact (by key), or both. An empty list keeps all \
          data. Default for the topic config cleanup.policy.",
@@ -176,7 +179,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("10485760"),
         AtLeast(4),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum size of a segment's index file. Default for the topic config segment.index.bytes.",
     ),
@@ -185,7 +188,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("4096"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Bytes of log data between two entries in the offset index. Default for the topic config \
          index.interval.bytes.",
@@ -195,7 +198,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, cost::FLUSH),
         Supported,
         "Number of unflushed records that triggers an fsync of a partition's log; 1 flushes before every \
          acknowledgement. Default for the topic config flush.messages.",
@@ -205,7 +208,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         None,
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::FLUSH),
         Supported,
         "Maximum time that a record stays unflushed before an fsync. Default for the topic config flush.ms; if unset, \
          log.flush.scheduler.interval.ms applies.",
@@ -242,7 +245,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("60000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Delay before the files of a deleted segment are removed from disk. Default for the topic config \
          file.delete.delay.ms.",
@@ -252,7 +255,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("false"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Whether disk space for a whole segment is reserved when the segment is created. Default for the topic config \
          preallocate.",
@@ -262,7 +265,7 @@ pub(super) const KEYS: &[Row] = &[
         String,
         Some("CreateTime"),
         OneOf(&["CreateTime", "LogAppendTime"]),
-        ClusterWide,
+        ClusterWide(Portable, cost::TIMESTAMP_TYPE),
         Supported,
         "Whether record timestamps are set by the producer (CreateTime) or by the leader (LogAppendTime). Default for \
          the topic config message.timestamp.type.",
@@ -272,7 +275,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How far a CreateTime timestamp may be behind the broker's clock before the record is rejected. Default for \
          the topic config message.timestamp.before.max.ms.",
@@ -282,7 +285,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("3600000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How far a CreateTime timestamp may be ahead of the broker's clock before the record is rejected. Default for \
          the topic config message.timestamp.after.max.ms.",
@@ -301,7 +304,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum number of logs that the cleaner compacts concurrently.",
     ),
@@ -310,7 +313,7 @@ pub(super) const KEYS: &[Row] = &[
         Double,
         Some("1.7976931348623157E308"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum bytes per second that compaction reads and writes, in total over all log.cleaner.threads.",
     ),
@@ -319,7 +322,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("134217728"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Memory in bytes for the key-to-offset maps used in compaction, divided evenly among log.cleaner.threads. If \
          unset, at most 1/32 of ottla.memory.max.bytes.",
@@ -329,7 +332,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("524288"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Memory in bytes for the I/O buffers of Kafka's log cleaner.",
     ),
@@ -338,7 +341,7 @@ pub(super) const KEYS: &[Row] = &[
         Double,
         Some("0.9"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Maximum load factor of the key-to-offset map in Kafka's log cleaner.",
     ),
@@ -347,7 +350,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("15000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How long the log cleaner waits before it checks again when no log needs compaction.",
     ),
@@ -356,7 +359,7 @@ pub(super) const KEYS: &[Row] = &[
         Double,
         Some("0.5"),
         Fraction(0.0, 1.0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Fraction of a log that must be uncompacted before the log is eligible for compaction. Default for the topic \
          config min.cleanable.dirty.ratio.",
@@ -366,7 +369,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("86400000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::TOMBSTONES),
         Supported,
         "How long a tombstone is retained after it is first compacted. Default for the topic config \
          delete.retention.ms.",
@@ -376,7 +379,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("0"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::COMPACTION_LAG),
         Supported,
         "Minimum age of a record before it can be compacted. Default for the topic config min.compaction.lag.ms.",
     ),
@@ -385,7 +388,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, cost::COMPACTION_LAG),
         Supported,
         "Age of an uncompacted record at which its log becomes eligible for compaction regardless of the dirty ratio. \
          Default for the topic config max.compaction.lag.ms.",
@@ -395,7 +398,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1048588"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum size of a produced record batch after compression, including its header. Default for the topic \
          config max.message.bytes.",
@@ -405,7 +408,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("2147483639"),
         Between(1, 2_147_483_639),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum size of a produced record batch after decompression. Default for the topic config of the same name.",
     ),
@@ -414,7 +417,7 @@ pub(super) const KEYS: &[Row] = &[
         String,
         Some("producer"),
         OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Codec used to store record batches. If set to producer, batches keep their original codec. Default for the \
          topic config of the same name.",
@@ -424,7 +427,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("-1"),
         BetweenOr(1, 9, -1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Compression level when the broker compresses batches with gzip; -1 selects gzip's default. Default for the \
          topic config of the same name.",
@@ -434,7 +437,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("9"),
         Between(1, 17),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Compression level when the broker compresses batches with lz4. Default for the topic config of the same \
          name.",
@@ -444,7 +447,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("3"),
         Between(-131_072, 22),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Compression level when the broker compresses batches with zstd. Default for the topic config of the same \
          name.",
@@ -454,7 +457,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, cost::MIN_ISR),
         Supported,
         "Minimum ISR size, including the leader, for a write with acks=all to succeed. Default for the topic config \
          of the same name. The value in server.properties only initializes the cluster-wide default; change it later \
@@ -465,7 +468,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("false"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, cost::UNCLEAN_ELECTION),
         Supported,
         "Whether an out-of-sync replica may become leader when no in-sync replica is available, which can lose \
          acknowledged records. Default for the topic config of the same name.",

@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::Long;
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{self, ClusterWide, ReadOnly};
 use crate::config::Validator::AtLeast;
@@ -49,25 +51,25 @@ pub(super) const KEYS: &[Row] = &[
     ),
     state_budget(
         "ottla.producer.memory.max.bytes",
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         "Memory budget for the state of idempotent and transactional producers in all of this broker's replicas. If \
          unset, 1/8 of ottla.memory.max.bytes.",
     ),
     state_budget(
         "ottla.transaction.memory.max.bytes",
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         "Memory budget for the transactional ids that this broker coordinates or may take over. If unset, 1/32 of \
          ottla.memory.max.bytes.",
     ),
     state_budget(
         "ottla.group.memory.max.bytes",
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         "Memory budget for the members of the groups that this broker coordinates or may take over, and for the \
          delivery state of such share groups. If unset, 1/32 of ottla.memory.max.bytes.",
     ),
     state_budget(
         "ottla.offsets.memory.max.bytes",
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         "Memory budget for the committed offsets of the groups that this broker coordinates or may take over. If \
          unset, 1/8 of ottla.memory.max.bytes.",
     ),

@@ -2,9 +2,12 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, List, Long, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::{Portable, ThisCluster};
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, PerBroker, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, OneOf};
+use crate::config::cost;
 
 pub(super) const KEYS: &[Row] = &[
     key(
@@ -12,7 +15,7 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(super::DEFAULT_LISTENER),
         Any,
-        PerBroker,
+        PerBroker(ThisCluster, cost::LISTENER_SECURITY),
         Supported,
         "Addresses to bind, as a comma-separated list of NAME://host:port. An empty host binds all interfaces, and \
          port 0 picks a free port.",
@@ -32,7 +35,7 @@ pub(super) const KEYS: &[Row] = &[
         String,
         Some("SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT"),
         Any,
-        PerBroker,
+        PerBroker(ThisCluster, cost::LISTENER_SECURITY),
         Supported,
         "Security protocol of each listener, as a comma-separated list of NAME:PROTOCOL. The protocols are \
          PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL.",
@@ -119,7 +122,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("2147483647"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::CONNECTION_LIMIT),
         Supported,
         "Maximum number of concurrent client connections to this node. The open file limit and \
          ottla.connection.memory.max.bytes can impose a lower maximum. With the prefix listener.name.NAME., an \
@@ -130,7 +133,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("2147483647"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::CONNECTION_LIMIT),
         Supported,
         "Maximum number of concurrent connections from one IP address.",
     ),
@@ -139,7 +142,7 @@ pub(super) const KEYS: &[Row] = &[
         String,
         Some(""),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, cost::ADDRESS_LIMITS),
         Supported,
         "Per-host exceptions to max.connections.per.ip, as a comma-separated list of host:count.",
     ),
@@ -148,7 +151,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("2147483647"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::CONNECTION_LIMIT),
         Supported,
         "Maximum number of new connections accepted per second. With the prefix listener.name.NAME., an additional \
          limit for one listener.",
@@ -205,7 +208,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("3"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Number of network threads in Kafka. Ottla runs one thread per CPU core instead.",
     ),
@@ -214,7 +217,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("8"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Number of request handler threads in Kafka. Ottla runs one thread per CPU core instead.",
     ),
@@ -223,7 +226,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("10"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Number of threads for background tasks in Kafka. Ottla has no such thread pool.",
     ),

@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, List, Long, Password, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::{Portable, ThisCluster};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf, OneOf, OneOfIgnoringCase};
@@ -115,7 +117,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("8388608"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Rate at which the broker reads its logs in the background, to find damage before a consumer does. With 0, \
          damage is found only when the records are read, and is repaired all the same.",
@@ -125,7 +127,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("21600000"),
         AtLeast(100),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Pause between the end of one background pass over all logs and the start of the next.",
     ),
@@ -154,7 +156,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __consumer_offsets as brokers join, up to \
          offsets.topic.replication.factor. The controller sets this to false when an operator assigns that topic's \
@@ -165,7 +167,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __transaction_state as brokers join, up to \
          transaction.state.log.replication.factor. The controller sets this to false when an operator assigns that \
@@ -176,7 +178,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __share_group_state as brokers join, up to \
          share.coordinator.state.topic.replication.factor. The controller sets this to false when an operator assigns \
@@ -234,7 +236,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to the schema registry's topic as brokers join, up to three. The \
          controller sets this to false when an operator assigns that topic's replicas.",
@@ -244,7 +246,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Whether a node that hangs, is slow or cannot be reached gives up its leaderships, and whether leaders remove \
          such followers from the ISR before replica.lag.time.max.ms. With false, stalls are only reported.",
@@ -254,7 +256,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("5000"),
         AtLeast(100),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How long a disk or a follower may make no progress before it counts as stalled. A follower counts as slow if \
          it is often more than a tenth of this time behind, and the other followers are not.",

@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, Long, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast};
@@ -84,7 +86,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Number of connections over which a follower fetches from each leader. The partitions are divided among them, \
          and each connection has one request in flight.",
@@ -113,7 +115,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Whether an empty follower copies only the records that are not in tiered storage. In Apache Kafka, the \
          default is false.",
@@ -197,7 +199,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum bytes per second that this broker sends to followers for the replicas in \
          leader.replication.throttled.replicas. In-sync followers count against the rate but are never delayed.",
@@ -207,7 +209,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum bytes per second that this broker fetches from leaders for the replicas in \
          follower.replication.throttled.replicas. In-sync replicas count against the rate but are never delayed.",
@@ -217,7 +219,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Maximum bytes per second that this broker copies to move replicas between its log directories.",
     ),

@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, List, Short, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, Between, ListOf};
@@ -84,7 +86,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Default minimum time between two assignment computations for a share group. Unless this is set explicitly, \
          Ottla uses 1 ms plus 0.1 ms per group member.",
@@ -211,7 +213,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("false"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Whether the broker creates a share group's dead-letter topic if it does not exist.",
     ),
@@ -220,7 +222,7 @@ pub(super) const KEYS: &[Row] = &[
         String,
         Some("dlq."),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Required name prefix for the dead-letter topics of share groups.",
     ),
@@ -339,7 +341,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1048588"),
         AtLeast(524_288),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         NoEffect,
         "Size of the largest write buffer that Kafka's share coordinator keeps for reuse.",
     ),

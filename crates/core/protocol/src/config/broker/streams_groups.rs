@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Int, List};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf};
@@ -102,7 +104,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("1000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Default minimum time between two assignment computations for a streams group. Unless this is set \
          explicitly, Ottla uses 1 ms plus 0.1 ms per group member.",

@@ -2,9 +2,12 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, Long, Password, Short, String};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::{Operation, Portable, ThisCluster};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, Between};
+use crate::config::cost;
 
 pub(super) const KEYS: &[Row] = &[
     key(
@@ -22,7 +25,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("-2"),
         AtLeast(-2),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How long tiered records also remain on local disk; -2 uses log.retention.ms. Default for the topic config \
          local.retention.ms.",
@@ -32,7 +35,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("-2"),
         AtLeast(-2),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Bytes of a tiered partition that also remain on local disk; -2 uses log.retention.bytes. Default for the \
          topic config local.retention.bytes.",
@@ -42,7 +45,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("0"),
         AtLeast(-1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Delay before a closed segment is uploaded to tiered storage. Default for the topic config \
          remote.copy.lag.ms.",
@@ -52,7 +55,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("-1"),
         AtLeast(-1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "A closed segment is uploaded once this many bytes follow it; -1 uses the local retention. Default for the \
          topic config remote.copy.lag.bytes.",
@@ -62,7 +65,7 @@ pub(super) const KEYS: &[Row] = &[
         Int,
         Some("500"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How long a fetch waits for remote records. The download continues afterwards, and serves the next fetch.",
     ),
@@ -71,7 +74,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("30000"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "How long a timestamp lookup in remote storage may take, unless the request has its own timeout.",
     ),
@@ -80,7 +83,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, cost::UPLOAD_RATE),
         Supported,
         "Limit on the bytes that a broker uploads to tiered storage per second.",
     ),
@@ -89,7 +92,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("9223372036854775807"),
         AtLeast(1),
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Limit on the bytes that consumers fetch from remote storage through a broker per second.",
     ),
@@ -153,7 +156,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("0"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::BACKUP_INTERVAL),
         Supported,
         "If not 0, all topics and the cluster's metadata are backed up to ottla.remote.storage.url, so that ottla \
          restore loses at most this many ms of writes.",
@@ -163,7 +166,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("0"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Operation("`ottla backup purge`"), cost::BACKUP_PURGE),
         Supported,
         "A counter that ottla backup purge raises. The backup then drops all earlier restore points.",
     ),
@@ -172,7 +175,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("0"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Operation("`ottla backup now`"), Nothing),
         Supported,
         "A counter that ottla backup now raises. The brokers then check the backup, and bring it up to date.",
     ),
@@ -181,7 +184,7 @@ pub(super) const KEYS: &[Row] = &[
         Long,
         Some("86400000"),
         AtLeast(0),
-        ClusterWide,
+        ClusterWide(Portable, cost::BACKUP_RETENTION),
         Supported,
         "For how many ms earlier states of the cluster, including deleted records and topics, can be restored.",
     ),
@@ -190,7 +193,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __remote_log_metadata as brokers join. The controller sets this to \
          false when an operator assigns that topic's replicas.",
@@ -220,7 +223,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("false"),
         Any,
-        ClusterWide,
+        ClusterWide(ThisCluster, cost::READ_ONLY_STORE),
         Supported,
         "Whether brokers neither write to remote storage nor delete from it. ottla restore sets this for a drill.",
     ),

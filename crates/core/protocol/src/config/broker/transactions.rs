@@ -2,6 +2,8 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, Short};
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast};
@@ -58,7 +60,7 @@ pub(super) const KEYS: &[Row] = &[
         Boolean,
         Some("true"),
         Any,
-        ClusterWide,
+        ClusterWide(Portable, Nothing),
         Supported,
         "Whether a leader checks with the transaction coordinator that a partition is part of a transaction before it \
          appends that transaction's first record.",

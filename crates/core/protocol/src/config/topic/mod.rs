@@ -6,15 +6,17 @@ pub mod restore;
 pub mod schema_validation;
 
 use super::ConfigType::{Boolean, Double, Int, List, Long, String};
-use super::Status::Supported;
+use super::Cost::Nothing;
+use super::Owner::{Operation, Portable};
 use super::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf, ThrottledReplicas};
-use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
+use super::{ConfigKey, ConfigType, Cost, Owner, Status, Synonym, Unit, UpdateMode, Validator, cost};
 
 /// The valid values of `compression.type`.
 const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
 /// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
+#[expect(clippy::indexing_slicing, reason = "evaluated at compile time")]
 pub const EXTENSIONS: &[ConfigKey] = &{
     let mut keys = [restore::KEY; schema_validation::KEYS.len() + 2];
     keys[schema_validation::KEYS.len()] = key(
@@ -22,7 +24,7 @@ pub const EXTENSIONS: &[ConfigKey] = &{
         List,
         "",
         Validator::Ids,
-        Supported,
+        (Operation("self-healing"), Nothing),
         &[],
         "Set by self-healing: the partitions that it is moving. Their new replicas are throttled.",
     );
@@ -40,7 +42,7 @@ pub const KEYS: &[ConfigKey] = &[
         List,
         "delete",
         ListOf(&["compact", "delete"]),
-        Supported,
+        (Portable, cost::CLEANUP_POLICY),
         &[same("log.cleanup.policy")],
         "How old data is removed. delete drops segments that exceed the retention limits, and compact keeps the \
          latest record per key. List both to combine them, or neither to keep all data.",
@@ -50,7 +52,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "-1",
         BetweenOr(1, 9, -1),
-        Supported,
+        (Portable, Nothing),
         &[same("compression.gzip.level")],
         "Compression level when the broker compresses batches with gzip. -1 selects gzip's default.",
     ),
@@ -59,7 +61,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "9",
         Between(1, 17),
-        Supported,
+        (Portable, Nothing),
         &[same("compression.lz4.level")],
         "Compression level when the broker compresses batches with lz4.",
     ),
@@ -68,7 +70,7 @@ pub const KEYS: &[ConfigKey] = &[
         String,
         "producer",
         OneOf(COMPRESSION_TYPES),
-        Supported,
+        (Portable, Nothing),
         &[same("compression.type")],
         "Codec used to store record batches. If set to producer, batches keep their original codec; any other value \
          makes the broker recompress as needed.",
@@ -78,7 +80,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "3",
         Between(-131_072, 22),
-        Supported,
+        (Portable, Nothing),
         &[same("compression.zstd.level")],
         "Compression level when the broker compresses batches with zstd.",
     ),
@@ -87,7 +89,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "86400000",
         AtLeast(0),
-        Supported,
+        (Portable, cost::TOMBSTONES),
         &[same("log.cleaner.delete.retention.ms")],
         "How long a tombstone is retained after it is first compacted. A consumer that lags by more than this can \
          miss the deletion.",
@@ -97,7 +99,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Supported,
+        (Portable, Nothing),
         &[],
         "Whether share groups may use this topic as a dead-letter topic.",
     ),
@@ -106,7 +108,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "60000",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[same("log.segment.delete.delay.ms")],
         "Delay before the files of a deleted segment are removed from disk.",
     ),
@@ -115,7 +117,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "9223372036854775807",
         AtLeast(1),
-        Supported,
+        (Portable, cost::FLUSH),
         &[same("log.flush.interval.messages")],
         "Number of unflushed records that triggers an fsync of a partition's log. 1 flushes before every \
          acknowledgement.",
@@ -125,7 +127,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "9223372036854775807",
         AtLeast(0),
-        Supported,
+        (Portable, cost::FLUSH),
         &[same("log.flush.interval.ms"), same("log.flush.scheduler.interval.ms")],
         "Maximum time that a record stays unflushed before an fsync. 0 flushes before every acknowledgement.",
     ),
@@ -134,7 +136,7 @@ pub const KEYS: &[ConfigKey] = &[
         List,
         "",
         ThrottledReplicas,
-        Supported,
+        (Operation("a throttled reassignment"), Nothing),
         &[],
         "Replicas that follower.replication.throttled.rate applies to, as partition:broker pairs or * for all.",
     ),
@@ -143,7 +145,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "4096",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[same("log.index.interval.bytes")],
         "Bytes of log data between two entries in the offset index.",
     ),
@@ -152,7 +154,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "0",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[],
         "For tests only: unless it is 0, overrides segment.bytes and allows sizes below its minimum.",
     ),
@@ -161,7 +163,7 @@ pub const KEYS: &[ConfigKey] = &[
         List,
         "",
         ThrottledReplicas,
-        Supported,
+        (Operation("a throttled reassignment"), Nothing),
         &[],
         "Replicas that leader.replication.throttled.rate applies to, as partition:broker pairs or * for all.",
     ),
@@ -170,7 +172,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-2",
         AtLeast(-2),
-        Supported,
+        (Portable, Nothing),
         &[same("log.local.retention.bytes")],
         "Bytes of a tiered partition that also remain on local disk. -2 uses retention.bytes.",
     ),
@@ -179,7 +181,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-2",
         AtLeast(-2),
-        Supported,
+        (Portable, Nothing),
         &[same("log.local.retention.ms")],
         "How long tiered records also remain on local disk. -2 uses retention.ms.",
     ),
@@ -188,7 +190,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "9223372036854775807",
         AtLeast(1),
-        Supported,
+        (Portable, cost::COMPACTION_LAG),
         &[same("log.cleaner.max.compaction.lag.ms")],
         "Age of an uncompacted record at which its log becomes eligible for compaction regardless of \
          min.cleanable.dirty.ratio. On a compacted topic, it also caps segment.ms.",
@@ -198,7 +200,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "2147483639",
         Between(1, 2_147_483_639),
-        Supported,
+        (Portable, Nothing),
         &[same("max.decompressed.message.bytes")],
         "Maximum size of a produced record batch after decompression. The default stands for 1/16 of the leader's \
          ottla.memory.max.bytes. Ottla accepts at most 1 GiB.",
@@ -208,7 +210,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "1048588",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[same("message.max.bytes")],
         "Maximum size of a produced record batch after compression, including its header.",
     ),
@@ -217,7 +219,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "3600000",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[same("log.message.timestamp.after.max.ms")],
         "How far a CreateTime timestamp may be ahead of the broker's clock before the record is rejected.",
     ),
@@ -226,7 +228,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "9223372036854775807",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[same("log.message.timestamp.before.max.ms")],
         "How far a CreateTime timestamp may be behind the broker's clock before the record is rejected.",
     ),
@@ -235,7 +237,7 @@ pub const KEYS: &[ConfigKey] = &[
         String,
         "CreateTime",
         OneOf(&["CreateTime", "LogAppendTime"]),
-        Supported,
+        (Portable, cost::TIMESTAMP_TYPE),
         &[same("log.message.timestamp.type")],
         "Whether record timestamps are set by the producer (CreateTime) or by the leader (LogAppendTime).",
     ),
@@ -244,7 +246,7 @@ pub const KEYS: &[ConfigKey] = &[
         Double,
         "0.5",
         Fraction(0.0, 1.0),
-        Supported,
+        (Portable, Nothing),
         &[same("log.cleaner.min.cleanable.ratio")],
         "Fraction of a log that must be uncompacted before the log is eligible for compaction.",
     ),
@@ -253,7 +255,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "0",
         AtLeast(0),
-        Supported,
+        (Portable, cost::COMPACTION_LAG),
         &[same("log.cleaner.min.compaction.lag.ms")],
         "Minimum age of a record before it can be compacted.",
     ),
@@ -262,7 +264,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "1",
         AtLeast(1),
-        Supported,
+        (Portable, cost::MIN_ISR),
         &[same("min.insync.replicas")],
         "Minimum ISR size, including the leader, for a write with acks=all to succeed. Below it, such writes are \
          rejected with NOT_ENOUGH_REPLICAS.",
@@ -272,7 +274,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Supported,
+        (Portable, Nothing),
         &[same("log.preallocate")],
         "Whether disk space for a whole segment is reserved when the segment is created.",
     ),
@@ -281,7 +283,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-1",
         AtLeast(-1),
-        Supported,
+        (Portable, Nothing),
         &[same("log.remote.copy.lag.bytes")],
         "A closed segment is uploaded once this many bytes follow it, whatever its age. -1 uses the local retention.",
     ),
@@ -290,7 +292,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "0",
         AtLeast(-1),
-        Supported,
+        (Portable, Nothing),
         &[same("log.remote.copy.lag.ms")],
         "The age at which a closed segment is uploaded to tiered storage. -1 uses the local retention.",
     ),
@@ -299,7 +301,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Supported,
+        (Portable, Nothing),
         &[],
         "Whether uploads to tiered storage are stopped. Segments already uploaded are kept.",
     ),
@@ -308,7 +310,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Supported,
+        (Portable, Nothing),
         &[],
         "Confirms that turning off remote.storage.enable deletes the records that are only in tiered storage.",
     ),
@@ -317,7 +319,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Supported,
+        (Portable, cost::TIERING),
         &[],
         "Whether the topic uses tiered storage, which moves closed segments to object storage.",
     ),
@@ -326,7 +328,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-1",
         Any,
-        Supported,
+        (Portable, cost::RETENTION),
         &[same("log.retention.bytes")],
         "Size per partition above which the delete cleanup policy removes the oldest segments. -1 means no size \
          limit.",
@@ -336,7 +338,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "604800000",
         AtLeast(-1),
-        Supported,
+        (Portable, cost::RETENTION),
         &[milliseconds("log.retention.ms"), minutes("log.retention.minutes"), hours("log.retention.hours")],
         "How long records are retained before the delete cleanup policy removes their segment. -1 means no time \
          limit.",
@@ -346,7 +348,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "1073741824",
         AtLeast(1_048_576),
-        Supported,
+        (Portable, Nothing),
         &[same("log.segment.bytes")],
         "Size at which a partition's log rolls to a new segment. Retention and compaction work on whole segments.",
     ),
@@ -355,7 +357,7 @@ pub const KEYS: &[ConfigKey] = &[
         Int,
         "10485760",
         AtLeast(4),
-        Supported,
+        (Portable, Nothing),
         &[same("log.index.size.max.bytes")],
         "Maximum size of a segment's index file.",
     ),
@@ -364,7 +366,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "0",
         AtLeast(0),
-        Supported,
+        (Portable, Nothing),
         &[same("log.roll.jitter.ms"), hours("log.roll.jitter.hours")],
         "Maximum random time subtracted from segment.ms, so that partitions do not all roll at once.",
     ),
@@ -373,7 +375,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "604800000",
         AtLeast(1),
-        Supported,
+        (Portable, Nothing),
         &[same("log.roll.ms"), hours("log.roll.hours")],
         "Segment age at which a partition's log rolls to a new segment, even if the segment is not full.",
     ),
@@ -382,7 +384,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Supported,
+        (Portable, cost::UNCLEAN_ELECTION),
         &[same("unclean.leader.election.enable")],
         "Whether an out-of-sync replica may become leader when no in-sync replica is available, which can lose \
          acknowledged records.",
@@ -392,7 +394,7 @@ pub const KEYS: &[ConfigKey] = &[
 /// Looks up a topic config by name.
 #[must_use]
 pub fn find(name: &str) -> Option<&'static ConfigKey> {
-    let standard = KEYS.binary_search_by(|key| key.name.cmp(name)).ok().map(|index| &KEYS[index]);
+    let standard = KEYS.binary_search_by(|key| key.name.cmp(name)).ok().and_then(|index| KEYS.get(index));
     standard.or_else(|| EXTENSIONS.iter().find(|key| key.name == name))
 }
 
@@ -401,12 +403,21 @@ pub(super) const fn key(
     kind: ConfigType,
     default: &'static str,
     validator: Validator,
-    status: Status,
+    (owner, cost): (Owner, Cost),
     synonyms: &'static [Synonym],
     doc: &'static str,
 ) -> ConfigKey {
     let doc = ConfigKey::doc(doc);
-    ConfigKey { name, kind, default: Some(default), validator, update: UpdateMode::ClusterWide, status, doc, synonyms }
+    ConfigKey {
+        name,
+        kind,
+        default: Some(default),
+        validator,
+        update: UpdateMode::ClusterWide(owner, cost),
+        status: Status::Supported,
+        doc,
+        synonyms,
+    }
 }
 
 const fn same(name: &'static str) -> Synonym {

@@ -3,7 +3,8 @@
 use super::key;
 use crate::config::ConfigKey;
 use crate::config::ConfigType::{Boolean, String};
-use crate::config::Status::Supported;
+use crate::config::Cost::Nothing;
+use crate::config::Owner::Portable;
 use crate::config::Validator::{Any, OneOf};
 use crate::records::SubjectNameStrategy;
 
@@ -38,10 +39,10 @@ pub(in crate::config) const KEYS: &[ConfigKey] = &[
 ];
 
 const fn switch(name: &'static str, doc: &'static str) -> ConfigKey {
-    key(name, Boolean, "false", Any, Supported, &[], doc)
+    key(name, Boolean, "false", Any, (Portable, Nothing), &[], doc)
 }
 
 const fn strategy(name: &'static str, doc: &'static str) -> ConfigKey {
     const NAMES: &[&str] = &SubjectNameStrategy::CLASS_NAMES;
-    key(name, String, NAMES[0], OneOf(NAMES), Supported, &[], doc)
+    key(name, String, SubjectNameStrategy::CLASS_NAMES[0], OneOf(NAMES), (Portable, Nothing), &[], doc)
 }
