@@ -246,3 +246,21 @@ fn the_lowest_connection_limit_that_is_accepted_can_be_undone() {
         fixture.run(&format!("config unset --cluster {name} --yes"), exit::SUCCESS);
     }
 }
+
+#[test]
+fn harmful_extremes_are_rejected_as_in_apache_kafka() {
+    let fixture = Fixture::start(&[]);
+
+    for (name, rejected, accepted) in [
+        ("log.retention.ms", 0, -1),
+        ("log.cleaner.threads", 0, 1),
+        ("log.cleaner.dedupe.buffer.size", 1, 1 << 20),
+        ("num.replica.fetchers", i32::MAX, 2),
+        ("max.connection.creation.rate", 0, 1000),
+        ("group.consumer.assignment.interval.ms", 15_001, 15_000),
+        ("group.share.assignment.interval.ms", i32::MAX, 0),
+    ] {
+        fixture.run(&format!("config set --cluster {name}={rejected} --yes"), exit::USAGE);
+        fixture.run(&format!("config set --cluster {name}={accepted} --yes"), exit::SUCCESS);
+    }
+}

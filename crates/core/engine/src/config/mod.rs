@@ -23,6 +23,7 @@ mod outbound;
 mod reader;
 mod registry;
 mod remote_storage;
+mod runtime_bounds;
 mod security;
 mod security_keys;
 pub(crate) mod share_partition;

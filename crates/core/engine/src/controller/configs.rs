@@ -389,6 +389,10 @@ impl Editor<'_> {
         if resource.kind == ResourceType::Group {
             self.check_group_bounds(name, &value)?;
         }
+        if resource.kind == ResourceType::Broker {
+            let checked = self.config.check_runtime_bounds(name, &value);
+            checked.map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
+        }
         Ok(Some(value))
     }
 
