@@ -1,5 +1,6 @@
 //! Creates and deletes topics, and adds partitions to them.
 
+use ottla_client_core::Target;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
@@ -118,25 +119,33 @@ impl Admin {
     /// an earlier attempt got no response, because that attempt may have added the partitions.
     pub async fn create_partitions(&self, name: &str, total: i32) -> Result<()> {
         let operation = self.operation("adding partitions");
-        let send = |target| async move {
-            let topic =
-                CreatePartitionsTopic { name: name.into(), count: total, assignments: None, ..Default::default() };
-            let request = CreatePartitionsRequest {
-                topics: vec![topic],
-                timeout_ms: operation.timeout_ms(),
-                ..Default::default()
-            };
-            let result = operation.call(target, request).await?.results.pop().ok_or_else(omitted)?;
-            Error::check(result.error_code, result.error_message.as_deref())
-        };
+        let send = |target| operation.create_partitions(target, name, total, false);
         operation.change_once(ErrorCode::InvalidPartitions, send).await?;
         let total = usize::try_from(total).unwrap_or(0);
         operation.await_propagation(name, |it| it.is_some_and(|topic| topic.partitions.len() >= total)).await;
         Ok(())
     }
+
+    /// Checks whether a topic's partition count could be increased to `total`, without changing it.
+    ///
+    /// # Errors
+    /// As for [`Self::create_partitions`].
+    pub async fn validate_partitions(&self, name: &str, total: i32) -> Result<()> {
+        let operation = self.operation("validating the partitions");
+        operation.on_controller(|target| operation.create_partitions(target, name, total, true)).await
+    }
 }
 
 impl Operation<'_> {
+    async fn create_partitions(self, target: Target, name: &str, total: i32, validate_only: bool) -> Result<()> {
+        let topic = CreatePartitionsTopic { name: name.into(), count: total, assignments: None, ..Default::default() };
+        let timeout_ms = self.timeout_ms();
+        let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms, validate_only, ..Default::default() };
+
+        let result = self.call(target, request).await?.results.pop().ok_or_else(omitted)?;
+        Error::check(result.error_code, result.error_message.as_deref())
+    }
+
     async fn create_topic(self, topic: &NewTopic, validate_only: bool) -> Result<CreatedTopic> {
         self.on_controller(|target| async move {
             let topics = vec![topic.0.clone()];
