@@ -17,6 +17,7 @@ const BACKUP_TAG: u32 = 20_306;
 const CLIENTS_TAG: u32 = 20_307;
 const EVENTS_TAG: u32 = 20_308;
 const STORE_EVENTS_TAG: u32 = 20_309;
+const CALLER_TAG: u32 = 20_312;
 
 /// A report that an Ottla broker keeps in memory.
 ///
@@ -48,6 +49,9 @@ pub enum Diagnostic<'a> {
     Events(&'a str),
     /// Adds another node's events to the broker's history, one per line. The report is empty. Needs CLUSTER_ACTION.
     StoreEvents(&'a str),
+    /// The principal and the address of this connection, as one entry. With DESCRIBE on the cluster, it also has the
+    /// authorizer's settings.
+    Caller,
 }
 
 impl<'a> Diagnostic<'a> {
@@ -57,6 +61,7 @@ impl<'a> Diagnostic<'a> {
         request.unknown_tagged_fields.iter().find_map(|(tag, data)| match tag {
             DENIALS_TAG => Some(Self::Denials),
             REBALANCES_TAG => str::from_utf8(data).ok().map(Self::Rebalances),
+            CALLER_TAG => Some(Self::Caller),
             PROBLEMS_TAG => Some(Self::Problems),
             TRAFFIC_TAG => Some(Self::Traffic),
             TIERED_SIZES_TAG => Some(Self::TieredSizes),
@@ -77,6 +82,7 @@ impl<'a> Diagnostic<'a> {
         match self {
             Self::Denials => DENIALS_TAG,
             Self::Rebalances(_) => REBALANCES_TAG,
+            Self::Caller => CALLER_TAG,
             Self::Problems => PROBLEMS_TAG,
             Self::Traffic => TRAFFIC_TAG,
             Self::TieredSizes => TIERED_SIZES_TAG,
@@ -93,6 +99,7 @@ impl<'a> Diagnostic<'a> {
     pub fn request(self) -> DescribeClusterRequest {
         let data = match self {
             Self::Denials
+            | Self::Caller
             | Self::Problems
             | Self::Traffic
             | Self::TieredSizes

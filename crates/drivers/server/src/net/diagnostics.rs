@@ -1,6 +1,7 @@
 //! Adds a requested [`Diagnostic`] to the core's DescribeCluster response (ADR 0018).
 
 use bytes::Bytes;
+use ottla_access::Principal;
 use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::admin::Diagnostic;
 use ottla_engine::effect::Response;
@@ -66,6 +67,19 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<String, Er
         Diagnostic::StoreEvents(lines) => {
             require_on_cluster(Operation::ClusterAction)?;
             return activity_reports::store_events(net, lines);
+        }
+        Diagnostic::Caller => {
+            let authorizer = net.security.authorizer();
+            // The super users complement the ACLs, so they need the same permission.
+            let visible = if may_describe(ResourceType::Cluster, CLUSTER_NAME) { authorizer } else { None };
+            let super_users = visible.map(|authorizer| authorizer.super_users.iter().map(Principal::as_str));
+            json!([{
+                "principal": principal.as_str(),
+                "host": host.to_string(),
+                "has_authorizer": authorizer.is_some(),
+                "allows_if_no_acl_found": visible.is_some_and(|authorizer| authorizer.allows_if_no_acl_found),
+                "super_users": super_users.map(Vec::from_iter),
+            }])
         }
         Diagnostic::Denials => {
             // A denial quotes an ACL, so reading denials needs the same permission as listing ACLs.

@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use ottla_access::acl::Action;
+use ottla_access::acl::{Action, Authorizer};
 use ottla_engine::config::{ConfigMap, NodeConfig, SecurityConfig};
 use ottla_engine::metadata::image::SecurityMetadata;
 use tokio::runtime::Handle;
@@ -204,6 +204,11 @@ impl Security {
             let Some(authorizer) = authorizer else { return true };
             metadata.as_ref().is_some_and(|metadata| authorizer.decide(metadata.acls(), action).is_allowed())
         }
+    }
+
+    /// Returns `None` if the node has no authorizer.
+    pub(crate) fn authorizer(&self) -> Option<&Authorizer> {
+        self.shared.config.authorizer.as_ref()
     }
 
     pub(crate) fn audit(&self) -> &Audit {
