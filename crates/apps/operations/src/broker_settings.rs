@@ -65,7 +65,7 @@ fn compared_as_text() -> impl Iterator<Item = &'static str> {
     risky.map(|key| key.name).chain(OTHER_SETTINGS)
 }
 
-fn value_of<'a>(entries: &'a [ConfigEntry], name: &str) -> Option<&'a str> {
+pub(crate) fn value_of<'a>(entries: &'a [ConfigEntry], name: &str) -> Option<&'a str> {
     let entry = entries.iter().find(|entry| entry.name == name)?;
     entry.value.as_deref().filter(|value| !value.is_empty())
 }

@@ -7,6 +7,7 @@
 #![warn(missing_docs)]
 
 pub mod abort;
+pub mod access;
 pub mod acls;
 pub mod activity;
 pub mod backup;
