@@ -45,6 +45,7 @@ mod demo;
 mod doctor;
 mod fault;
 mod group;
+mod lockout;
 mod log;
 mod migrate;
 mod partition;

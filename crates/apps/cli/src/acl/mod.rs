@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand};
 use ottla_access::Principal;
 use ottla_access::acl::{Acl, AclFilter, PatternType, Permission, ResourceType, WILDCARD};
+use ottla_operations::access::{AclChange, Loss};
 use ottla_operations::acls::{self, command, exactly, parse_host, parse_principal, pattern_filter, spelling};
 use serde::Serialize;
 
@@ -16,6 +17,7 @@ use crate::confirm::{Confirm, DryRun};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
+use crate::lockout;
 use crate::output::{Cell, Report, Table};
 use crate::units::plural;
 use crate::watch::Watch;
@@ -159,6 +161,8 @@ fn likely_mistake(acl: &Acl) -> Option<String> {
 async fn add(args: &AddArgs, cx: &Context) -> Result<()> {
     let acls = args.acls()?;
     acls.iter().filter_map(likely_mistake).collect::<BTreeSet<_>>().into_iter().for_each(|warning| cx.warn(warning));
+    check_change(&acls, &[], cx).await?;
+
     if !args.dry_run.is_set() {
         let result = cx.admin().await?.create_acls(&acls).await;
         result.map_err(|error| Error::from(error).context("cannot add the ACLs"))?;
@@ -179,6 +183,8 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
             .hint("`ottla acl list` shows all ACLs; add --deny to match a deny ACL, or --prefix for a prefixed ACL"));
     }
     cx.print(&report(&acls))?;
+    check_change(&[], &acls, cx).await?;
+
     if !args.confirm.ask(cx, format!("Remove {}?", plural(acls.len(), "ACL")))? {
         return Ok(());
     }
@@ -188,6 +194,28 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
     cx.note(format!("Removed {}.", plural(removed.len(), "ACL")));
     if let [acl] = acls.as_slice() {
         command("add", acl).into_iter().for_each(|command| cx.note_undo(&command));
+    }
+    Ok(())
+}
+
+/// Rejects a change that the caller could not undo, and warns of any other loss of access.
+async fn check_change(added: &[Acl], removed: &[Acl], cx: &Context) -> Result<()> {
+    let caller = lockout::caller(cx).await?;
+    let Some(current) = caller.acls() else { return Ok(()) };
+    let change = AclChange::new(&current, added, removed);
+
+    let mut own = caller.own_losses(&change);
+    own.retain(Loss::prevents_undo);
+    if !own.is_empty() {
+        let error = lockout::locked_out(&caller, &own);
+        if !caller.has_hidden_super_users {
+            return Err(error);
+        }
+        cx.warn(format!("unless it is a super user, {error}"));
+    }
+
+    for loss in lockout::describe_losses(&caller.all_losses(&change)) {
+        cx.warn(loss);
     }
     Ok(())
 }

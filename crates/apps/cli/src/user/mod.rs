@@ -6,11 +6,14 @@ use clap::{Args, Subcommand};
 use ottla_access::Principal;
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
+use ottla_operations::access::Caller;
+use ottla_sasl::client::Login;
 use serde::Serialize;
 
 use self::password::PasswordArgs;
 pub(crate) use self::password::from_line as password_from_line;
 use crate::confirm::Confirm;
+use crate::connection::connector;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
@@ -145,9 +148,12 @@ async fn set_password(
 
 async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let user = find(cx, name).await?;
-    // Ignore a failure to list the ACLs, because the cluster may have no authorizer.
     let principal = Principal::user(name);
-    let acls = crate::acl::load(cx, Some(&principal)).await.unwrap_or_default();
+    let caller = crate::lockout::caller(cx).await?;
+    check_deletion(&principal, &caller, cx)?;
+
+    let mut acls = caller.acls().unwrap_or_default();
+    acls.retain(|acl| acl.principal == principal.as_str());
     let remaining = (!acls.is_empty()).then(|| {
         let count = plural(acls.len(), "ACL");
         let flag = shell_flag("principal", principal.as_str());
@@ -164,6 +170,24 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     }
     cx.note(format!("Deleted user \"{name}\"."));
     Ok(())
+}
+
+/// Rejects a deletion after which the caller, or perhaps every super user, could no longer log in.
+fn check_deletion(user: &Principal, caller: &Caller, cx: &Context) -> Result<()> {
+    let connector = connector(&cx.connection()?.effective())?;
+    let uses_password = connector.sasl().is_some_and(|sasl| matches!(sasl.login, Login::Password { .. }));
+
+    let (reason, hint) = if *user == caller.principal && uses_password {
+        ("this command logs in with its password", "log in as another user")
+    } else if caller.is_super_user(user) && !caller.is_super_user(&caller.principal) {
+        ("it is a super user", "log in as another super user, or first remove it from super.users")
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(Exit::Unsafe, format!("cannot delete user \"{}\"", user.name()))
+        .code("LOCKOUT")
+        .why(reason)
+        .hint(hint))
 }
 
 async fn load(cx: &Context) -> Result<Vec<ScramUser>> {

@@ -106,7 +106,7 @@ fn results_keep_their_order_and_a_controller_listener_requires_cluster_action() 
     let results = |last| [InvalidRequest, ErrorCode::UnknownTopicOrPartition, last];
     assert_eq!(alter(&mut controller, &mixed, false), results(OK));
 
-    run(&node, "acl add --principal User:ANONYMOUS --cluster --operation alter-configs");
+    run(&node, "acl add --principal User:ANONYMOUS --cluster --operation alter,alter-configs");
     assert_eq!(alter(&mut broker, &mixed, false), results(OK));
     assert_eq!(alter(&mut controller, &mixed[1..], false), results(ClusterAuthorizationFailed)[1..]);
 }
