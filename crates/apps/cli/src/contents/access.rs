@@ -8,13 +8,14 @@ use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey};
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
 use ottla_client::{Admin, ConnectionFailure};
+use ottla_operations::access::{AclChange, Resource};
 use ottla_operations::acls::{self, parse_host, parse_principal, spelling};
 
 use super::file::{ClusterFile, DEFAULT_ENTITY, Grant, Quota, User};
 use super::located::Located;
 use super::plan::{Action, Plan};
 use super::scope::{Kind, Scopes};
-use crate::error::{Error, Result};
+use crate::error::{Error, Exit, Result};
 use crate::outcome::abbreviate;
 use crate::properties::Properties;
 use crate::quota::parse_limit;
@@ -28,26 +29,34 @@ pub(super) enum Passwords {
     Keep,
 }
 
+/// How the declared password of an existing user relates to its current one.
+enum Password {
+    Same,
+    Different,
+    Unknown,
+    /// It is replaced in any case.
+    Reset,
+}
+
 impl Passwords {
-    /// Returns whether the user has this password, if that can be found out.
-    async fn matches(&self, user: &ScramUser, password: &str) -> Result<Option<bool>> {
+    async fn compare(&self, user: &ScramUser, password: &str) -> Result<Password> {
         match self {
-            Self::Replace => Ok(Some(false)),
+            Self::Replace => Ok(Password::Reset),
             Self::Verify(properties, mechanism) if user.credentials.iter().any(|(it, _)| it == mechanism) => {
                 let login = [("sasl.username", user.name.as_str()), ("sasl.password", password)];
                 match Admin::builder("").set_all(properties.clone()).set_all(login).connect().await {
-                    Ok(_) => Ok(Some(true)),
+                    Ok(_) => Ok(Password::Same),
                     Err(error)
                         if error
                             .connection_error()
                             .is_some_and(|it| it.failure == ConnectionFailure::Authentication) =>
                     {
-                        Ok(Some(false))
+                        Ok(Password::Different)
                     }
                     Err(error) => Err(error.into()),
                 }
             }
-            Self::Verify(..) | Self::Keep => Ok(None),
+            Self::Verify(..) | Self::Keep => Ok(Password::Unknown),
         }
     }
 }
@@ -79,11 +88,17 @@ impl Plan<'_> {
                     (ScramMechanism::ALL.iter().map(|it| (*it, *ITERATIONS.start())).collect(), password)
                 }
                 (Some(current), Some(password)) => {
-                    let matches = passwords.matches(current, &password).await?;
-                    unverified.extend(matches.is_none().then_some(name));
-                    if matches != Some(false) {
-                        continue;
+                    match passwords.compare(current, &password).await? {
+                        Password::Same => continue,
+                        Password::Unknown => {
+                            unverified.push(name);
+                            continue;
+                        }
+                        Password::Different => self.check_rotation(user, &task),
+                        Password::Reset => {}
                     }
+
+                    self.risks.push(format!("the clients of {name} can log in only with the declared password"));
                     self.show("user", name, Some("password"), [(); 2].map(|()| Some("(hidden)".to_owned())));
                     (current.credentials.clone(), password)
                 }
@@ -98,12 +113,33 @@ impl Plan<'_> {
             ));
         }
         for user in existing.into_iter().filter(|it| users.iter().all(|user| user.name != it.name)) {
-            if scopes.contains(Kind::Users, &user.name) && !self.is_own_user(scopes, &user.name, "credentials") {
-                self.show("user", &user.name, None, [Some("SCRAM".to_owned()), None]);
-                self.push(None, format!("delete the user \"{}\"", user.name), Action::DeleteUser(user));
+            if scopes.contains(Kind::Users, &user.name) {
+                self.prune_user(user);
             }
         }
         Ok(())
+    }
+
+    /// Rejects a new password for the caller or a super user, which a wrong variable would lock out.
+    fn check_rotation(&mut self, user: &Located<User>, task: &str) {
+        let Some(reason) = self.protection(&user.name) else { return self.require_known_super_users(user.line, task) };
+        let error = Error::new(Exit::Unsafe, format!("it differs from the current one, and {reason}"))
+            .code("LOCKOUT")
+            .hint("if you mean to change it, pass --reset-passwords");
+        self.lockouts.push(self.failed(user.line, task, error));
+    }
+
+    fn prune_user(&mut self, user: ScramUser) {
+        let name = &user.name;
+        if let Some(reason) = self.protection(name) {
+            self.warnings.push(format!("the credentials of {name} are kept, because {reason}"));
+            return;
+        }
+
+        let task = format!("delete the user \"{name}\"");
+        self.require_known_super_users(None, &task);
+        self.show("user", name, None, [Some("SCRAM".to_owned()), None]);
+        self.push(None, task, Action::DeleteUser(user));
     }
 
     fn read_password(&self, user: &Located<User>) -> Result<Option<String>> {
@@ -118,16 +154,6 @@ impl Plan<'_> {
             (Some(_), Some(_)) => return Err(Error::usage("a user has either `password_env` or `password_file`")),
         };
         password_from_line(&text).map(Some)
-    }
-
-    /// Returns whether the command logs in as `user`. If so, warns that its `things` are kept.
-    fn is_own_user(&mut self, scopes: &Scopes, user: &str, things: &str) -> bool {
-        let is_own = scopes.own_user.as_deref() == Some(user);
-        let warning = format!("the {things} of {user} are kept, because this command logs in as that user");
-        if is_own && !self.warnings.contains(&warning) {
-            self.warnings.push(warning);
-        }
-        is_own
     }
 
     pub(super) async fn add_quotas(&mut self, file: &ClusterFile, admin: &Admin, scopes: &Scopes) -> Result<()> {
@@ -157,15 +183,20 @@ impl Plan<'_> {
                 changes.push((None, entity.clone(), keys.map(|key| (key, None)).collect()));
             }
         }
+
+        let mut planned = current.clone();
         for (line, entity, values) in changes.into_iter().filter(|(.., values)| !values.is_empty()) {
             let task = format!("change the quotas of {entity}");
             admin.validate_quotas(&entity, &values).await.map_err(|error| self.failed(line, &task, error))?;
             for (key, value) in &values {
+                planned.set(entity.clone(), key.name(), *value);
                 let shown = [current.get(&entity, key.name()), *value].map(|it| it.map(|it| it.to_string()));
                 self.show("quota", &entity.to_string(), Some(key.name()), shown);
             }
             self.push(line, task, Action::AlterQuotas { entity, values });
         }
+
+        self.check_quota_change(&current, &planned, &admin.config().client.client_id);
         Ok(())
     }
 
@@ -185,13 +216,15 @@ impl Plan<'_> {
                 declared.insert(acl);
             }
         }
-        let missing = Vec::from_iter(declared.difference(&current).cloned());
+
+        let mut missing = Vec::from_iter(declared.difference(&current).cloned());
         let mut extra = Vec::from_iter(current.difference(&declared).cloned());
-        extra.retain(|acl| {
-            let name = acl.principal.strip_prefix("User:").unwrap_or(&acl.principal);
-            let is_in_scope = scopes.contains(Kind::Acls, name) || scopes.contains(Kind::Acls, &acl.principal);
-            is_in_scope && !self.is_own_user(scopes, name, "ACLs")
-        });
+        extra.retain(|acl| scopes.contains_acls_of(&acl.principal));
+        self.keep_own_acls(&mut extra);
+        self.check_acl_change(&AclChange::new(&Vec::from_iter(current), &missing, &extra));
+
+        // The controller may accept only the first ACLs, and those of others can end the caller's access by default.
+        missing.sort_by_key(|acl| (!self.is_caller(&acl.principal), acl.resource_type != ResourceType::Cluster));
         for acl in &missing {
             self.show("acl", &acl.principal, Some(&describe_resource(acl)), [None, Some(describe_access(acl))]);
         }
@@ -285,8 +318,7 @@ fn check_new(acl: &Acl) -> Result<(), String> {
 }
 
 fn describe_resource(acl: &Acl) -> String {
-    let prefix = if acl.pattern_type == PatternType::Prefixed { " prefix" } else { "" };
-    format!("{}{prefix} {}", spelling(acl.resource_type.name()), acl.resource_name)
+    Resource::of(acl).to_string()
 }
 
 fn describe_access(acl: &Acl) -> String {

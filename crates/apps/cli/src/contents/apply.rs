@@ -1,21 +1,24 @@
 //! `ottla apply`.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
+use ottla_access::Principal;
+use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramMechanism;
-use ottla_client::{Connector, Producer};
+use ottla_client::Producer;
 use ottla_operations::impact::Impact;
-use ottla_sasl::client::Login;
 
 use super::Contents;
 use super::access::Passwords;
+use super::endpoints::{Endpoints, RegistryArgs};
 use super::plan::{Action, Difference, Plan, Target};
+use super::schemas::needs_registry;
 use super::scope::{Scope, Scopes};
 use super::topics::ExistingTopics;
 use crate::confirm::Confirm;
-use crate::connection::ClientKind;
+use crate::connection::{ClientKind, connector};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
@@ -39,29 +42,40 @@ pub(crate) struct ApplyArgs {
     /// Also delete what matches PATTERN but is not in the file; may be repeated.
     ///
     /// KIND is topics, topic-configs, cluster-configs, schemas, users, acls or quotas. PATTERN is a name, or a prefix
-    /// followed by *. It matches the topic for topic-configs, and the user for acls.
+    /// followed by *. It matches the topic for topic-configs, and the user or TYPE:NAME for acls.
     #[arg(long, value_name = "KIND=PATTERN")]
     prune: Vec<Scope>,
-    /// Set the passwords of existing users too, without comparing them.
+    /// Set the passwords of existing users too, without comparing them, even your own and those of super users.
     #[arg(long)]
     reset_passwords: bool,
+    /// The brokers' super.users, which Apache Kafka does not reveal, such as 'User:admin;User:broker'.
+    #[arg(long, value_name = "PRINCIPALS", value_parser = parse_super_users)]
+    super_users: Option<BTreeSet<Principal>>,
+    #[command(flatten)]
+    registry: RegistryArgs,
     #[command(flatten)]
     confirm: Confirm,
 }
 
 pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
     let contents = Contents::try_read(&args.file)?;
-    let (own_user, mechanism) = own_login(cx)?.unzip();
-    let passwords = match mechanism.flatten() {
-        _ if args.reset_passwords => Passwords::Replace,
-        Some(mechanism) => Passwords::Verify(cx.properties(ClientKind::Admin)?, mechanism),
-        None => Passwords::Keep,
-    };
-    let scopes = Scopes { list: args.prune, own_user };
-    let connection = cx.connection()?;
-    let registry = contents.file.schemas.is_some().then(|| crate::registry::locate(connection, cx.timeout()));
+    let scopes = Scopes { list: args.prune };
+
+    let mut endpoints = Endpoints::of_cluster(cx).await?;
+    let mut registry = None;
+    if needs_registry(&contents.file, &scopes) {
+        registry = Some(endpoints.add_registry(args.registry, cx).await?);
+    }
+    let mut caller = crate::lockout::caller(cx).await?;
+    if let Some(super_users) = args.super_users {
+        caller.add_super_users(super_users);
+    }
+    cx.note(format!("Comparing the file with {endpoints}, as {}.", caller.principal));
+
+    let passwords = if args.reset_passwords { Passwords::Replace } else { compare_passwords(cx)? };
     let producer = Producer::builder("").set_all(cx.properties(ClientKind::Producer)?);
-    let mut target = Target::new(&contents.file, cx.admin().await?, registry.transpose()?, producer)?;
+    let mut target = Target::new(&contents.file, cx.admin().await?, registry, producer)?;
+    target.caller = Some(caller);
     let plan = {
         let _progress = cx.progress("Comparing", None);
         contents.plan(&mut target, &scopes, &passwords, ExistingTopics::Compare).await?
@@ -75,8 +89,11 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
         let message = format!("the cluster needs {changes} to match {}", args.file.display());
         return Err(Error::new(Exit::CheckFailed, message).code("DRIFT"));
     }
-    let question = format!("Make {changes}? Not all of them can be undone.");
-    if args.confirm.dry_run.stops(cx) || (plan.is_destructive() && !args.confirm.ask(cx, question)?) {
+
+    plan.check_access()?;
+    let question = format!("Make {changes} to {endpoints}? Not all of them can be undone.");
+    let needs_confirmation = plan.is_destructive() || !plan.risks.is_empty();
+    if args.confirm.dry_run.stops(cx) || (needs_confirmation && !args.confirm.ask(cx, question)?) {
         return Ok(());
     }
     let progress = cx.progress("Applying", Some(plan.steps.len() as u64));
@@ -86,15 +103,17 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Returns the user as whom the command logs in with a password, and the mechanism if it is SCRAM.
-fn own_login(cx: &Context) -> Result<Option<(String, Option<ScramMechanism>)>> {
-    let properties = BTreeMap::from_iter(cx.properties(ClientKind::Admin)?);
-    // Invalid settings are reported when the command connects.
-    let connector = Connector::from_properties(&properties).ok();
-    Ok(connector.as_ref().and_then(Connector::sasl).and_then(|sasl| match &sasl.login {
-        Login::Password { username, .. } => Some((username.clone(), ScramMechanism::from_name(sasl.mechanism.name()))),
-        Login::Token(_) => None,
-    }))
+/// Passwords can be compared only if the command itself logs in with SCRAM.
+fn compare_passwords(cx: &Context) -> Result<Passwords> {
+    let connector = connector(&cx.connection()?.effective())?;
+    match connector.sasl().and_then(|sasl| ScramMechanism::from_name(sasl.mechanism.name())) {
+        Some(mechanism) => Ok(Passwords::Verify(cx.properties(ClientKind::Admin)?, mechanism)),
+        None => Ok(Passwords::Keep),
+    }
+}
+
+fn parse_super_users(list: &str) -> Result<BTreeSet<Principal>, String> {
+    Authorizer::parse_super_users(list).map_err(|entry| format!("\"{entry}\" is not TYPE:NAME, such as User:admin"))
 }
 
 async fn report(plan: &Plan<'_>, cx: &Context) -> Result<Report> {
@@ -110,6 +129,7 @@ async fn report(plan: &Plan<'_>, cx: &Context) -> Result<Report> {
     });
     let mut report = Report::new("Difference", &plan.differences)
         .table(Table::new(["CHANGE", "KIND", "NAME", "FIELD", "OLD", "NEW"], rows))
+        .with_warnings(&plan.risks)
         .if_empty("The cluster matches the file.")
         .with_warnings(&plan.warnings);
     if !plan.is_destructive() {

@@ -7,12 +7,12 @@ use ottla_client::{Admin, ErrorCode};
 use ottla_operations::acls::{self, spelling};
 use ottla_operations::configs::overrides;
 use ottla_operations::reassign::Move;
-use ottla_operations::registry::{ErrorKind, SubjectVersion, Version};
 use ottla_protocol::config::Owner;
 
-use super::file::{ClusterFile, ConfigValue, Configs, DEFAULT_ENTITY, Grant, Quota, Schema, Section, Topic, User};
+use super::endpoints::{Endpoints, RegistryArgs};
+use super::export_schemas::export_schemas;
+use super::file::{ClusterFile, ConfigValue, Configs, DEFAULT_ENTITY, Grant, Quota, Section, Topic, User};
 use super::located::Located;
-use super::schemas::own_level;
 use super::topics::{is_reserved, replication_factor};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -25,6 +25,8 @@ pub(crate) struct ExportArgs {
     /// Export only these sections, comma-separated.
     #[arg(long, value_name = "SECTION", value_delimiter = ',')]
     only: Vec<SectionName>,
+    #[command(flatten)]
+    registry: RegistryArgs,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -37,14 +39,16 @@ enum SectionName {
     Quotas,
 }
 
-pub(crate) async fn run(ExportArgs { only }: ExportArgs, cx: &Context) -> Result<()> {
+pub(crate) async fn run(args: ExportArgs, cx: &Context) -> Result<()> {
+    let only = &args.only;
+    let mut endpoints = Endpoints::of_cluster(cx).await?;
     let admin = cx.admin().await?;
     let progress = cx.progress("Reading", None);
     let mut file = ClusterFile::default();
     for section in SectionName::value_variants().iter().filter(|it| only.is_empty() || only.contains(it)) {
         let result = match section {
             SectionName::ClusterConfigs => cluster_configs(&admin, cx).await.map(|it| file.cluster_configs = Some(it)),
-            SectionName::Schemas => schemas(cx, only.is_empty()).await.map(|it| file.schemas = it),
+            SectionName::Schemas => schemas(&mut file, &mut endpoints, &args, cx).await,
             SectionName::Topics => topics(&admin, cx).await.map(|it| file.topics = it),
             SectionName::Users => users(&admin).await.map(|it| file.users = it),
             SectionName::Acls => grants(&admin).await.map(|it| file.acls = it),
@@ -55,6 +59,18 @@ pub(crate) async fn run(ExportArgs { only }: ExportArgs, cx: &Context) -> Result
         result.map_err(|error| failed(error).hint("--only selects the other sections"))?;
     }
     drop(progress);
+
+    if file.topics.is_some() || file.schemas.is_some() {
+        let caller = crate::lockout::caller(cx).await?;
+        if !caller.sees_all_topics() {
+            let principal = caller.principal;
+            cx.warn(format!(
+                "the file may be incomplete: it lacks any topic or subject that {principal} may not describe"
+            ));
+        }
+    }
+    cx.note(format!("Exported {endpoints}."));
+
     let text = if cx.format().is_json() {
         serde_json::to_string_pretty(&file).expect("all keys are strings") + "\n"
     } else {
@@ -88,53 +104,17 @@ async fn cluster_configs(admin: &Admin, cx: &Context) -> Result<Configs> {
     Ok(configs(&resource, &entries.unwrap_or_default(), cx))
 }
 
-/// If the section `is_optional`, it is left out when there is no registry at the default address.
-async fn schemas(cx: &Context, is_optional: bool) -> Result<Section<Schema>> {
-    let mut registry = crate::registry::locate(cx.connection()?, cx.timeout())?;
-    let mut subjects = match registry.get::<Vec<String>>("/subjects").await {
-        Err(error) if error.kind == ErrorKind::Unreachable && is_optional && cx.connection()?.registry().is_none() => {
-            cx.warn("no schema registry was found, so the schemas are left out; name one with --registry URL");
-            return Ok(None);
+/// Leaves the schemas out if no flag asks for them, and the cluster has no registry at the default address.
+async fn schemas(file: &mut ClusterFile, endpoints: &mut Endpoints, args: &ExportArgs, cx: &Context) -> Result<()> {
+    let is_optional = args.only.is_empty() && cx.connection()?.registry().is_none();
+    match endpoints.add_registry(args.registry, cx).await {
+        Ok(mut registry) => export_schemas(file, &mut registry, cx).await,
+        Err(error) if is_optional && matches!(error.exit(), Exit::CannotConnect | Exit::Unsafe) => {
+            cx.warn(format!("the schemas are left out; name their registry with --registry URL ({error})"));
+            Ok(())
         }
-        subjects => subjects?,
-    };
-    subjects.sort();
-    let mut remaining = Vec::new();
-    for subject in subjects {
-        let mut compatibility = own_level(&mut registry, &subject).await?;
-        for number in registry.versions(&subject).await? {
-            let name = SubjectVersion { subject: subject.clone(), version: Some(Version::Number(number)) };
-            let definition = registry.version(&name).await?.definition;
-            let schema = Schema {
-                subject: name.subject,
-                file: None,
-                format: Some(definition.format.name().to_lowercase()),
-                compatibility: compatibility.take(),
-                references: definition.references,
-                text: Some(definition.text),
-            };
-            remaining.push((number, schema));
-        }
+        Err(error) => Err(error),
     }
-    Ok(section(in_registration_order(remaining)))
-}
-
-/// Keeps the order by subject and version, except that a schema follows those that it references.
-fn in_registration_order(mut remaining: Vec<(i32, Schema)>) -> Vec<Schema> {
-    let mut ordered = Vec::new();
-    while !remaining.is_empty() {
-        let is_ready = |(number, schema): &(i32, Schema)| {
-            remaining.iter().all(|(other_number, other)| {
-                let is_referenced =
-                    schema.references.iter().any(|it| it.subject == other.subject && it.version == *other_number);
-                let is_earlier = other.subject == schema.subject && other_number < number;
-                !is_referenced && !is_earlier
-            })
-        };
-        let next = remaining.iter().position(is_ready).unwrap_or(0);
-        ordered.push(remaining.remove(next).1);
-    }
-    ordered
 }
 
 async fn topics(admin: &Admin, cx: &Context) -> Result<Section<Topic>> {

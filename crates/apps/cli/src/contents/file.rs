@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::ops::Not;
 use std::path::PathBuf;
 
-use ottla_operations::registry::Reference;
 use schemars::{JsonSchema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -30,6 +29,9 @@ pub(super) struct ClusterFile {
     /// The dynamic defaults of all brokers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) cluster_configs: Option<Configs>,
+    /// The schema registry's global compatibility level, such as backward or none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) schema_compatibility: Option<Located<String>>,
     /// Schemas are registered in this order, so a subject can have several versions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) schemas: Section<Schema>,
@@ -49,6 +51,9 @@ pub(super) struct ClusterFile {
 #[serde(deny_unknown_fields)]
 pub(super) struct Schema {
     pub(super) subject: String,
+    /// A name by which later entries reference this version, whatever its number is. The registry does not store it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) label: Option<String>,
     /// The schema's path, relative to this file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) file: Option<PathBuf>,
@@ -58,12 +63,31 @@ pub(super) struct Schema {
     /// The subject's compatibility level, such as backward or none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) compatibility: Option<String>,
+    /// Whether this version is registered even if it does not meet the compatibility level.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(super) breaking: bool,
     /// The schemas that this one depends on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) references: Vec<Reference>,
+    pub(super) references: Vec<SchemaReference>,
     /// The schema's text.
     #[serde(rename = "schema", skip_serializing_if = "Option::is_none")]
     pub(super) text: Option<String>,
+}
+
+/// A dependency of a schema. It has either a `label` or a `version`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SchemaReference {
+    /// An Avro full name, a Protobuf import path or a `$ref` target.
+    pub(super) name: String,
+    /// The subject of the referenced schema.
+    pub(super) subject: String,
+    /// The label of an earlier entry of that subject.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) label: Option<String>,
+    /// A version number in the registry. It can mean another schema in another registry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) version: Option<i32>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -78,7 +102,7 @@ pub(super) struct Topic {
     pub(super) replication_factor: Option<i16>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) configs: Configs,
-    /// Produced only when the topic is created. They have the fields that `ottla consume -o json` prints.
+    /// Produced only if the topic has never had a record. They have the fields that `ottla consume -o json` prints.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) records: Vec<Located<BTreeMap<String, Located<JsonText>>>>,
 }
@@ -171,8 +195,9 @@ impl ClusterFile {
     }
 
     pub(super) const fn is_empty(&self) -> bool {
-        let Self { json_schema: _, cluster_configs, schemas, topics, users, acls, quotas } = self;
+        let Self { json_schema: _, cluster_configs, schema_compatibility, schemas, topics, users, acls, quotas } = self;
         cluster_configs.is_none()
+            && schema_compatibility.is_none()
             && schemas.is_none()
             && topics.is_none()
             && users.is_none()

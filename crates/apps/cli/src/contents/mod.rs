@@ -6,14 +6,19 @@
 mod access;
 pub(crate) mod apply;
 mod configs;
+mod endpoints;
 pub(crate) mod export;
+mod export_schemas;
 mod file;
 mod json_text;
 mod located;
+mod lockout;
 mod plan;
 mod records;
+mod registration;
 mod schemas;
 mod scope;
+mod subject;
 mod topics;
 
 use std::collections::BTreeMap;
@@ -148,10 +153,10 @@ impl Contents {
     ) -> Result<Plan<'_>> {
         let file = &self.file;
         scopes.check(file)?;
-        let mut plan = Plan::new(&self.path);
+        let mut plan = Plan::new(&self.path, target.caller.clone());
         plan.add_schemas(file, target, scopes).await?;
         plan.add_cluster_configs(file, &target.admin, scopes).await?;
-        plan.add_topics(file, &target.admin, scopes, existing).await?;
+        plan.add_topics(file, target, scopes, existing).await?;
         // A reset has just deleted the records anyway.
         if existing == ExistingTopics::Compare {
             plan.check_retention_changes()?;
@@ -159,6 +164,7 @@ impl Contents {
         plan.add_users(file, &target.admin, scopes, passwords).await?;
         plan.add_quotas(file, &target.admin, scopes).await?;
         plan.add_acls(file, &target.admin, scopes).await?;
+        plan.change_own_password_last();
         Ok(plan)
     }
 }

@@ -8,14 +8,16 @@ use ottla_access::acl::Acl;
 use ottla_access::quota::{QuotaEntity, QuotaKey};
 use ottla_client::admin::{ConfigResource, NewTopic, ScramUser};
 use ottla_client::{Admin, Builder, Producer, ProducerConfig};
+use ottla_operations::access::Caller;
 use ottla_operations::acls::exactly;
 use ottla_operations::configs::ConfigChange;
-use ottla_operations::registry::{Definition, Deletion, Normalize, Registry};
+use ottla_operations::registry::{Deletion, Registry};
 use serde::Serialize;
 
 use super::file::{ClusterFile, Topic};
 use super::located::Located;
 use super::records::{self, Encoders};
+use super::registration::Registration;
 use crate::error::{Error, Exit, Result};
 
 /// The clients of the cluster that a file is applied to.
@@ -23,13 +25,15 @@ pub(super) struct Target {
     pub(super) admin: Admin,
     registry: Option<Registry>,
     /// Only if the file has records.
-    producer: Option<Producer>,
+    pub(super) producer: Option<Producer>,
+    /// `None` in test mode, which applies its file without safeguards.
+    pub(super) caller: Option<Caller>,
 }
 
 /// One request of a plan.
 pub(super) enum Action<'a> {
-    SetCompatibility { subject: &'a str, level: &'a str },
-    RegisterSchema { subject: &'a str, definition: Definition },
+    SetCompatibility { subject: Option<&'a str>, level: String },
+    RegisterSchema(Registration),
     DeleteSubject(Deletion),
     AlterConfigs { resource: ConfigResource, values: Vec<(String, Option<String>)>, effects: Vec<ConfigChange> },
     CreateTopic(NewTopic),
@@ -46,8 +50,8 @@ pub(super) enum Action<'a> {
 pub(super) struct Step<'a> {
     pub(super) action: Action<'a>,
     /// The words after "cannot" in its error.
-    task: String,
-    line: Option<u64>,
+    pub(super) task: String,
+    pub(super) line: Option<u64>,
 }
 
 /// One line of the diff.
@@ -68,6 +72,11 @@ pub(super) struct Plan<'a> {
     pub(super) steps: Vec<Step<'a>>,
     pub(super) differences: Vec<Difference>,
     pub(super) warnings: Vec<String>,
+    /// The warnings that need a confirmation.
+    pub(super) risks: Vec<String>,
+    /// Why the plan must not be executed. It can still be shown.
+    pub(super) lockouts: Vec<Error>,
+    pub(super) caller: Option<Caller>,
     pub(super) encoders: Encoders,
     declared: BTreeSet<String>,
 }
@@ -81,7 +90,7 @@ impl Target {
     ) -> Result<Self> {
         let has_records = file.topics.iter().flatten().any(|topic| !topic.records.is_empty());
         let producer = has_records.then(|| producer.set("allow.auto.create.topics", "false").build()).transpose()?;
-        Ok(Self { admin, registry, producer })
+        Ok(Self { admin, registry, producer, caller: None })
     }
 
     pub(super) fn registry(&mut self) -> Result<&mut Registry> {
@@ -90,12 +99,15 @@ impl Target {
 }
 
 impl<'a> Plan<'a> {
-    pub(super) const fn new(path: &'a Path) -> Self {
+    pub(super) const fn new(path: &'a Path, caller: Option<Caller>) -> Self {
         Self {
             path,
             steps: Vec::new(),
             differences: Vec::new(),
             warnings: Vec::new(),
+            risks: Vec::new(),
+            lockouts: Vec::new(),
+            caller,
             encoders: Encoders::new(),
             declared: BTreeSet::new(),
         }
@@ -154,10 +166,11 @@ impl<'a> Plan<'a> {
         let admin = target.admin.clone();
         match action {
             Action::SetCompatibility { subject, level } => {
-                target.registry()?.set_compatibility(Some(subject), level).await?;
+                target.registry()?.set_compatibility(subject, &level).await?;
             }
-            Action::RegisterSchema { subject, definition } => {
-                let id = target.registry()?.register(subject, &definition, Normalize::AsConfigured).await?;
+            Action::RegisterSchema(registration) => {
+                let id = registration.execute(target.registry()?).await?;
+                let Registration { subject, definition, .. } = &registration;
                 if let Some(encoder) = self.encoders.get_mut(subject).filter(|it| it.text == definition.text) {
                     encoder.id = id;
                 }
@@ -167,7 +180,8 @@ impl<'a> Plan<'a> {
             Action::CreateTopic(topic) => _ = admin.create_topic(topic).await?,
             Action::ProduceRecords(topic) => {
                 let producer = target.producer.as_ref().expect("a file with records has a producer");
-                records::produce(topic, producer, &self.encoders).await?;
+                let result = records::produce(topic, producer, &self.encoders).await;
+                result.map_err(|error| error.hint(records::refill_hint(&topic.name)))?;
             }
             Action::AddPartitions { topic, total } => admin.create_partitions(topic, total).await?,
             Action::DeleteTopic(name) => admin.delete_topic(&name).await?,

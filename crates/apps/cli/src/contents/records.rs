@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client::admin::ConfigResource;
-use ottla_client::{Admin, Producer, Record, RecordHeader, Timestamp};
+use ottla_client::admin::{ConfigResource, OffsetSpec, TopicDescription};
+use ottla_client::{
+    Admin, Compression, ErrorCode, IsolationLevel, Producer, ProducerConfig, Record, RecordHeader, Timestamp,
+};
 use ottla_operations::records::json::{self, JsonRecord};
 use ottla_operations::registry::Encoder;
 use ottla_schema::wire::{Framed, KEY_HEADER, VALUE_HEADER};
@@ -46,6 +48,43 @@ pub(super) async fn produce(topic: &Topic, producer: &Producer, encoders: &Encod
     drop(producer.flush().await);
     for (at, delivery) in deliveries.into_iter().enumerate() {
         delivery.await.map_err(|error| failed(at, error.into()))?;
+    }
+    Ok(())
+}
+
+/// Says how to complete a topic that has only some of its records.
+pub(super) fn refill_hint(topic: &str) -> String {
+    format!(
+        "only a topic that has never had a record is filled; if it has some, first run `ottla topic delete {topic}`"
+    )
+}
+
+/// Returns the sum of a topic's log end offsets, which is 0 if it has never had a record.
+pub(super) async fn count_appended(topic: &TopicDescription, admin: &Admin) -> Result<usize> {
+    let ends = topic.topic_partitions().map(|partition| (partition, OffsetSpec::Latest));
+    let mut count = 0_usize;
+    for end in admin.list_offsets(ends, IsolationLevel::ReadUncommitted).await.into_values() {
+        let end = end?.ok_or(ErrorCode::OffsetNotAvailable)?;
+        count = count.saturating_add(end.get().try_into().unwrap_or(usize::MAX));
+    }
+    Ok(count)
+}
+
+/// Fails if the producer, or a topic with the declared `configs`, is certain to reject a record.
+pub(super) fn check(record: &JsonRecord, configs: &[(String, String)], producer: &ProducerConfig) -> Result<()> {
+    let size_bytes: usize = record.key.iter().chain(&record.value).map(|data| data.len()).sum();
+    if size_bytes > producer.max_request_size as usize {
+        return Err(Error::usage("it is larger than max.request.size").hint("raise it with -X max.request.size=BYTES"));
+    }
+
+    let is_uncompressed = producer.compression == Compression::None;
+    for (name, value) in configs {
+        if name == "cleanup.policy" && value.contains("compact") && record.key.is_none() {
+            return Err(Error::usage("a record of a compacted topic needs a key"));
+        }
+        if name == "max.message.bytes" && is_uncompressed && value.parse().is_ok_and(|max: usize| size_bytes > max) {
+            return Err(Error::usage("it is larger than max.message.bytes"));
+        }
     }
     Ok(())
 }

@@ -4,43 +4,37 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_operations::registry::{
-    Definition, Deletion, Encoder, LEVELS, Normalize, Registry, SubjectVersion, Unregistered, Version, escape, if_found,
+    Definition, Deletion, Encoder, ErrorKind, LEVELS, Normalize, Reference, Registry, SubjectVersion, Unregistered,
+    Version, escape, if_found, qualified_subject, unexpected_response,
 };
-use ottla_schema::{Budget, Comparison, Direction, Format, Policy};
-use serde::Deserialize;
+use ottla_schema::{Format, Strictness};
+use serde_json::Value;
 
-use super::file::{ClusterFile, Schema};
+use super::file::{ClusterFile, Schema, SchemaReference};
 use super::located::Located;
 use super::plan::{Action, Plan, Target};
 use super::records::SubjectEncoder;
+use super::registration::Registration;
 use super::scope::{Kind, Scopes};
+use super::subject::{Config, Subject, is_in_default_context, own_level, read_versions, target_of};
 use crate::error::{Error, Exit, Result};
 use crate::schema::{parse_format, read_file};
 use crate::units::plural;
 
-/// The settings of a subject.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Config {
-    compatibility_level: Option<String>,
-    compatibility_policy: Option<String>,
+/// The registry as it will be after the changes that have been planned so far. All subjects are qualified.
+struct Draft<'r> {
+    registry: &'r mut Registry,
+    /// The subjects of the file.
+    subjects: BTreeMap<String, Subject>,
+    unregistered: Unregistered,
+    /// The version numbers by subject and label.
+    labels: BTreeMap<(String, String), i32>,
 }
 
-/// A subject as it will be after the changes that have been planned so far.
-struct Subject {
-    /// In lower case.
-    level: String,
-    policy: Policy,
-    /// The live versions, in ascending order.
-    versions: Vec<i32>,
-    /// The highest version, including the soft-deleted ones.
-    last_version: i32,
-}
-
-/// Returns the compatibility level that is set for a subject itself, in lower case.
-pub(super) async fn own_level(registry: &mut Registry, subject: &str) -> Result<Option<String>> {
-    let config = if_found(registry.get::<Config>(&format!("/config/{}", escape(subject))).await)?;
-    Ok(config.and_then(|it| it.compatibility_level).map(|level| level.to_lowercase()))
+/// Returns whether applying the file involves the schema registry.
+pub(super) fn needs_registry(file: &ClusterFile, scopes: &Scopes) -> bool {
+    file.schema_compatibility.is_some()
+        || file.schemas.as_ref().is_some_and(|schemas| !schemas.is_empty() || scopes.has(Kind::Schemas))
 }
 
 impl<'a> Plan<'a> {
@@ -50,176 +44,321 @@ impl<'a> Plan<'a> {
         target: &mut Target,
         scopes: &Scopes,
     ) -> Result<()> {
-        let Some(schemas) = file.schemas.as_ref().filter(|it| !it.is_empty() || scopes.has(Kind::Schemas)) else {
+        if !needs_registry(file, scopes) {
             return Ok(());
-        };
+        }
         let registry = target.registry()?;
+        let global_level = self.add_global_level(file, registry).await?;
+
+        let mut entries = BTreeMap::<_, Vec<_>>::new();
+        for schema in file.schemas.iter().flatten() {
+            entries.entry(schema.qualified_subject()).or_default().push(schema);
+        }
         let mut subjects = BTreeMap::new();
-        for schema in schemas {
-            if !subjects.contains_key(&*schema.subject) {
-                subjects.insert(&*schema.subject, Subject::read(registry, &schema.subject).await?);
-            }
-            if let Some(level) = self.add_level(schema, registry).await? {
-                subjects.get_mut(&*schema.subject).expect("it has just been read").level = level;
-            }
+        for (name, entries) in entries {
+            let subject = self.add_subject(&name, &entries, global_level.as_deref(), registry).await?;
+            subjects.insert(name, subject);
         }
-        let filled = file.topics.iter().flatten().filter(|topic| !topic.records.is_empty());
-        let encoding =
-            BTreeSet::from_iter(filled.flat_map(|it| ["key", "value"].map(|part| format!("{}-{part}", it.name))));
-        let mut unregistered = Unregistered::new();
-        for schema in schemas {
-            let task = format!("register \"{}\"", schema.subject);
-            let subject = subjects.get_mut(&*schema.subject).expect("every subject has been read");
-            let is_encoding = encoding.contains(&schema.subject);
-            let result = self.add_version(schema, subject, is_encoding, registry, &mut unregistered).await;
-            if let Some(action) = result.map_err(|error| self.failed(schema.line, &task, error))? {
-                self.push(schema.line, task, action);
-            }
+
+        let mut draft = Draft { registry, subjects, unregistered: Unregistered::new(), labels: BTreeMap::new() };
+        for schema in file.schemas.iter().flatten() {
+            let result = self.add_version(schema, encodes_records(file, schema), &mut draft).await;
+            result.map_err(|error| self.failed(schema.line, &schema.task(), error))?;
         }
+
         if scopes.has(Kind::Schemas) {
-            let mut extra: Vec<String> = registry.get("/subjects").await?;
-            extra.retain(|name| !subjects.contains_key(&**name) && scopes.contains(Kind::Schemas, name));
-            self.add_deletions(extra, registry).await?;
+            let mut extra: BTreeSet<String> = draft.registry.get("/subjects").await?;
+            extra.retain(|name| !draft.subjects.contains_key(name) && scopes.contains(Kind::Schemas, name));
+            self.add_deletions(extra, &mut draft).await?;
         }
         Ok(())
     }
 
-    /// Returns the level that the entry declares.
-    async fn add_level(&mut self, schema: &'a Located<Schema>, registry: &mut Registry) -> Result<Option<String>> {
-        let Some(declared) = &schema.compatibility else { return Ok(None) };
-        let subject = &schema.subject;
-        let level = declared.to_lowercase();
-        if !LEVELS.contains(&&*level) {
-            return Err(self.invalid(schema.line, format!("compatibility must be one of {}", LEVELS.join(", "))));
-        }
-        self.declare(schema, format!("the compatibility of \"{subject}\""))?;
-        let current = own_level(registry, subject).await?;
+    /// Returns the level that the file declares.
+    async fn add_global_level(&mut self, file: &ClusterFile, registry: &mut Registry) -> Result<Option<String>> {
+        let Some(declared) = &file.schema_compatibility else { return Ok(None) };
+        let level = self.parse_level(declared.line, declared)?;
+
+        let current = Config::global(registry).await?.level();
         if current.as_ref() != Some(&level) {
-            self.show("subject", subject, Some("compatibility"), [current, Some(level.clone())]);
-            let task = format!("set the compatibility of \"{subject}\"");
-            self.push(schema.line, task, Action::SetCompatibility { subject, level: declared });
+            let task = "set the global compatibility".to_owned();
+            check_mode(registry, None).await.map_err(|error| self.failed(declared.line, &task, error))?;
+            if !registry.get::<Vec<String>>("/subjects").await?.is_empty() {
+                self.risks.push(format!("all subjects without a compatibility of their own change to {level}"));
+            }
+
+            self.show("registry", "compatibility", None, [current, Some(level.clone())]);
+            self.push(declared.line, task, Action::SetCompatibility { subject: None, level: level.clone() });
         }
         Ok(Some(level))
     }
 
-    /// Returns the registration, unless the subject has this version.
-    async fn add_version(
+    /// Reads the subject of these `entries`, and plans its compatibility level.
+    async fn add_subject(
         &mut self,
-        schema: &'a Schema,
-        subject: &mut Subject,
-        is_encoding: bool,
+        name: &str,
+        entries: &[&'a Located<Schema>],
+        global_level: Option<&str>,
         registry: &mut Registry,
-        unregistered: &mut Unregistered,
-    ) -> Result<Option<Action<'a>>> {
-        let name = &schema.subject;
-        let definition = self.read_definition(schema)?;
-        let parsed = registry.parse_among(&definition, Some(name), unregistered).await?;
-        let is_referencing =
-            definition.references.iter().any(|it| unregistered.contains_key(&(it.subject.clone(), it.version)));
-        let mut registered = None;
-        if !subject.versions.is_empty() && !is_referencing {
-            registered = if_found(registry.look_up(name, &definition, Normalize::AsConfigured).await)?;
+    ) -> Result<Subject> {
+        if name.is_empty() || name.contains(char::is_control) {
+            return Err(self.invalid(entries[0].line, "a subject needs a name without control characters"));
         }
-        let is_repeated = unregistered.iter().any(|((subject, _), it)| subject == name && *it == definition);
-        let is_new = registered.is_none() && !is_repeated;
-        if is_new {
-            subject.check(name, &parsed, registry, unregistered).await?;
-            subject.last_version += 1;
-            subject.versions.push(subject.last_version);
-            unregistered.insert((name.clone(), subject.last_version), definition.clone());
-            let field = format!("version {}", subject.last_version);
-            self.show("subject", name, Some(&field), [None, Some(definition.format.to_string())]);
+        let mut subject = Subject::read(registry, name).await?;
+        let current = own_level(registry, name).await?;
+
+        match (&current, global_level) {
+            (None, Some(level)) if is_in_default_context(name) => level.clone_into(&mut subject.level),
+            (Some(level), _) if entries.iter().all(|schema| schema.compatibility.is_none()) => {
+                self.warnings.push(format!("subject {name} has the compatibility {level}, which is not in the file"));
+            }
+            _ => {}
         }
-        if is_encoding {
-            let id = registered.and_then(|it| it.id).unwrap_or_default();
-            let encoder = SubjectEncoder { id, text: definition.text.clone(), encoder: Encoder::new(parsed, None)? };
-            self.encoders.insert(name.clone(), encoder);
+
+        for schema in entries {
+            let Some(declared) = &schema.compatibility else { continue };
+            self.declare(schema, format!("the compatibility of \"{name}\""))?;
+            subject.level = self.parse_level(schema.line, declared)?;
+
+            if current.as_ref() != Some(&subject.level) {
+                let task = format!("set the compatibility of \"{name}\"");
+                check_mode(registry, Some(name)).await.map_err(|error| self.failed(schema.line, &task, error))?;
+
+                let level = subject.level.clone();
+                self.show("subject", name, Some("compatibility"), [current.clone(), Some(level.clone())]);
+                self.push(schema.line, task, Action::SetCompatibility { subject: Some(&schema.subject), level });
+            }
         }
-        Ok(is_new.then_some(Action::RegisterSchema { subject: name, definition }))
+        Ok(subject)
     }
 
+    fn parse_level(&self, line: Option<u64>, declared: &str) -> Result<String> {
+        let level = declared.to_lowercase();
+        if !LEVELS.contains(&&*level) {
+            return Err(self.invalid(line, format!("compatibility must be one of {}", LEVELS.join(", "))));
+        }
+        Ok(level)
+    }
+
+    /// Plans the registration, unless the subject has this version.
+    async fn add_version(&mut self, schema: &Located<Schema>, is_encoding: bool, draft: &mut Draft<'_>) -> Result<()> {
+        let name = schema.qualified_subject();
+        let mut definition = self.read_definition(schema)?;
+        for reference in &schema.references {
+            definition.references.push(draft.resolve(reference, &name)?);
+        }
+        let parsed = draft.parse(&name, &definition, Strictness::Stored).await?;
+
+        let (number, id) = match draft.find(&name, &definition).await? {
+            Some(found) => found,
+            None => (self.add_new_version(schema, definition.clone(), &parsed, draft).await?, None),
+        };
+        if let Some(label) = &schema.label
+            && draft.labels.insert((name.clone(), label.clone()), number).is_some()
+        {
+            return Err(Error::usage(format!("the label \"{label}\" is declared twice")));
+        }
+
+        if is_encoding {
+            let encoder = Encoder::new(parsed, None)?;
+            self.encoders.insert(name, SubjectEncoder { id: id.unwrap_or_default(), text: definition.text, encoder });
+        }
+        Ok(())
+    }
+
+    /// Returns the number that the version will get.
+    async fn add_new_version(
+        &mut self,
+        schema: &Located<Schema>,
+        definition: Definition,
+        parsed: &ottla_schema::Schema,
+        draft: &mut Draft<'_>,
+    ) -> Result<i32> {
+        let name = schema.qualified_subject();
+        check_mode(draft.registry, Some(&name)).await?;
+        draft.validate(&name, &definition).await?;
+
+        let subject = draft.subjects.get_mut(&name).expect("every subject has been read");
+        let conflict = subject.find_conflict(&name, parsed, draft.registry, &draft.unregistered).await?;
+        let is_breaking = conflict.is_some();
+        match conflict {
+            Some(conflict) if !schema.breaking => return Err(conflict),
+            Some(conflict) if subject.is_in_use => {
+                self.risks.push(format!("a new version of {name} can break its clients: {conflict}"));
+            }
+            Some(_) | None => {}
+        }
+
+        subject.last_version += 1;
+        let number = subject.last_version;
+        subject.versions.push(number);
+        draft.unregistered.insert((name.clone(), number), definition.clone());
+
+        self.show("subject", &name, Some(&format!("version {number}")), [None, Some(definition.format.to_string())]);
+        let required_version = schema.label.is_some().then_some(number);
+        let registration = Registration { subject: name, definition, required_version, is_breaking };
+        self.push(schema.line, schema.task(), Action::RegisterSchema(registration));
+        Ok(number)
+    }
+
+    /// Returns the schema without its references.
     fn read_definition(&self, schema: &Schema) -> Result<Definition> {
         let format = schema.format.as_deref().map(parse_format).transpose().map_err(Error::usage)?;
-        let references = schema.references.clone();
         match (&schema.file, &schema.text) {
-            (Some(file), None) => Ok(Definition { references, ..read_file(&self.resolve(file), format)? }),
+            (Some(file), None) => read_file(&self.resolve(file), format),
             (None, Some(text)) => {
-                Ok(Definition { format: format.unwrap_or(Format::Avro), text: text.clone(), references })
+                Ok(Definition { format: format.unwrap_or(Format::Avro), text: text.clone(), references: Vec::new() })
             }
             (Some(_), Some(_)) | (None, None) => Err(Error::usage("a schema has either `file` or `schema`")),
         }
     }
 
-    /// The deletions are soft, so records that use the schemas can still be decoded.
-    async fn add_deletions(&mut self, subjects: Vec<String>, registry: &mut Registry) -> Result<()> {
-        let mut by_id = Vec::new();
-        for subject in subjects {
-            let name = SubjectVersion { subject, version: None };
-            by_id.push((registry.version(&name).await?.id, name));
+    /// Deletes each subject after those that reference it. The deletions are soft, so records that use the schemas can
+    /// still be decoded.
+    async fn add_deletions(&mut self, mut subjects: BTreeSet<String>, draft: &mut Draft<'_>) -> Result<()> {
+        if subjects.is_empty() {
+            return Ok(());
         }
-        // A schema has a higher id than those that it references, and has to be deleted before them.
-        by_id.sort_by_key(|(id, _)| std::cmp::Reverse(*id));
-        for (_, name) in by_id {
-            let deletion = Deletion::plan(registry, name.clone(), false).await?;
-            self.show("subject", &name.subject, None, [Some(plural(deletion.versions.len(), "version")), None]);
-            self.push(None, format!("delete the subject \"{}\"", name.subject), Action::DeleteSubject(deletion));
+        let mut referrers = draft.referrers().await?;
+
+        while let Some(first) = subjects.first() {
+            let unreferenced = subjects.iter().find(|name| referrers.get(*name).is_none_or(BTreeSet::is_empty));
+            let name = unreferenced.unwrap_or(first).clone();
+            let task = format!("delete the subject \"{name}\"");
+            if let Some(referrer) = referrers.get(&name).and_then(BTreeSet::first) {
+                let error = Error::new(Exit::Conflict, format!("\"{referrer}\" references it"))
+                    .hint("add it to the file, or first delete the referencing versions with `ottla schema delete`");
+                return Err(self.failed(None, &task, error));
+            }
+            check_mode(draft.registry, Some(&name)).await.map_err(|error| self.failed(None, &task, error))?;
+
+            let all_versions = SubjectVersion { subject: name.clone(), version: None };
+            let deletion = Deletion::plan(draft.registry, all_versions, false).await?;
+            self.show("subject", &name, None, [Some(plural(deletion.versions.len(), "version")), None]);
+            self.push(None, task, Action::DeleteSubject(deletion));
+
+            subjects.remove(&name);
+            for remaining in referrers.values_mut() {
+                remaining.remove(&name);
+            }
         }
         Ok(())
     }
 }
 
-impl Subject {
-    async fn read(registry: &mut Registry, name: &str) -> Result<Self> {
-        let escaped = escape(name);
-        let config = match if_found(registry.get::<Config>(&format!("/config/{escaped}?defaultToGlobal=true")).await)? {
-            Some(config) => config,
-            None => registry.get("/config").await?,
+impl Draft<'_> {
+    /// Replaces a label with the number that its version has in this registry.
+    fn resolve(&self, reference: &SchemaReference, referrer: &str) -> Result<Reference> {
+        let SchemaReference { name, subject, version, label } = reference;
+        let version = match (version, label) {
+            (Some(version), None) => *version,
+            (None, Some(label)) => match self.labels.get(&(qualified_subject(subject, referrer), label.clone())) {
+                Some(version) => *version,
+                None => {
+                    return Err(Error::usage(format!("no earlier entry of \"{subject}\" has the label \"{label}\"")));
+                }
+            },
+            (Some(_), Some(_)) | (None, None) => {
+                return Err(Error::usage("a reference has either `label` or `version`"));
+            }
         };
-        let is_lenient = config.compatibility_policy.is_some_and(|it| it.eq_ignore_ascii_case("lenient"));
-        let all = registry.get::<Vec<i32>>(&format!("/subjects/{escaped}/versions?deleted=true")).await;
-        Ok(Self {
-            level: config.compatibility_level.unwrap_or_default().to_lowercase(),
-            policy: if is_lenient { Policy::Lenient } else { Policy::Strict },
-            last_version: if_found(all)?.into_iter().flatten().max().unwrap_or(0),
-            versions: if_found(registry.versions(name).await)?.unwrap_or_default(),
-        })
+        Ok(Reference { name: name.clone(), subject: subject.clone(), version })
     }
 
-    /// Fails if the subject's level does not allow `new` as its next version.
-    async fn check(
-        &self,
-        name: &str,
-        new: &ottla_schema::Schema,
-        registry: &mut Registry,
-        unregistered: &Unregistered,
-    ) -> Result<()> {
-        let directions: &[Direction] = match self.level.trim_end_matches("_transitive") {
-            "backward" => &[Direction::Backward],
-            "forward" => &[Direction::Forward],
-            "full" => &[Direction::Backward, Direction::Forward],
-            _ => return Ok(()),
-        };
-        let count = if self.level.ends_with("_transitive") { usize::MAX } else { 1 };
-        for &version in self.versions.iter().rev().take(count) {
-            let definition = match unregistered.get(&(name.to_owned(), version)) {
-                Some(definition) => definition.clone(),
-                None => {
-                    let registered =
-                        SubjectVersion { subject: name.to_owned(), version: Some(Version::Number(version)) };
-                    registry.version(&registered).await?.definition
-                }
-            };
-            let old = registry.parse_among(&definition, Some(name), unregistered).await?;
-            for &direction in directions {
-                let found =
-                    new.compare(&old, Comparison { direction, policy: self.policy }, &mut Budget::for_comparisons());
-                // The registry decides about a schema that is too complex to compare here.
-                if let Some(first) = found.unwrap_or_default().first() {
-                    let message = format!("it is not {} compatible with version {version}", self.level);
-                    return Err(Error::new(Exit::Conflict, message).why(first));
+    async fn parse(&mut self, name: &str, definition: &Definition, rules: Strictness) -> Result<ottla_schema::Schema> {
+        Ok(self.registry.parse_among(definition, Some(name), &self.unregistered, rules).await?)
+    }
+
+    /// Returns the number of the version that has this definition, and its id if it is already registered.
+    async fn find(&mut self, name: &str, definition: &Definition) -> Result<Option<(i32, Option<i32>)>> {
+        for ((subject, number), planned) in &self.unregistered {
+            if subject == name && planned == definition {
+                return Ok(Some((*number, None)));
+            }
+        }
+        if !self.subjects[name].is_in_use || self.references_unregistered(name, definition) {
+            return Ok(None);
+        }
+
+        match if_found(self.registry.look_up(name, definition, Normalize::AsConfigured).await)? {
+            Some(entry) => Ok(Some((entry.version.ok_or_else(unexpected_response)?, entry.id))),
+            None => Ok(None),
+        }
+    }
+
+    /// Fails if a new version breaks a rule that does not apply to stored ones. The registry decides, unless it cannot
+    /// resolve the references yet.
+    async fn validate(&mut self, name: &str, definition: &Definition) -> Result<()> {
+        if !self.references_unregistered(name, definition) {
+            let latest = SubjectVersion { subject: name.to_owned(), version: Some(Version::Latest) };
+            if_found(self.registry.check(&latest, definition, Normalize::AsConfigured).await)?;
+            return Ok(());
+        }
+
+        for reference in &definition.references {
+            let target = target_of(reference, name);
+            if !self.unregistered.contains_key(&target) {
+                // This fails if the version is soft-deleted.
+                let (subject, number) = target;
+                self.registry.version(&SubjectVersion { subject, version: Some(Version::Number(number)) }).await?;
+            }
+        }
+        self.parse(name, definition, self.subjects[name].strictness).await?;
+        Ok(())
+    }
+
+    fn references_unregistered(&self, name: &str, definition: &Definition) -> bool {
+        definition.references.iter().any(|reference| self.unregistered.contains_key(&target_of(reference, name)))
+    }
+
+    /// Returns, for each subject, the other subjects that reference it.
+    async fn referrers(&mut self) -> Result<BTreeMap<String, BTreeSet<String>>> {
+        let stored = read_versions(self.registry).await?;
+        let definitions = stored.iter().map(|(key, version)| (key, &version.definition));
+
+        let mut referrers = BTreeMap::<_, BTreeSet<_>>::new();
+        for ((referrer, _), definition) in definitions.chain(&self.unregistered) {
+            for reference in &definition.references {
+                let (subject, _) = target_of(reference, referrer);
+                if subject != *referrer {
+                    referrers.entry(subject).or_default().insert(referrer.clone());
                 }
             }
         }
-        Ok(())
+        Ok(referrers)
     }
+}
+
+impl Schema {
+    fn qualified_subject(&self) -> String {
+        qualified_subject(&self.subject, "")
+    }
+
+    fn task(&self) -> String {
+        format!("register \"{}\"", self.subject)
+    }
+}
+
+/// Returns whether the schema's subject belongs to a topic with declared records.
+fn encodes_records(file: &ClusterFile, schema: &Schema) -> bool {
+    let name = schema.subject.strip_suffix("-key").or_else(|| schema.subject.strip_suffix("-value"));
+    file.topics.iter().flatten().any(|topic| Some(&*topic.name) == name && !topic.records.is_empty())
+}
+
+/// Fails if a subject, or the whole registry, is read-only or is being imported.
+async fn check_mode(registry: &mut Registry, subject: Option<&str>) -> Result<()> {
+    let path = match subject {
+        Some(subject) => format!("/mode/{}?defaultToGlobal=true", escape(subject)),
+        None => "/mode".to_owned(),
+    };
+    let response = match registry.get::<Value>(&path).await {
+        Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::TimedOut) => return Err(error.into()),
+        // Not every registry has modes, or shows them to every user.
+        response => response.unwrap_or_default(),
+    };
+
+    if let Some(mode @ ("READONLY" | "READONLY_OVERRIDE" | "IMPORT")) = response["mode"].as_str() {
+        return Err(Error::new(Exit::Conflict, format!("the mode is {mode}")).hint("`ottla schema config` changes it"));
+    }
+    Ok(())
 }

@@ -30,8 +30,6 @@ pub(super) struct Scope {
 #[derive(Debug, Default)]
 pub(super) struct Scopes {
     pub(super) list: Vec<Scope>,
-    /// The user as whom the command logs in. Its credentials and ACLs are never deleted.
-    pub(super) own_user: Option<String>,
 }
 
 impl Scopes {
@@ -40,8 +38,12 @@ impl Scopes {
     }
 
     pub(super) fn contains(&self, kind: Kind, name: &str) -> bool {
-        let matches = |pattern: &str| pattern.strip_suffix('*').map_or(pattern == name, |it| name.starts_with(it));
-        self.list.iter().any(|it| it.kind == kind && matches(&it.pattern))
+        self.list.iter().any(|scope| scope.kind == kind && scope.matches(name))
+    }
+
+    /// Returns whether the ACLs of `principal`, which is `TYPE:NAME`, are in a scope.
+    pub(super) fn contains_acls_of(&self, principal: &str) -> bool {
+        self.list.iter().any(|scope| scope.kind == Kind::Acls && scope.matches_principal(principal))
     }
 
     /// Fails if a scope's section is absent, because that is probably the wrong file or a truncated one.
@@ -61,6 +63,23 @@ impl Scopes {
             }
         }
         Ok(())
+    }
+}
+
+impl Scope {
+    fn matches(&self, name: &str) -> bool {
+        match self.pattern.strip_suffix('*') {
+            Some(prefix) => name.starts_with(prefix),
+            None => name == self.pattern,
+        }
+    }
+
+    /// As in the file, a pattern without a colon names users.
+    fn matches_principal(&self, principal: &str) -> bool {
+        if self.pattern == "*" || self.pattern.contains(':') {
+            return self.matches(principal);
+        }
+        principal.strip_prefix("User:").is_some_and(|user| self.matches(user))
     }
 }
 

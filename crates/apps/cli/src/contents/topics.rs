@@ -2,23 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use ottla_client::Admin;
 use ottla_client::admin::{ConfigResource, NewTopic, TopicDescription};
+use ottla_client::{Admin, ErrorCode};
 use ottla_operations::reassign::Move;
 
 use super::configs::line_of;
 use super::file::{ClusterFile, Topic};
 use super::located::Located;
-use super::plan::{Action, Plan};
+use super::plan::{Action, Plan, Target};
 use super::records;
 use super::scope::{Kind, Scopes};
 use crate::error::{Error, Exit, Result};
 use crate::units::plural;
 
+/// As a partition count or a replication factor, selects the broker's default.
+const BROKER_DEFAULT: i16 = -1;
+
 /// What a plan does with the declared topics that exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ExistingTopics {
-    /// Rejects a size that it cannot change, and produces no records.
+    /// Rejects a size that it cannot change, and fills only those that have never had a record.
     Compare,
     /// Accepts any size that a test has given them, and produces their records.
     Fill,
@@ -42,11 +45,12 @@ impl<'a> Plan<'a> {
     pub(super) async fn add_topics(
         &mut self,
         file: &'a ClusterFile,
-        admin: &Admin,
+        target: &Target,
         scopes: &Scopes,
         mode: ExistingTopics,
     ) -> Result<()> {
         let Some(topics) = &file.topics else { return Ok(()) };
+        let admin = &target.admin;
         let metadata = admin.metadata().await?;
         let existing = topics.iter().filter(|it| metadata.topic(&it.name).is_some());
         let mut configs = admin.describe_configs(existing.map(|it| ConfigResource::Topic(it.name.clone()))).await;
@@ -55,7 +59,7 @@ impl<'a> Plan<'a> {
             self.declare(topic, format!("the topic \"{}\"", topic.name.replace(['_', '.'], "[._]")))?;
             let resource = ConfigResource::Topic(topic.name.clone());
             let Some((current, entries)) = metadata.topic(&topic.name).zip(configs.remove(&resource)) else {
-                self.add_new_topic(topic, admin).await?;
+                self.add_new_topic(topic, target).await?;
                 continue;
             };
             let entries = entries.map_err(|error| self.failed(topic.line, &format!("describe {resource}"), error))?;
@@ -64,9 +68,10 @@ impl<'a> Plan<'a> {
             }
             let may_unset = |_: &str| scopes.contains(Kind::TopicConfigs, &topic.name);
             self.add_configs(admin, resource, &topic.configs, &entries, may_unset).await?;
-            self.add_partitions(topic, current, mode)?;
-            if mode == ExistingTopics::Fill {
-                self.add_records(topic);
+            self.add_partitions(topic, current, mode, admin).await?;
+            match mode {
+                ExistingTopics::Fill => self.add_records(topic),
+                ExistingTopics::Compare => self.add_missing_records(topic, current, target).await?,
             }
         }
         let declared = BTreeSet::from_iter(topics.iter().map(|it| it.name.as_str()));
@@ -80,21 +85,26 @@ impl<'a> Plan<'a> {
         Ok(())
     }
 
-    async fn add_new_topic(&mut self, topic: &'a Located<Topic>, admin: &Admin) -> Result<()> {
+    async fn add_new_topic(&mut self, topic: &'a Located<Topic>, target: &Target) -> Result<()> {
         let name = &topic.name;
-        // -1 selects the broker's default.
         let mut request = NewTopic::new(name)
-            .partitions(topic.partitions.unwrap_or(-1))
-            .replication_factor(topic.replication_factor.unwrap_or(-1));
+            .partitions(topic.partitions.unwrap_or(BROKER_DEFAULT.into()))
+            .replication_factor(topic.replication_factor.unwrap_or(BROKER_DEFAULT));
         let configs = self.parse_configs(&topic.configs)?;
         for (key, value) in &configs {
             request = request.config(key, value);
         }
         let task = format!("create the topic \"{name}\"");
-        let validated = admin.validate_topic(request.clone()).await;
+        let validated = target.admin.validate_topic(request.clone()).await;
+        if validated.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists)) {
+            let problem = format!("the topic \"{name}\" exists, but the brokers do not list it for this user");
+            let hint = "this user needs DESCRIBE and DESCRIBE_CONFIGS on it; if it has just been created, try again";
+            return Err(self.invalid(topic.line, problem).with_exit(Exit::Conflict).hint(hint));
+        }
+
         let failed = |error| self.failed(line_of(&topic.configs, &error).or(topic.line), &task, error);
-        let partitions = topic.partitions.or(validated.map_err(failed)?.partitions);
-        self.check_records(topic, partitions)?;
+        let partitions = topic.partition_count().or(validated.map_err(failed)?.partitions);
+        self.check_records(topic, partitions, target)?;
         let size = partitions.and_then(|count| usize::try_from(count).ok());
         let size = size.map_or_else(|| "default size".to_owned(), |count| plural(count, "partition"));
         self.show("topic", name, None, [None, Some(size)]);
@@ -114,11 +124,43 @@ impl<'a> Plan<'a> {
         }
     }
 
-    fn check_records(&self, topic: &Topic, partitions: Option<i32>) -> Result<()> {
+    /// Fills an existing topic if an earlier run has ended before its first record.
+    async fn add_missing_records(
+        &mut self,
+        topic: &'a Located<Topic>,
+        current: &TopicDescription,
+        target: &Target,
+    ) -> Result<()> {
+        let name = &topic.name;
+        let declared = topic.records.len();
+        if declared == 0 {
+            return Ok(());
+        }
+
+        let appended = records::count_appended(current, &target.admin).await;
+        let appended =
+            appended.map_err(|error| self.failed(topic.line, &format!("count the records of \"{name}\""), error))?;
+        if appended == 0 {
+            let partitions = topic.partition_count().or(current.partitions.len().try_into().ok());
+            self.check_records(topic, partitions, target)?;
+            self.add_records(topic);
+        } else if appended < declared {
+            let hint = records::refill_hint(name);
+            self.warnings.push(format!("topic {name} has received {appended} of {declared} declared records: {hint}"));
+        }
+        Ok(())
+    }
+
+    fn check_records(&self, topic: &Topic, partitions: Option<i32>, target: &Target) -> Result<()> {
+        let Some(producer) = &target.producer else { return Ok(()) };
+        let configs = self.parse_configs(&topic.configs)?;
+
         for (at, fields) in topic.records.iter().enumerate() {
             let task = format!("produce record {} of the topic \"{}\"", at + 1, topic.name);
             let failed = |error: Error| self.failed(fields.line, &task, error);
             let record = records::encode(&topic.name, fields, &self.encoders).map_err(failed)?;
+            records::check(&record, &configs, producer.config()).map_err(failed)?;
+
             // The producer would wait for the partition to be added.
             if let Some((partition, count)) = record.partition.zip(partitions)
                 && !(0..count).contains(&partition)
@@ -129,15 +171,16 @@ impl<'a> Plan<'a> {
         Ok(())
     }
 
-    fn add_partitions(
+    async fn add_partitions(
         &mut self,
         topic: &'a Located<Topic>,
         current: &TopicDescription,
         mode: ExistingTopics,
+        admin: &Admin,
     ) -> Result<()> {
         let name = &topic.name;
         let count = i32::try_from(current.partitions.len()).unwrap_or(i32::MAX);
-        let Some(total) = topic.partitions.filter(|total| *total != count) else { return Ok(()) };
+        let Some(total) = topic.partition_count().filter(|total| *total != count) else { return Ok(()) };
         if total < count && mode == ExistingTopics::Fill {
             return Ok(());
         }
@@ -145,9 +188,12 @@ impl<'a> Plan<'a> {
             let problem = format!("the topic \"{name}\" has {count} partitions, and partitions cannot be removed");
             return Err(self.invalid(topic.line, problem).with_exit(Exit::Conflict));
         }
+
+        let task = format!("add partitions to the topic \"{name}\"");
+        admin.validate_partitions(name, total).await.map_err(|error| self.failed(topic.line, &task, error))?;
+
         self.show("topic", name, Some("partitions"), [count, total].map(|it| Some(it.to_string())));
         self.warnings.push(format!("more partitions change the partition of existing keys in topic {name}"));
-        let task = format!("add partitions to the topic \"{name}\"");
         self.push(topic.line, task, Action::AddPartitions { topic: name, total });
         Ok(())
     }
@@ -159,7 +205,7 @@ impl<'a> Plan<'a> {
         current: &TopicDescription,
         admin: &Admin,
     ) -> Result<()> {
-        let Some(declared) = topic.replication_factor else { return Ok(()) };
+        let Some(declared) = topic.replication_factor.filter(|count| *count != BROKER_DEFAULT) else { return Ok(()) };
         let is_declared = |count: usize| i16::try_from(count) == Ok(declared);
         if is_declared(replication_factor(current, &[])) {
             return Ok(());
@@ -176,5 +222,12 @@ impl<'a> Plan<'a> {
             "first remove replicas with `ottla partition move`".to_owned()
         };
         Err(error.with_exit(Exit::Conflict).hint(hint))
+    }
+}
+
+impl Topic {
+    /// Returns `None` if the file leaves the count to the broker.
+    fn partition_count(&self) -> Option<i32> {
+        self.partitions.filter(|count| *count != i32::from(BROKER_DEFAULT))
     }
 }

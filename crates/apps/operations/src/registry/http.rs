@@ -29,6 +29,12 @@ impl HttpClient {
         Self { urls, security, timeout, idle: None }
     }
 
+    /// Drops all servers but the one that responded most recently, and returns its URL.
+    pub(super) fn pin_server(&mut self) -> &Url {
+        self.urls.truncate(1);
+        &self.urls[0]
+    }
+
     /// Sends a request to each server in turn, until one responds. Cancel safe.
     ///
     /// A DELETE that may have been executed is never repeated. The registry's other requests are idempotent.

@@ -32,7 +32,7 @@ pub use self::encoder::Encoder;
 pub use self::error::{Error, ErrorKind, Result};
 use self::http::HttpClient;
 pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVersion, Verdict, Version, pretty};
-pub use self::references::Unregistered;
+pub use self::references::{Unregistered, qualified_subject};
 pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
 use self::security::{Security, connector};
 pub use self::url::Url;
@@ -113,6 +113,25 @@ impl Registry {
     #[must_use]
     pub fn abandoning_in_outage(self, admin: Admin) -> Self {
         Self { admin: Some(admin), ..self }
+    }
+
+    /// Sends all further requests to the server that responded most recently. Returns its URL, or `None` for a registry
+    /// in this process.
+    pub fn pin_server(&mut self) -> Option<&Url> {
+        match &mut self.transport {
+            Transport::Http(client) => Some(client.pin_server()),
+            Transport::InProcess(_) => None,
+        }
+    }
+
+    /// Returns the id of the Kafka cluster that stores the schemas, or `None` if the server does not reveal it.
+    pub async fn cluster_id(&mut self) -> Result<Option<String>> {
+        use ErrorKind::{NotAuthorized, NotFound, UnexpectedResponse};
+        match self.get::<serde_json::Value>("/v1/metadata/id").await {
+            Ok(response) => Ok(response["scope"]["clusters"]["kafka-cluster"].as_str().map(str::to_owned)),
+            Err(Error { kind: NotAuthorized | NotFound | UnexpectedResponse, .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Returns a live version, by default the latest.

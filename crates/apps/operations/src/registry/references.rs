@@ -26,7 +26,7 @@ impl Registry {
     /// Parses a schema with its direct and indirect references. `subject` is the schema's subject, if it is known. It
     /// determines the context in which the references are resolved.
     pub async fn parse(&mut self, definition: &Definition, subject: Option<&str>) -> Result<Schema> {
-        self.parse_among(definition, subject, &Unregistered::new()).await
+        self.parse_among(definition, subject, &Unregistered::new(), Strictness::Stored).await
     }
 
     /// Like [`Self::parse`], but the references may also be among the `unregistered` schemas.
@@ -35,10 +35,11 @@ impl Registry {
         definition: &Definition,
         subject: Option<&str>,
         unregistered: &Unregistered,
+        strictness: Strictness,
     ) -> Result<Schema> {
         let texts = self.fetch_references(definition, subject, unregistered).await?;
         let references: Vec<_> = texts.iter().map(|(name, text)| ottla_schema::Reference { name, text }).collect();
-        Schema::parse(definition.format, &definition.text, &references, Strictness::Stored)
+        Schema::parse(definition.format, &definition.text, &references, strictness)
             .map_err(|error| Error::new(ErrorKind::Invalid, format!("invalid {} schema", definition.format)).why(error))
     }
 
@@ -88,18 +89,26 @@ impl Registry {
     }
 }
 
-/// Returns the steps for a schema's direct references, in reverse order. An unqualified reference is resolved in the
-/// context of `referrer`, which is the schema's subject.
+/// Returns `subject` as the registry lists it: with its context, unless that is the default one. A subject that names
+/// no context is in that of the subject `referrer`.
+#[must_use]
+pub fn qualified_subject(subject: &str, referrer: &str) -> String {
+    let inherited = split_context(referrer).map_or("", |(context, _)| context);
+    let (context, name) = split_context(subject).unwrap_or((inherited, subject));
+    if context.is_empty() && !name.starts_with(":.") { name.to_owned() } else { format!(":.{context}:{name}") }
+}
+
+/// Splits `:.CONTEXT:NAME`.
+fn split_context(subject: &str) -> Option<(&str, &str)> {
+    subject.strip_prefix(":.")?.split_once(':')
+}
+
+/// Returns the steps for the direct references of a schema in the subject `referrer`, in reverse order.
 fn fetch_steps(definition: &Definition, referrer: &str) -> Vec<Step> {
-    let context = referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':')).map(|(context, _)| context);
-    let step = |reference: &Reference| {
-        let mut reference = reference.clone();
-        if let Some(context) = context
-            && !reference.subject.starts_with(":.")
-        {
-            reference.subject = format!(":.{context}:{}", reference.subject);
-        }
-        Step::Fetch(reference)
-    };
-    definition.references.iter().rev().map(step).collect()
+    let mut steps = Vec::new();
+    for reference in definition.references.iter().rev() {
+        let subject = qualified_subject(&reference.subject, referrer);
+        steps.push(Step::Fetch(Reference { subject, ..reference.clone() }));
+    }
+    steps
 }

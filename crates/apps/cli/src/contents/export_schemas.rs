@@ -1,0 +1,126 @@
+//! Exports the schemas, in a form that does not depend on their version numbers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_operations::registry::{Reference, Registry, Unregistered};
+use ottla_schema::Strictness;
+
+use super::file::{ClusterFile, Schema, SchemaReference};
+use super::located::Located;
+use super::subject::{Config, Subject, VersionKey, is_in_default_context, own_level, read_versions, target_of};
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::outcome::abbreviate;
+
+/// The compatibility level of a registry without any setting.
+const DEFAULT_LEVEL: &str = "backward";
+
+/// Fills in `schemas` and `schema_compatibility`.
+pub(super) async fn export_schemas(file: &mut ClusterFile, registry: &mut Registry, cx: &Context) -> Result<()> {
+    file.schema_compatibility = Config::global(registry).await?.level().map(Located::from);
+
+    let mut incomplete = BTreeSet::new();
+    let mut definitions = Unregistered::new();
+    for (key, version) in read_versions(registry).await? {
+        if version.metadata.is_some() || version.rule_set.is_some() {
+            incomplete.insert(key.0.clone());
+        }
+        definitions.insert(key, version.definition);
+    }
+    let labels = labels(&definitions);
+
+    // The subjects as they will be in an empty registry to which the file is applied.
+    let mut subjects = BTreeMap::new();
+    let mut schemas = Vec::new();
+    for key in in_registration_order(&definitions) {
+        let (name, number) = key;
+        let definition = &definitions[key];
+        let mut schema = Schema {
+            subject: name.clone(),
+            label: labels.get(key).cloned(),
+            format: Some(definition.format.name().to_lowercase()),
+            text: Some(definition.text.clone()),
+            ..Schema::default()
+        };
+        for reference in &definition.references {
+            schema.references.push(by_label(reference, name, &labels)?);
+        }
+
+        if !subjects.contains_key(name) {
+            schema.compatibility = own_level(registry, name).await?;
+            let inherited = if is_in_default_context(name) { file.schema_compatibility.as_deref() } else { None };
+            let level = schema.compatibility.as_ref().or(inherited).map_or(DEFAULT_LEVEL, String::as_str);
+            let config = Config::effective(registry, name).await?;
+            if config.level().as_deref() != Some(level) || !config.others.is_empty() {
+                incomplete.insert(name.clone());
+            }
+            subjects.insert(name, Subject::empty(level.to_owned()));
+        }
+
+        let subject = subjects.get_mut(name).expect("it has just been added");
+        schema.breaking = is_breaking(key, subject, registry, &definitions).await;
+        subject.versions.push(*number);
+        schemas.push(schema.into());
+    }
+
+    if !incomplete.is_empty() {
+        let names = abbreviate(&Vec::from_iter(incomplete));
+        cx.warn(format!("metadata, rules or settings of {names} are left out, because a file cannot declare them"));
+    }
+    file.schemas = Some(schemas);
+    Ok(())
+}
+
+/// Labels each referenced version with its position among the live versions of its subject.
+fn labels(definitions: &Unregistered) -> BTreeMap<VersionKey, String> {
+    let mut labels = BTreeMap::new();
+    for ((referrer, _), definition) in definitions {
+        let targets = definition.references.iter().map(|reference| target_of(reference, referrer));
+        for target in targets.filter(|target| definitions.contains_key(target)) {
+            let (subject, _) = &target;
+            let position = definitions.range((subject.clone(), i32::MIN)..=target.clone()).count();
+            let label = format!("{subject}/{position}");
+            labels.insert(target, label);
+        }
+    }
+    labels
+}
+
+fn by_label(reference: &Reference, referrer: &str, labels: &BTreeMap<VersionKey, String>) -> Result<SchemaReference> {
+    let Reference { name, subject, version } = reference.clone();
+    let Some(label) = labels.get(&target_of(reference, referrer)) else {
+        let message = format!("\"{referrer}\" references version {version} of \"{subject}\"");
+        return Err(Error::new(Exit::Conflict, message).why("that version is deleted, or this user may not read it"));
+    };
+    Ok(SchemaReference { name, subject, version: None, label: Some(label.clone()) })
+}
+
+/// Returns whether the level of `subject` rejects this version as the next. A schema that cannot be parsed is exported
+/// as it is, and `ottla apply` then reports it.
+async fn is_breaking(key: &VersionKey, subject: &Subject, registry: &mut Registry, definitions: &Unregistered) -> bool {
+    let (name, _) = key;
+    let Ok(parsed) = registry.parse_among(&definitions[key], Some(name), definitions, Strictness::Stored).await else {
+        return false;
+    };
+    matches!(subject.find_conflict(name, &parsed, registry, definitions).await, Ok(Some(_)))
+}
+
+/// Keeps the order by subject and version, except that a schema follows those that it references.
+fn in_registration_order(definitions: &Unregistered) -> Vec<&VersionKey> {
+    let mut remaining = BTreeSet::from_iter(definitions.keys());
+    let mut ordered = Vec::new();
+    while let Some(&first) = remaining.first() {
+        let next = remaining.iter().copied().find(|key| is_ready(key, &remaining, definitions)).unwrap_or(first);
+        remaining.remove(next);
+        ordered.push(next);
+    }
+    ordered
+}
+
+/// Returns whether a version neither follows nor references one of the `remaining` ones.
+fn is_ready(key: &VersionKey, remaining: &BTreeSet<&VersionKey>, definitions: &Unregistered) -> bool {
+    let (subject, _) = key;
+    let previous = remaining.range::<VersionKey, _>(..key).next_back();
+    previous.is_none_or(|(other, _)| other != subject)
+        && definitions[key].references.iter().all(|reference| !remaining.contains(&target_of(reference, subject)))
+}
