@@ -145,3 +145,29 @@ fn a_file_declares_users_acls_and_quotas_and_rotates_a_password() {
     until(exit::AUTHENTICATION, || alice("second"));
     until(exit::SUCCESS, || ops(&format!("{prune} --check")));
 }
+
+#[test]
+fn a_scope_of_acls_matches_the_type_of_a_principal_only_if_it_has_a_colon() {
+    let cluster = Secured::start();
+    let dir = TempDir::new("scopes");
+    let file = dir.join("empty.yaml");
+    std::fs::write(&file, "acls: []").unwrap();
+    let all = ["Group:ops", "User:UserService", "User:billing"];
+    for principal in all {
+        cluster.admin(&format!("acl add --principal {principal} --topic t --operation read")).success();
+    }
+
+    for (pattern, expected) in [
+        ("User*", &["User:UserService"][..]),
+        ("G*", &[]),
+        ("ops", &[]),
+        ("billing", &["User:billing"]),
+        ("User:*", &["User:UserService", "User:billing"]),
+        ("Group:ops", &["Group:ops"]),
+        ("*", &all),
+    ] {
+        let diff = cluster.admin(&format!("apply {file} --prune acls={pattern} --dry-run -o json")).json();
+        let pruned = Vec::from_iter(diff["items"].as_array().unwrap().iter().map(|item| item["name"].clone()));
+        assert_eq!(pruned, expected, "{pattern}");
+    }
+}

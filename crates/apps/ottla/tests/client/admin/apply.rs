@@ -3,14 +3,29 @@
 use serde_json::{Value, json};
 
 use crate::harness::{Outcome, unique};
-use crate::testkit::{Cluster, exit};
+use crate::testkit::{Client, Cluster, exit, http};
 
 impl Cluster {
-    fn apply(&self, flags: &str, file: &str) -> Outcome {
+    pub(super) fn apply(&self, flags: &str, file: &str) -> Outcome {
         let outcome =
             self.ottla_with_input(&Vec::from_iter(["apply", "-"].into_iter().chain(flags.split_whitespace())), file);
         self.await_metadata();
         outcome
+    }
+
+    /// Sends a request that must succeed. `line` has the method and the path.
+    #[track_caller]
+    pub(super) fn call_registry(&self, line: &str, body: &Value) -> Value {
+        let stream = Client::connect(self.registries[0]).stream;
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        let (status, _, response) = http::exchange(stream, line, &[http::JSON], &body).unwrap();
+        assert_eq!(status, 200, "{line} {body}: {response}");
+        serde_json::from_str(&response).unwrap()
+    }
+
+    #[track_caller]
+    pub(super) fn read_registry(&self, path: &str) -> Value {
+        self.call_registry(&format!("GET {path}"), &Value::Null)
     }
 
     fn exported_topics(&self, prefix: &str) -> Vec<Value> {
@@ -62,6 +77,8 @@ fn an_invalid_file_changes_nothing_and_the_error_names_the_line() {
         "{name: NAME-2, configs: {retention.mss: 1}}",
         "{name: NAME-2, configs: {retention.ms: 1GiB}}",
         "{name: NAME-2, partitions: 1, records: [{partition: 1}]}",
+        "{name: NAME-2, configs: {cleanup.policy: compact}, records: [{value: keyless}]}",
+        "{name: NAME-2, configs: {max.message.bytes: 4}, records: [{value: large}]}",
     ] {
         let outcome = cluster.apply("", &format!("topics:\n  - name: NAME-1\n  - {mistake}\n").replace("NAME", &name));
         assert!(outcome.code != exit::SUCCESS && outcome.stderr.contains("line 3"), "{mistake}: {outcome:?}");
@@ -114,7 +131,7 @@ fn an_export_recreates_schemas_and_configs_in_another_cluster() {
     };
     let incompatible = source.apply("", &file(json!({ "name": "note", "type": "string" })));
     assert!(incompatible.failure(exit::CONFLICT).contains("Order.note"));
-    assert_eq!(source.run("export --only schemas -o json").json(), json!({ "schemas": [] }));
+    assert_eq!(source.run("export --only schemas -o json").json()["schemas"], json!([]));
 
     source.apply("", &file(json!({ "name": "note", "type": "string", "default": "" }))).success();
     let exported = source.run("export").success();
@@ -122,7 +139,7 @@ fn an_export_recreates_schemas_and_configs_in_another_cluster() {
     copy.apply("", &exported).success();
     assert_eq!(copy.run("export").success(), exported);
     copy.apply("--prune schemas=* --yes", "schemas: []").success();
-    assert_eq!(copy.run("export --only schemas -o json").json(), json!({ "schemas": [] }));
+    assert_eq!(copy.run("export --only schemas -o json").json()["schemas"], json!([]));
 }
 
 #[test]
@@ -136,4 +153,112 @@ fn retention_does_not_change_for_the_cluster_and_for_a_topic_in_one_run() {
         assert!(cluster.apply("--yes --prune topic-configs=*", &changed).failure(exit::UNSAFE).contains("in one run"));
     }
     cluster.apply("--check", &file("60d", "retention.ms: 30d")).success();
+}
+
+#[test]
+fn more_partitions_are_validated_before_the_first_change() {
+    let cluster = Cluster::own(1);
+    cluster.apply("", "topics: [{name: old}]").success();
+
+    for flags in ["--dry-run", "--yes"] {
+        let outcome = cluster.apply(flags, "topics:\n- {name: new}\n- {name: old, partitions: 600000}");
+        assert!(outcome.code != exit::SUCCESS && outcome.stderr.contains("line 3"), "{outcome:?}");
+    }
+    assert_eq!(cluster.exported_topics("new"), [Value::Null; 0]);
+}
+
+#[test]
+fn a_size_of_minus_one_means_the_default_in_every_run() {
+    let cluster = Cluster::start();
+    let name = unique("default");
+    let file =
+        format!("topics: [{{name: {name}, partitions: -1, replication_factor: -1, records: [{{partition: 0}}]}}]");
+    cluster.apply("", &file).success();
+    cluster.apply("--check", &file).success();
+}
+
+#[test]
+fn the_next_run_produces_the_records_that_were_rejected() {
+    let cluster = Cluster::start();
+    let name = unique("refill");
+    let file = format!("topics: [{{name: {name}, configs: {{max.message.bytes: LIMIT}}, records: [{{value: a}}]}}]");
+    cluster.apply("", &file.replace("LIMIT", "10")).failure(exit::PARTIAL);
+
+    let file = file.replace("LIMIT", "1000");
+    cluster.apply("", &file).success();
+    let longer = cluster.apply("", &file.replace("{value: a}", "{value: a}, {value: b}"));
+    assert_eq!(cluster.run(&format!("consume {name} --from earliest -e")).success(), "a\n");
+    assert!(longer.stderr.contains("1 of 2 declared records"), "{longer:?}");
+}
+
+#[test]
+fn the_registry_must_belong_to_the_cluster() {
+    let cluster = Cluster::own(1);
+    let other = Cluster::own(1);
+    let url = other.registry().unwrap();
+    let file = r#"{schemas: [{subject: a, schema: '"int"'}], topics: [{name: a}]}"#;
+
+    assert!(cluster.apply(&format!("--registry {url} --yes"), file).failure(exit::UNSAFE).contains(&url));
+    cluster.run(&format!("export --registry {url}")).failure(exit::UNSAFE);
+    assert_eq!(other.read_registry("/subjects"), json!([]));
+    assert_eq!(cluster.exported_topics("a"), [Value::Null; 0]);
+
+    let shared = cluster.apply(&format!("--registry {url} --shared-registry"), file);
+    assert!(shared.stderr.contains(&url) && shared.stderr.contains(cluster.bootstrap()), "{shared:?}");
+    assert_eq!(other.read_registry("/subjects"), json!(["a"]));
+}
+
+/// Returns an entry of `schemas` for a record with one field.
+fn record_schema(subject: &str, field: &Value, references: &Value) -> Value {
+    let schema = json!({ "type": "record", "name": subject, "fields": [field] });
+    json!({ "subject": subject, "schema": schema.to_string(), "references": references })
+}
+
+#[test]
+fn what_the_registry_would_reject_changes_nothing() {
+    let cluster = Cluster::own(1);
+    let number = json!({ "name": "n", "type": "int" });
+    let bad_default = json!({ "name": "n", "type": "int", "default": "text" });
+    let [money, gone, first] =
+        ["money", "gone", "first"].map(|name| json!({ "name": name, "subject": name, "version": 1 }));
+    let schemas = [
+        record_schema("gone", &number, &json!([])),
+        record_schema("money", &number, &json!([])),
+        record_schema("order", &number, &json!([money])),
+        record_schema("money", &json!({ "name": "n", "type": "long" }), &json!([])),
+    ];
+    cluster.apply("", &json!({ "schemas": schemas }).to_string()).success();
+    cluster.call_registry("DELETE /subjects/gone", &Value::Null);
+    cluster.call_registry("PUT /mode/frozen", &json!({ "mode": "READONLY" }));
+
+    for (flags, mistake) in [
+        ("", record_schema("frozen", &number, &json!([]))),
+        ("", record_schema("new", &bad_default, &json!([]))),
+        ("", record_schema("new", &bad_default, &json!([first]))),
+        ("", record_schema("new", &number, &json!([gone]))),
+        ("", record_schema("new", &number, &json!([first, gone]))),
+        ("", record_schema("new", &number, &json!([{ "name": "first", "subject": "first", "label": "missing" }]))),
+        ("--prune schemas=money --yes", record_schema("new", &number, &json!([]))),
+        ("--prune schemas=* --yes", record_schema("new", &number, &json!([money]))),
+    ] {
+        let file = json!({ "schemas": [record_schema("first", &number, &json!([])), mistake] });
+        assert_ne!(cluster.apply(flags, &file.to_string()).code, exit::SUCCESS, "{file}");
+        assert_eq!(cluster.read_registry("/subjects"), json!(["money", "order"]), "{file}");
+    }
+
+    // The referenced subject has the newest schema.
+    cluster.apply("--prune schemas=* --yes", "schemas: []").success();
+}
+
+#[test]
+fn weakening_the_compatibility_of_existing_subjects_needs_a_confirmation() {
+    let cluster = Cluster::own(1);
+    cluster.apply("", r#"{schema_compatibility: full, schemas: [{subject: a, schema: '"int"'}]}"#).success();
+
+    for file in [r#"schemas: [{subject: a, schema: '"string"', breaking: true}]"#, "schema_compatibility: none"] {
+        cluster.apply("", file).failure(exit::UNSAFE);
+        assert_eq!(cluster.read_registry("/config/a?defaultToGlobal=true")["compatibilityLevel"], "FULL");
+        cluster.apply("--yes", file).success();
+    }
+    assert_eq!(cluster.read_registry("/subjects/a/versions"), json!([1, 2]));
 }

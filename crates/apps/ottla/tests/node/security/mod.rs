@@ -11,6 +11,7 @@ mod exhaustion;
 mod handshakes;
 mod http;
 mod impersonation;
+mod lockout;
 mod login;
 mod quotas;
 mod sessions;
