@@ -46,8 +46,13 @@ impl Cluster {
 
     /// Embeds Ottla nodes with the ids 1 to `count`, even if there is an external cluster.
     pub(crate) fn own(count: u16) -> Self {
+        Self::own_with(count, &[])
+    }
+
+    /// Like `own`, with more `KEY=VALUE` properties.
+    pub(crate) fn own_with(count: u16, properties: &[&'static str]) -> Self {
         send_control(&format!("uses own {}", test_name()));
-        Self::embed(count, &Vec::from_iter(quick_settings())).await_brokers()
+        Self::embed(count, &Vec::from_iter(quick_settings().chain(properties.iter().copied()))).await_brokers()
     }
 
     /// Like `own`, but runs `ottla start` with more arguments. The brokers may not know each other yet.

@@ -3,6 +3,7 @@
 mod apply;
 mod cluster;
 mod configs;
+mod export;
 mod groups;
 mod library;
 mod malformed;
