@@ -4,18 +4,13 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{Admin, Offset, Target, TopicPartition};
-use ottla_protocol::messages::leave_group_request::MemberIdentity;
+use ottla_protocol::messages::OffsetDeleteRequest;
 use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
-use ottla_protocol::messages::{
-    LeaveGroupRequest, OffsetDeleteRequest, RequestBody, ShareGroupHeartbeatRequest, StreamsGroupHeartbeatRequest,
-};
 
 use super::partitions::all;
 use crate::error::{Error, Result};
 
 pub(super) const STABLE: &str = "Stable";
-/// The member epoch of a heartbeat that leaves the group (KIP-848).
-const LEAVE_EPOCH: i32 = -1;
 
 /// Removes the members that have `client_id`, or all. Returns their ids.
 pub(super) async fn evict(admin: &Admin, id: &str, client_id: Option<&str>) -> Result<Vec<String>> {
@@ -27,7 +22,7 @@ pub(super) async fn evict(admin: &Admin, id: &str, client_id: Option<&str>) -> R
         return Err(Error::usage(format!("the group {id} has no member{suffix}")));
     }
     for member in &members {
-        leave(admin, id, &group, member).await?;
+        admin.remove_group_member(id, &group, member).await?;
     }
     Ok(members)
 }
@@ -54,7 +49,8 @@ pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>)
         ..Default::default()
     });
     let request = OffsetDeleteRequest { group_id: id.to_owned(), topics: topics.collect(), ..Default::default() };
-    call(admin, coordinator, request.into()).await.map(|()| message)
+    admin.call_checked(coordinator, request.into()).await?;
+    Ok(message)
 }
 
 /// Returns the committed offsets of a group, or the start offsets of a share group.
@@ -68,33 +64,6 @@ pub(super) async fn offsets(admin: &Admin, id: &str, kind: GroupType) -> Result<
         offsets.extend(listed.map_err(ottla_client::Error::from)?.start_offset.map(|offset| (partition, offset)));
     }
     Ok(offsets)
-}
-
-pub(super) async fn leave(admin: &Admin, id: &str, group: &GroupDescription, member_id: &str) -> Result<()> {
-    let group_id = id.to_owned();
-    let member_id = member_id.to_owned();
-    let member_epoch = LEAVE_EPOCH;
-    let request = match group.group_type {
-        // Unlike a heartbeat, this also removes the classic members of a consumer group.
-        GroupType::Classic | GroupType::Consumer => {
-            let members = vec![MemberIdentity { member_id, ..Default::default() }];
-            LeaveGroupRequest { group_id, members, ..Default::default() }.into()
-        }
-        GroupType::Share => {
-            ShareGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }.into()
-        }
-        GroupType::Streams => {
-            StreamsGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }.into()
-        }
-    };
-    call(admin, Target::Broker(group.coordinator), request).await
-}
-
-/// Fails with the first error in the response.
-async fn call(admin: &Admin, target: Target, request: RequestBody) -> Result<()> {
-    let mut first = 0;
-    admin.call_body(target, request).await?.for_each_error(|code| first = if first == 0 { code } else { first });
-    Ok(ottla_client::Error::check(first, None)?)
 }
 
 pub(super) async fn describe(admin: &Admin, id: &str) -> Result<GroupDescription> {

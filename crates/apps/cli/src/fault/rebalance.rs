@@ -14,7 +14,7 @@ use ottla_protocol::wire::{Message as _, Reader, Writer};
 use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
-use super::members::{STABLE, describe, leave};
+use super::members::{STABLE, describe};
 use super::partitions::POLL_INTERVAL;
 use crate::error::{Error, Result};
 use crate::own_cluster::OwnCluster;
@@ -119,7 +119,7 @@ impl Member {
         };
         // The coordinator may have moved. If this fails, the member's session expires.
         if let Ok(group) = describe(&self.admin, &self.group_id).await {
-            drop(leave(&self.admin, &self.group_id, &group, &self.id).await);
+            drop(self.admin.remove_group_member(&self.group_id, &group, &self.id).await);
         }
         match (result, self.outcome) {
             (Ok(()), _) => {}

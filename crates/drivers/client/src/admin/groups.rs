@@ -1,9 +1,12 @@
-//! Lists, describes and deletes groups.
+//! Lists, describes and deletes groups, and removes their members.
 
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Target};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::{DeleteGroupsRequest, ListGroupsRequest};
+use ottla_protocol::messages::leave_group_request::MemberIdentity;
+use ottla_protocol::messages::{
+    DeleteGroupsRequest, LeaveGroupRequest, ListGroupsRequest, ShareGroupHeartbeatRequest, StreamsGroupHeartbeatRequest,
+};
 
 use super::Admin;
 use super::operation::{ITEMS_PER_REQUEST, Results};
@@ -12,6 +15,8 @@ use crate::{Error, Result};
 
 /// Bounds how long one request occupies the coordinator, and the size of its response.
 const GROUPS_PER_REQUEST: usize = 100;
+/// The member epoch of a heartbeat that leaves the group (KIP-848).
+const LEAVE_EPOCH: i32 = -1;
 
 impl Admin {
     /// Lists the groups that each broker coordinates. A group whose `__consumer_offsets` partition is offline has no
@@ -74,6 +79,30 @@ impl Admin {
             Ok(results.map(|it| (it.group_id, Error::check(it.error_code, it.error_message.as_deref()))).collect())
         };
         operation.on_coordinators(Coordinator::Group, ids, GROUPS_PER_REQUEST, send).await
+    }
+
+    /// Removes a member from the described group `id`. A running member then loses its partitions, and joins again.
+    ///
+    /// # Errors
+    /// Fails with UNKNOWN_MEMBER_ID if the member has left, and with NOT_COORDINATOR if the group has moved.
+    pub async fn remove_group_member(&self, id: &str, group: &GroupDescription, member_id: &str) -> Result<()> {
+        let group_id = id.to_owned();
+        let member_id = member_id.to_owned();
+        let member_epoch = LEAVE_EPOCH;
+        let request = match group.group_type {
+            // Unlike a heartbeat, this also removes the classic members of a consumer group.
+            GroupType::Classic | GroupType::Consumer => {
+                let members = vec![MemberIdentity { member_id, ..Default::default() }];
+                LeaveGroupRequest { group_id, members, ..Default::default() }.into()
+            }
+            GroupType::Share => {
+                ShareGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }.into()
+            }
+            GroupType::Streams => {
+                StreamsGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }.into()
+            }
+        };
+        self.call_checked(Target::Broker(group.coordinator), request).await
     }
 }
 

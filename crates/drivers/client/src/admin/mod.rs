@@ -198,6 +198,16 @@ impl Admin {
         self.send(target, body.api_key(), |core, now, token, target| core.send(now, token, target, body)).await
     }
 
+    /// Like [`Self::call_body`], for a response that has nothing but error codes.
+    ///
+    /// # Errors
+    /// Also fails with the first error in the response.
+    pub async fn call_checked(&self, target: Target, body: RequestBody) -> Result<()> {
+        let mut first = 0;
+        self.call_body(target, body).await?.for_each_error(|code| first = if first == 0 { code } else { first });
+        Error::check(first, None)
+    }
+
     async fn send(
         &self,
         target: Target,
