@@ -11,7 +11,7 @@ pub(crate) use ottla_operations::now_ms;
 pub(crate) use ottla_operations::offsets::Position;
 pub(crate) use ottla_operations::text::{format_count, plural};
 pub use ottla_operations::units::format_time;
-pub(crate) use ottla_operations::units::{format_bytes, parse_bytes, parse_count, parse_duration};
+pub(crate) use ottla_operations::units::{format_bytes, format_duration, parse_bytes, parse_count, parse_duration};
 
 /// Parses `@earliest`, `@latest`, an offset, a shift such as `-10`, or a time (see [`parse_time`]).
 pub(crate) fn parse_position(text: &str) -> Result<Position, String> {
@@ -69,29 +69,6 @@ pub(crate) fn parse_key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
         _ => Err("expected KEY=VALUE".to_owned()),
-    }
-}
-
-/// Formats a duration with about three significant digits: `0.42ms`, `4.1s`, `2h5m`, `7d`.
-pub(crate) fn format_duration(duration: Duration) -> String {
-    let decimal = |value: f64, decimals: usize, unit: &str| {
-        format!("{}{unit}", format!("{value:.decimals$}").trim_end_matches('0').trim_end_matches('.'))
-    };
-    let seconds = duration.as_secs();
-    let ms = duration.as_secs_f64() * 1000.0;
-    let two_units = |(major, major_name): (u64, &str), (minor, minor_name): (u64, &str)| match seconds % major / minor {
-        0 => format!("{}{major_name}", seconds / major),
-        rest => format!("{}{major_name}{rest}{minor_name}", seconds / major),
-    };
-    match seconds {
-        _ if duration.is_zero() => "0s".to_owned(),
-        0 if ms < 10.0 => decimal(ms, 2, "ms"),
-        0 if ms < 100.0 => decimal(ms, 1, "ms"),
-        0 => format!("{}ms", duration.as_millis()),
-        1..60 => decimal(duration.as_secs_f64(), 1, "s"),
-        60..3_600 => two_units((60, "m"), (1, "s")),
-        3_600..86_400 => two_units((3_600, "h"), (60, "m")),
-        _ => two_units((86_400, "d"), (3_600, "h")),
     }
 }
 

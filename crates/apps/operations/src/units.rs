@@ -62,6 +62,30 @@ pub fn format_bytes(bytes: u64) -> String {
     }
 }
 
+/// Formats a duration with about three significant digits: `0.42ms`, `4.1s`, `2h5m`, `7d`.
+#[must_use]
+pub fn format_duration(duration: Duration) -> String {
+    let decimal = |value: f64, decimals: usize, unit: &str| {
+        format!("{}{unit}", format!("{value:.decimals$}").trim_end_matches('0').trim_end_matches('.'))
+    };
+    let seconds = duration.as_secs();
+    let ms = duration.as_secs_f64() * 1000.0;
+    let two_units = |(major, major_name): (u64, &str), (minor, minor_name): (u64, &str)| match seconds % major / minor {
+        0 => format!("{}{major_name}", seconds / major),
+        rest => format!("{}{major_name}{rest}{minor_name}", seconds / major),
+    };
+    match seconds {
+        _ if duration.is_zero() => "0s".to_owned(),
+        0 if ms < 10.0 => decimal(ms, 2, "ms"),
+        0 if ms < 100.0 => decimal(ms, 1, "ms"),
+        0 => format!("{}ms", duration.as_millis()),
+        1..60 => decimal(duration.as_secs_f64(), 1, "s"),
+        60..3_600 => two_units((60, "m"), (1, "s")),
+        3_600..86_400 => two_units((3_600, "h"), (60, "m")),
+        _ => two_units((86_400, "d"), (3_600, "h")),
+    }
+}
+
 /// Parses a decimal number followed by one of `units`, and rounds down. Returns `None` on overflow.
 fn scale(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
