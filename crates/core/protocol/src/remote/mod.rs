@@ -15,5 +15,5 @@ pub use backup::{
 pub use history::HistoryId;
 pub use job::{RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 pub use lineage::{Lineage, Link};
-pub use record::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, metadata_partition};
+pub use record::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, is_writer_client_id, metadata_partition};
 pub use segment::{RemoteSegment, SegmentState};

@@ -142,6 +142,14 @@ impl RemoteSegment {
     }
 }
 
+/// Returns whether brokers write to `__remote_log_metadata` with this client id. Ottla's use `ottla-NODE_ID`, and
+/// Apache Kafka's use `__remote_log_metadata_client_NODE_ID_producer`.
+#[must_use]
+pub fn is_writer_client_id(client_id: &str) -> bool {
+    let is_ottla = client_id.strip_prefix("ottla-").is_some_and(|node| node.parse::<u32>().is_ok());
+    is_ottla || client_id.starts_with("__remote_log_metadata_client")
+}
+
 /// Returns the partition of `__remote_log_metadata` that describes `log`, if that topic has `count` partitions.
 #[must_use]
 pub fn metadata_partition(log: LogId, count: usize) -> PartitionId {

@@ -7,6 +7,7 @@ use ottla_protocol::messages::{
     ProduceRequest, ShareAcknowledgeRequest, ShareFetchRequest,
 };
 use ottla_protocol::records::parse_header;
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::lists::each;
 use super::{Authorize, Check, Verdict};
@@ -27,7 +28,14 @@ impl Authorize for ProduceRequest {
         }
         let version = check.version;
         each(self, check, (|it| &mut it.topic_data, |it| &mut it.responses), |guard, topic| {
-            guard.on_topic_ref(Write, TopicIds::PRODUCE.topic(version, &topic.name, topic.topic_id))
+            let topic = TopicIds::PRODUCE.topic(version, &topic.name, topic.topic_id);
+            guard.on_topic_ref(Write, topic)?;
+
+            // Its records delete the segments of other topics, so a wildcard grant of WRITE must not cover it.
+            if guard.access.topic_name(topic) == Some(REMOTE_LOG_METADATA_TOPIC) {
+                guard.on_cluster(ClusterAction).or(Err(ErrorCode::TopicAuthorizationFailed))?;
+            }
+            Ok(())
         })
     }
 }

@@ -19,6 +19,7 @@ use ottla_protocol::messages::{
     ListOffsetsRequest, MetadataRequest, ProduceRequest, WriteTxnMarkersRequest,
 };
 use ottla_protocol::records::patch;
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::authorization::allow;
 use super::driver::{TestNode, batch, values};
@@ -235,4 +236,28 @@ fn a_restore_needs_alter_on_the_cluster_and_an_ordinary_topic() {
     assert_eq!(append(&mut m, 0, batches_at(&[0])), ErrorCode::None);
     assert_eq!(create(&mut m, "other"), ErrorCode::None);
     assert_eq!(create(&mut m, "__transaction_state"), ErrorCode::InvalidTopicException);
+}
+
+#[test]
+fn only_brokers_write_the_list_of_remote_segments() {
+    const KAFKA_BROKER: &str = "__remote_log_metadata_client_2_producer";
+    fn write(m: &mut TestNode, client_id: &'static str) -> ErrorCode {
+        m.client_id = client_id;
+        let request = produce(-1, REMOTE_LOG_METADATA_TOPIC, vec![(0, batch(&["a"], None))]);
+        code(produced(m.request(12, request))[0].error_code)
+    }
+
+    let mut m = node();
+    m.create_topic(REMOTE_LOG_METADATA_TOPIC, 1, &[]);
+    for client_id in ["test", "__admin_client", "ottla-cli"] {
+        assert_eq!(write(&mut m, client_id), ErrorCode::InvalidTopicException);
+    }
+
+    allow(&mut m, Operation::All, ResourceType::Topic, "*");
+    assert_eq!(write(&mut m, KAFKA_BROKER), ErrorCode::TopicAuthorizationFailed);
+
+    allow(&mut m, Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+    for client_id in [KAFKA_BROKER, "ottla-2"] {
+        assert_eq!(write(&mut m, client_id), ErrorCode::None);
+    }
 }

@@ -12,6 +12,7 @@ use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{ApiKey, ProduceRequest, ProduceResponse};
 use ottla_protocol::records::{REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition};
+use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
 
 use super::{PendingProduce, Slot, Stage};
 use crate::config::topic::restore::PREVIOUS_END_TAG;
@@ -19,7 +20,7 @@ use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
 use crate::interface::effect::CheckJob;
 use crate::interface::event::Caller;
-use crate::interface::input::Request;
+use crate::interface::input::{ConnectionId, Request};
 use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal, locate_for};
 use crate::replica::{Acks, Replicas, TransactionCheck};
 
@@ -54,17 +55,26 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         response: ProduceResponse { responses: Vec::with_capacity(body.topic_data.len()), ..Default::default() },
         stage: Stage::Checking,
     };
-    let admin = request.client_id.as_deref() == Some(ADMIN_CLIENT_ID);
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
     let jobs = Vec::with_capacity(partition_count);
     let logs = (partition_count > 1).then(OrdSet::new);
     let mut admitter =
         Admitter { pending: &mut pending, jobs, logs, replicas, is_registry, viewer: Viewer::of(request) };
     for topic in body.topic_data {
-        admitter.topic(topic, acks.is_some(), admin, cx);
+        admitter.topic(topic, acks.is_some(), request, cx);
     }
     let jobs = admitter.jobs;
     Admission { pending, jobs }
+}
+
+/// Keeps clients out of the topics with the brokers' own state. Any client can claim a client id, so only ACLs stop one
+/// that does.
+fn may_write(request: &Request, topic: &str) -> bool {
+    let client_id = request.client_id.as_deref().unwrap_or_default();
+    if topic == REMOTE_LOG_METADATA_TOPIC {
+        return request.origin.connection == ConnectionId::LOCAL || is_writer_client_id(client_id);
+    }
+    !is_internal(topic) || client_id == ADMIN_CLIENT_ID
 }
 
 struct Admitter<'a> {
@@ -85,11 +95,11 @@ struct Admitted {
 }
 
 impl Admitter<'_> {
-    fn topic(&mut self, topic: TopicProduceData, acks_are_valid: bool, admin: bool, cx: &mut Context<'_>) {
+    fn topic(&mut self, topic: TopicProduceData, acks_are_valid: bool, request: &Request, cx: &mut Context<'_>) {
         let named = TopicIds::PRODUCE.topic(self.pending.version, &topic.name, topic.topic_id);
-        let is_internal = match named {
-            TopicRef::Name(name) => is_internal(name),
-            TopicRef::Id(id) => cx.image.topics.by_id(id).is_some_and(|found| is_internal(&found.name)),
+        let is_writable = match named {
+            TopicRef::Name(name) => may_write(request, name),
+            TopicRef::Id(id) => cx.image.topics.by_id(id).is_none_or(|found| may_write(request, &found.name)),
         };
         let topic_index = self.pending.response.responses.len();
         let count = topic.partition_data.len();
@@ -101,7 +111,7 @@ impl Admitter<'_> {
             let located = locate_for(self.viewer, cx.image, named, partition.index);
             let result = if !acks_are_valid {
                 located.and(Err(ErrorCode::InvalidRequiredAcks))
-            } else if is_internal && !admin {
+            } else if !is_writable {
                 Err(ErrorCode::InvalidTopicException)
             } else {
                 located.and_then(|log| self.admit(log, &partition, cx))
