@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{
-    AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen, LogRead,
-    LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport,
+    AppendReport, CleanReport, DeletedLog, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen,
+    LogRead, LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport,
     MoveStep, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, TimestampAndOffset,
     UploadBacklog, UploadQuery,
 };
@@ -73,6 +73,8 @@ pub enum DiskJob {
     UpdateHighWatermark(LogId, Offset),
     /// Replace a log's configuration. Not reported.
     Configure(LogId, Arc<LogConfig>),
+    /// Seal the active segment, unless it is empty. Reported only on failure.
+    Roll(LogId),
     /// Delete segments that are past retention and expire idle producers. Reported by [`DiskReport::RetentionApplied`].
     ApplyRetention {
         /// The log to apply retention to.
@@ -97,6 +99,9 @@ pub enum DiskJob {
     /// Delete a log. Its directory is renamed immediately and its files are removed after `file.delete.delay.ms`.
     /// Reported by [`DiskReport::Deleted`].
     Delete(LogId),
+    /// Free the directory name of a deleted topic's log, but keep its records for the backup, even across restarts,
+    /// until a [`DiskJob::Delete`]. Reported by [`DiskReport::Deleted`].
+    KeepDeleted(Box<DeletedLog>),
     /// Add the `-stray` suffix to a partition directory that is not assigned to this node. Reported only on failure.
     MarkStray(LogId),
     /// Describe every log directory. Reported by [`DiskReport::LogDirsDescribed`].
@@ -152,6 +157,7 @@ impl DiskJob {
             Self::Open(open) => Some(open.log),
             Self::Append(write) => Some(write.log),
             Self::Restart(restart) => Some(restart.log),
+            Self::KeepDeleted(deleted) => Some(deleted.log),
             Self::Flush(log, _)
             | Self::Truncate(log, _)
             | Self::TruncateFully(log, _)
@@ -159,6 +165,7 @@ impl DiskJob {
             | Self::AdvanceLogStart(log, _)
             | Self::UpdateHighWatermark(log, _)
             | Self::Configure(log, _)
+            | Self::Roll(log)
             | Self::ApplyRetention { log, .. }
             | Self::Move(LogMove { log, step: MoveStep::Swap, .. })
             | Self::Delete(log)
@@ -221,7 +228,7 @@ pub enum DiskReport {
     Repaired(LogId, Result<u64, StorageError>),
     /// Completes [`DiskJob::Move`].
     Moved(LogId, Result<MoveReport, StorageError>),
-    /// Completes [`DiskJob::Delete`].
+    /// Completes [`DiskJob::Delete`] or [`DiskJob::KeepDeleted`].
     Deleted(LogId, Result<(), StorageError>),
     /// Completes [`DiskJob::DescribeLogDirs`].
     LogDirsDescribed(Ticket, Vec<LogDirUsage>),

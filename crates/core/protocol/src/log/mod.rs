@@ -6,6 +6,7 @@
 
 mod config;
 mod damage;
+mod deleted;
 mod derived;
 mod disk;
 mod epochs;
@@ -19,6 +20,7 @@ mod tiering;
 
 pub use config::{CleanupPolicy, LogConfig, Tiering};
 pub use damage::{DamagedRange, LogDamage, LogRepair, LogScrub, ScrubReport};
+pub use deleted::{DeletedLog, DeletedPartition, DeletedTopic};
 pub use derived::{DerivedState, DerivedStateWriter};
 pub use disk::{DiskJob, DiskReport, SnapshotBytes, Ticket};
 pub use epochs::{EpochCache, OffsetAndEpoch};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{HistoryId, Lineage};
+use super::{DeletedLogBackup, HistoryId, LastTransaction, Lineage, RestorableTopic};
 use crate::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use crate::log::{LogId, StorageError};
 
@@ -55,7 +55,7 @@ pub enum BackupStep {
 }
 
 /// The state of a broker at the start of a round.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BackupRound {
     /// The last entry that the broker had read before it looked at its partitions.
     pub entry: u64,
@@ -71,6 +71,10 @@ pub struct BackupRound {
     pub metadata_end: Offset,
     /// That metadata, unless the catalog's is as recent.
     pub metadata: Option<MetadataBackup>,
+    /// The partitions that were deleted before `metadata_end` and have not been released, sorted by log id.
+    pub deleted: Vec<DeletedLogBackup>,
+    /// The results that have not been released, each with the `entry` of the first round that has had it.
+    pub transactions: Vec<(LastTransaction, u64)>,
 }
 
 /// The counters with which an operator requests work.
@@ -131,6 +135,10 @@ pub struct BackupProgress {
     pub truncated: Vec<(LogId, u64)>,
     /// Describes a remote segment that the backup needs, but that has disappeared.
     pub missing: Option<String>,
+    /// The round's deleted partitions of which the backup needs nothing more from this broker.
+    pub released_logs: Vec<LogId>,
+    /// Likewise for the round's transactions.
+    pub released_transactions: Vec<LastTransaction>,
 }
 
 /// The state of a whole cluster's backup.
@@ -152,6 +160,10 @@ pub struct BackupSummary {
     pub size_bytes: u64,
     /// What holds `complete` back.
     pub laggard: Option<Laggard>,
+    /// The deleted topics that can be restored, sorted by id.
+    pub deleted_topics: Vec<RestorableTopic>,
+    /// Whether the records of a deleted topic, or the last offsets of its groups, have yet to be uploaded.
+    pub has_open_deletion: bool,
 }
 
 /// The part of a cluster whose backup is the oldest.

@@ -7,6 +7,7 @@ mod job;
 mod lineage;
 mod record;
 mod segment;
+mod undo;
 
 pub use backup::{
     BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, Laggard, LogBackup,
@@ -17,3 +18,4 @@ pub use job::{RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 pub use lineage::{Lineage, Link};
 pub use record::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, is_writer_client_id, metadata_partition};
 pub use segment::{RemoteSegment, SegmentState};
+pub use undo::{Completeness, DeletedLogBackup, LastTransaction, LocalLog, RestorableTopic};

@@ -129,7 +129,7 @@ impl Driver {
         }
         // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
         // too, and are reported after the node's first job, which opens the metadata log.
-        let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_));
+        let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_) | DiskJob::Delete(_));
         let append_started = matches!(job, DiskJob::Append(_)).then(|| self.clock.mono());
         let report = self.storage.execute(job);
         if let Some(started) = append_started {

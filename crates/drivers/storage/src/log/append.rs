@@ -156,6 +156,17 @@ impl Log {
         Ok(())
     }
 
+    /// Seals the active segment if it has any batch.
+    pub(crate) fn roll_unless_empty(&self) -> Result<(), StorageError> {
+        let _writer = self.writer.lock();
+        let active = self.active();
+        if active.size_bytes() > 0 {
+            self.mark_modified();
+            self.roll(&active, self.offsets().end)?;
+        }
+        Ok(())
+    }
+
     /// Seals the active segment and creates a new one at `base`. The caller must hold `writer`.
     pub(super) fn roll(&self, active: &Segment, base: Offset) -> Result<Arc<Segment>, StorageError> {
         // Sync the directory first. Otherwise, after a power loss, the new segment could exist without the previous

@@ -46,6 +46,7 @@ impl LogManager {
             DiskJob::Repair(repair) => DiskReport::Repaired(repair.log, self.repair(&repair)),
             DiskJob::Move(job) => DiskReport::Moved(job.log, self.move_log(&job)),
             DiskJob::Delete(log) => DiskReport::Deleted(log, self.delete(log)),
+            DiskJob::KeepDeleted(deleted) => DiskReport::Deleted(deleted.log, self.keep_deleted(&deleted)),
             DiskJob::DescribeLogDirs(ticket) => DiskReport::LogDirsDescribed(ticket, self.describe_log_dirs()),
             DiskJob::WriteQuorumState(content) => DiskReport::QuorumStateWritten(self.write_quorum_state(&content)),
             DiskJob::WriteSnapshot { end_offset, epoch, batches } => {
@@ -67,6 +68,7 @@ impl LogManager {
                 self.configure(log, config);
                 return None;
             }
+            DiskJob::Roll(log) => return report_failure(self.roll(log)),
             DiskJob::MarkStray(log) => return report_failure(self.mark_stray(log)),
             DiskJob::TrimMetadata(below) => return report_failure(self.trim_metadata(below)),
         })

@@ -6,6 +6,7 @@ mod failed_flush;
 mod futures;
 mod housekeeping;
 mod jobs;
+mod kept;
 mod log_dir;
 mod metadata;
 mod metadata_batches;
@@ -35,6 +36,7 @@ use ottla_protocol::log::{
 use parking_lot::{Mutex, RwLock};
 
 use self::housekeeping::PendingDeletion;
+use self::kept::KeptLog;
 use self::log_dir::LogDir;
 use self::reserve::Share;
 use self::stray::NewName;
@@ -107,6 +109,8 @@ pub struct LogManager {
     /// The logs whose recovery checkpoint may be able to advance. Housekeeping visits only these and skips idle logs.
     checkpoints_behind: Mutex<OrdSet<LogId>>,
     pending_deletions: Mutex<Vec<PendingDeletion>>,
+    /// The logs of deleted topics that the backup may need.
+    kept: Mutex<OrdMap<LogId, KeptLog>>,
     closed_logs: AtomicUsize,
     /// The future logs of the moves that are between two steps.
     future_logs: Mutex<OrdMap<LogId, FutureLog>>,
@@ -173,6 +177,7 @@ impl LogManager {
             logs: RwLock::new(OrdMap::new()),
             checkpoints_behind: Mutex::default(),
             pending_deletions: Mutex::new(Vec::new()),
+            kept: Mutex::default(),
             closed_logs: AtomicUsize::new(0),
             future_logs: Mutex::default(),
             new_strays: Mutex::default(),
@@ -231,13 +236,16 @@ impl LogManager {
         }
     }
 
-    /// Like `with_log`, for the rest of the crate.
+    /// Like `with_log`, for the rest of the crate. Also finds a kept log that has been opened.
     pub(crate) fn inspect_log<T>(
         &self,
         log: LogId,
         mut job: impl FnMut(&Log) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
-        self.with_log(log, |_, log| job(log))
+        match self.find_kept(log) {
+            Some(kept) => job(&kept.log),
+            None => self.with_log(log, |_, log| job(log)),
+        }
     }
 
     /// Like `with_log`, for a job that may roll or flush the log.
@@ -378,6 +386,14 @@ impl LogManager {
         }
     }
 
+    /// Seals a log's active segment, so that compaction can reach its records. Does nothing if it is empty.
+    ///
+    /// # Errors
+    /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
+    pub fn roll(&self, log: LogId) -> Result<(), StorageError> {
+        self.modify_log(log, |_, log| log.roll_unless_empty())
+    }
+
     /// Deletes the segments that exceed the log's retention limits. Returns one entry for each reason (log start
     /// offset, size or time) for which segments were deleted.
     ///
@@ -417,12 +433,15 @@ impl LogManager {
     }
 
     /// Deletes a log. Its directory is renamed immediately and durably, and [`LogManager::run_housekeeping`] removes it
-    /// after `file.delete.delay.ms`. A log that is not open must have been found by [`LogManager::scan`].
+    /// after `file.delete.delay.ms`. A log that is not open must be kept, or have been found by [`LogManager::scan`].
     ///
     /// # Errors
     /// Fails if the log does not exist or the rename cannot be persisted.
     pub fn delete(&self, log: LogId) -> Result<(), StorageError> {
         let Ok((log_dir, open)) = self.find(log) else {
+            if self.release_kept(log) {
+                return Ok(());
+            }
             return self.rename_scanned(log, names::deleted_dir).map(|path| self.schedule_dir_deletion(path, 0));
         };
         let renamed = self.close_and_rename(&log_dir, &open, names::deleted_dir)?;

@@ -29,7 +29,7 @@ impl LogManager {
         let mut found = StartupScan { clean_broker_epoch: self.clean_broker_epoch(), ..StartupScan::default() };
         self.scan_metadata(&mut found)?;
         for log_dir in self.data_dirs() {
-            if let Err(error) = self.scan_log_dir(log_dir, &mut found.logs) {
+            if let Err(error) = self.scan_log_dir(log_dir, &mut found) {
                 self.handle_error(log_dir, error);
             }
             found.log_dirs.push((log_dir.id, log_dir.is_online()));
@@ -70,7 +70,7 @@ impl LogManager {
         ))
     }
 
-    fn scan_log_dir(&self, log_dir: &LogDir, logs: &mut Vec<ScannedLog>) -> Result<(), StorageError> {
+    fn scan_log_dir(&self, log_dir: &Arc<LogDir>, found: &mut StartupScan) -> Result<(), StorageError> {
         if !log_dir.is_online() {
             return Ok(());
         }
@@ -78,8 +78,13 @@ impl LogManager {
         for entry in self.disk.list(&log_dir.path).context("list", &log_dir.path)? {
             let path = log_dir.path.join(&entry.name);
             match names::parse_dir(&entry.name) {
-                DirName::Deleted if entry.is_dir => self.schedule_dir_deletion(path, 0),
-                DirName::Stray if entry.is_dir => self.new_strays.lock().push(path),
+                kind @ (DirName::Deleted | DirName::Stray) if entry.is_dir => {
+                    match self.scan_kept(log_dir, &entry.name)? {
+                        Some(kept) => found.kept.push((kept, log_dir.id)),
+                        None if kind == DirName::Stray => self.new_strays.lock().push(path),
+                        None => self.schedule_dir_deletion(path, 0),
+                    }
+                }
                 DirName::Partition(topic, partition) if entry.is_dir && topic != names::METADATA_TOPIC => {
                     partitions.push((entry.name, topic, partition, OnceLock::new()));
                 }
@@ -100,7 +105,7 @@ impl LogManager {
             if let Some(topic_id) = id.into_inner().expect("`run_parallel` runs the job for every index")? {
                 let topic = Arc::from(topic);
                 let log = LogId { topic_id, partition };
-                logs.push(ScannedLog { log, topic, log_dir: log_dir.id });
+                found.logs.push(ScannedLog { log, topic, log_dir: log_dir.id });
                 log_dir.scanned.lock().insert(log, name);
             }
         }

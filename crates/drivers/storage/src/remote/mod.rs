@@ -27,7 +27,7 @@ use parking_lot::Mutex;
 
 use self::backup::Writer;
 pub use self::backup::{
-    At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, UsedIds, Verification,
+    At, Backup, Deletion, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, UsedIds, Verification,
 };
 pub use self::bucket::{Bucket, Executor, Outcome, unavailable};
 use self::cache::Cache;

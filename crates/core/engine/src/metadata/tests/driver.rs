@@ -344,6 +344,8 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         DiskJob::Append(write) => DiskReport::Appended(write.log, Ok(appended(&write))),
         DiskJob::UpdateHighWatermark(..)
         | DiskJob::Configure(..)
+        | DiskJob::KeepDeleted(_)
+        | DiskJob::Roll(_)
         | DiskJob::MarkStray(_)
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Read(..)

@@ -91,6 +91,8 @@ impl Disks {
                 self.logs.remove(&log);
                 DiskReport::Deleted(log, Ok(()))
             }
+            DiskJob::KeepDeleted(deleted) => DiskReport::Deleted(deleted.log, Ok(())),
+            DiskJob::Roll(_) => return None,
             DiskJob::MarkStray(log) => {
                 self.logs.remove(&log);
                 self.strays.push(log);

@@ -45,12 +45,14 @@ impl LogAliases {
             | DiskJob::TruncateFully(log, _)
             | DiskJob::UpdateHighWatermark(log, _)
             | DiskJob::Configure(log, _)
+            | DiskJob::Roll(log)
             | DiskJob::ApplyRetention { log, .. } => log,
             DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) => {
                 reads.iter_mut().for_each(|read| read.log = self.resolve(read.log));
                 return None;
             }
             DiskJob::Delete(_)
+            | DiskJob::KeepDeleted(_)
             | DiskJob::MarkStray(_)
             | DiskJob::Scrub(_)
             | DiskJob::FindUpload(..)

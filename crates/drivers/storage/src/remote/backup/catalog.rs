@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::crc32c;
 use ottla_protocol::remote::{BackupRequests, BackupSummary, BackupTime, HistoryId, Laggard};
 use serde::{Deserialize, Serialize};
 
 use super::manifest::LogCopy;
+use super::tombstone::Tombstone;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct Catalog {
@@ -25,6 +26,12 @@ pub(super) struct Catalog {
     pub(super) brokers: BTreeMap<i32, Option<Stamp>>,
     /// The partitions in `metadata`.
     pub(super) logs: BTreeMap<LogKey, CatalogLog>,
+    /// The deleted topics that have not expired.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) deleted: BTreeMap<TopicKey, Tombstone>,
+    /// The metadata offset of the latest deletion that has expired. No broker may add that or an earlier one again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) expired_deletion: Option<i64>,
     /// The packs and metadata snapshots that have not been deleted, by name.
     pub(super) objects: BTreeMap<Arc<str>, Object>,
     /// The remote segments that the cluster or a restore point may need, by stem.
@@ -88,6 +95,11 @@ pub(super) struct Metadata {
 #[serde(into = "String", try_from = "String")]
 pub(super) struct LogKey(pub(super) LogId);
 
+/// A topic, which is serialized as its id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub(super) struct TopicKey(pub(super) TopicId);
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct CatalogLog {
     pub(super) topic: Arc<str>,
@@ -140,6 +152,20 @@ impl TryFrom<String> for LogKey {
         let topic_id = Uuid::parse(id).ok_or("a topic id is invalid")?;
         let partition = partition.parse().map_err(|_| "a partition's number is invalid")?;
         Ok(Self(LogId { topic_id, partition: PartitionId::new(partition) }))
+    }
+}
+
+impl From<TopicKey> for String {
+    fn from(TopicKey(id): TopicKey) -> Self {
+        id.to_string()
+    }
+}
+
+impl TryFrom<String> for TopicKey {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        Uuid::parse(&text).map(Self).ok_or("a topic id is invalid")
     }
 }
 
@@ -218,15 +244,18 @@ impl Catalog {
         if oldest.is_none() && complete.is_some() {
             oldest = Some(self.point);
         }
+        let completed_request = self.limit_to_uploaded_deletions(complete.map_or(0, |it| it.request));
         BackupSummary {
             entry: self.point.number,
             latest: self.point.time(),
             oldest_at: oldest.map(|point| Timestamp::new(point.wall_ms.saturating_add(999) / 1000 * 1000)),
             complete: complete.map(|it| BackupTime { clock_ms: it.clock_ms, wall: Timestamp::new(it.wall_ms) }),
-            completed: BackupRequests { backup: complete.map_or(0, |it| it.request), purge: self.purged },
+            completed: BackupRequests { backup: completed_request, purge: self.purged },
             metadata_end: self.metadata.as_ref().map(|metadata| Offset::new(metadata.end_offset)),
             size_bytes: self.objects.values().map(|object| object.size_bytes).sum(),
             laggard: self.laggard(),
+            deleted_topics: self.deleted.iter().map(|(key, tombstone)| self.summarize(*key, tombstone)).collect(),
+            has_open_deletion: self.has_open_deletion(),
         }
     }
 

@@ -1,13 +1,18 @@
 //! The changes that an entry makes to a catalog. Their size follows what has changed, not the size of the backup.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ids::LeaderEpoch;
 use serde::{Deserialize, Serialize};
 
-use super::catalog::{Catalog, CatalogLog, HeldSegment, LogKey, Metadata, Object, Point, Stamp, UsedIds, oldest};
+use super::catalog::{
+    Catalog, CatalogLog, HeldSegment, LogKey, Metadata, Object, Point, Stamp, TopicKey, UsedIds, oldest,
+};
 use super::manifest::{Header, LogCopy, LogManifest, Part, Segment};
+use super::tombstone::{Marker, Sources};
+use crate::files::kept::StoredTopic;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -18,6 +23,16 @@ pub(super) enum Change {
     /// A broker's metadata log does not continue the catalog's metadata.
     Dispute,
     Log(Box<LogChange>),
+    /// A broker has seen the deletion of a topic, and knows the replicas of these partitions.
+    Deletion(TopicKey, StoredTopic, BTreeMap<i32, Sources>),
+    /// A replica of a deleted partition has taken its turn.
+    DeletedLog(Box<LogChange>, Sources),
+    /// A producer's last transaction in a deleted topic has ended.
+    LastTransaction {
+        topic: TopicKey,
+        producer: i64,
+        marker: Marker,
+    },
     /// A broker has copied all logs whose leader it is in the catalog, with some exceptions.
     Confirm {
         broker: i32,
@@ -96,13 +111,23 @@ impl ManifestChange {
     }
 }
 
-impl Change {
-    pub(super) fn of_log(log: LogKey, old: &LogCopy, new: &LogCopy) -> Self {
+impl LogChange {
+    pub(super) fn between(log: LogKey, old: &LogCopy, new: &LogCopy) -> Box<Self> {
         let empty = LogManifest::default();
         let current = ManifestChange::between(&old.current, &new.current);
         let old_rewrite = old.rewrite.as_ref().unwrap_or(&empty);
         let rewrite = new.rewrite.as_ref().map(|new| ManifestChange::between(old_rewrite, new));
-        Self::Log(Box::new(LogChange { log, leader: new.leader, current, rewrite }))
+        Box::new(Self { log, leader: new.leader, current, rewrite })
+    }
+
+    fn apply(self, copy: &mut Arc<LogCopy>) {
+        let copy = Arc::make_mut(copy);
+        copy.leader = self.leader;
+        self.current.apply(&mut copy.current);
+        match self.rewrite {
+            Some(rewrite) => rewrite.apply(copy.rewrite.get_or_insert_default()),
+            None => copy.rewrite = None,
+        }
     }
 }
 
@@ -120,7 +145,17 @@ impl Catalog {
                     }
                 }
                 Change::Log(change) => self.apply_log(*change),
-                Change::Confirm { broker, stamp, except } => self.confirm(broker, stamp, except),
+                Change::Deletion(key, StoredTopic(topic), sources) => self.describe_deleted(key, topic, sources),
+                Change::DeletedLog(change, sources) => self.apply_deleted_log(*change, sources),
+                Change::LastTransaction { topic, producer, marker } => {
+                    if let Some(tombstone) = self.deleted.get_mut(&topic) {
+                        tombstone.markers.insert(producer, marker);
+                    }
+                }
+                Change::Confirm { broker, stamp, except } => {
+                    self.confirm(broker, stamp, except);
+                    self.purge_deleted(stamp.purge);
+                }
                 Change::Inherit(segments, used_ids) => self.inherit(&segments, used_ids),
                 Change::Release(stems) => {
                     let unused = HeldSegment { unused_since: Some(point.number), ..HeldSegment::default() };
@@ -154,7 +189,9 @@ impl Catalog {
             self.brokers.entry(id).or_insert(unknown_until);
         }
         for key in change.removed {
-            self.logs.remove(&key);
+            if let Some(known) = self.logs.remove(&key) {
+                self.add_deleted_log(key.0, known);
+            }
         }
         for (key, topic, leader_epoch) in change.changed {
             let new = CatalogLog { topic, leader_epoch, stamp: unknown_until, copy: Arc::default() };
@@ -166,16 +203,26 @@ impl Catalog {
     }
 
     fn apply_log(&mut self, change: LogChange) {
+        self.hold_added_segments(&change);
+        if let Some(log) = self.logs.get_mut(&change.log) {
+            change.apply(&mut log.copy);
+        }
+    }
+
+    fn apply_deleted_log(&mut self, change: LogChange, sources: Sources) {
+        self.hold_added_segments(&change);
+        let LogKey(log) = change.log;
+        if let Some(tombstone) = self.deleted.get_mut(&TopicKey(log.topic_id))
+            && let Some(partition) = tombstone.partitions.get_mut(&log.partition.get())
+        {
+            change.apply(&mut partition.copy);
+            partition.sources = Some(sources);
+        }
+    }
+
+    fn hold_added_segments(&mut self, change: &LogChange) {
         for manifest in [&change.current].into_iter().chain(&change.rewrite) {
             self.hold(&manifest.segments.2);
-        }
-        let Some(log) = self.logs.get_mut(&change.log) else { return };
-        let copy = Arc::make_mut(&mut log.copy);
-        copy.leader = change.leader;
-        change.current.apply(&mut copy.current);
-        match change.rewrite {
-            Some(rewrite) => rewrite.apply(copy.rewrite.get_or_insert_default()),
-            None => copy.rewrite = None,
         }
     }
 

@@ -10,7 +10,8 @@ use ottla_protocol::remote::{BackupRound, MetadataBackup};
 
 use super::Backup;
 use super::catalog::{Catalog, LogKey, Metadata, Object, Stamp};
-use super::change::{Change, MetadataChange};
+use super::change::{Change, LogChange, MetadataChange};
+use super::final_upload::Turn;
 use super::manifest::LogCopy;
 use crate::remote::bucket::Outcome;
 
@@ -30,6 +31,10 @@ pub(super) struct Commit {
     pub(super) last_batch: Option<u32>,
     /// The old and the new copy of each changed log.
     pub(super) copies: OrdMap<LogId, (Arc<LogCopy>, LogCopy)>,
+    /// The turns that the job has taken at deleted partitions.
+    pub(super) turns: Vec<Turn>,
+    /// Whether the catalog lacked some of the round's deletions, whose turns only the next job can take.
+    pub(super) reports_deletions: bool,
     /// The lost packs, whose logs are not complete.
     pub(super) lost: OrdSet<Arc<str>>,
     /// The latest purge request that all logs of the round have followed.
@@ -81,6 +86,9 @@ impl Commit {
             return None;
         }
 
+        changes.extend(catalog.report_deletions(&self.round));
+        changes.extend(self.turns.iter().filter_map(|turn| turn.to_change(catalog)));
+
         let empty = LogCopy::default();
         let led = catalog.logs.iter().filter(|(_, log)| log.copy.is_led_by(self.broker));
         let mut except: OrdSet<LogKey> = led.map(|(key, _)| *key).collect();
@@ -94,7 +102,7 @@ impl Commit {
             if let Some((old, new)) = self.copies.get(&leader.log)
                 && **old == *copy
             {
-                changes.push(Change::of_log(key, old, new));
+                changes.push(Change::Log(LogChange::between(key, old, new)));
                 copy = new;
             }
             let is_complete = leader.is_high_watermark_current

@@ -14,12 +14,11 @@ use super::Backup;
 use super::catalog::{Catalog, Point};
 use super::change::Change;
 use super::expiry::CHECKPOINT_ENTRIES;
+use crate::files::checksummed::{self, CHECKSUM_BYTES, checksum_line};
 use crate::remote::bucket::{Outcome, concurrently, damaged, unavailable};
 
 /// The version of the backup's format.
 const VERSION: u32 = 1;
-/// The length of an entry's first line, which is the CRC-32C of the rest.
-const CHECKSUM_BYTES: usize = 9;
 /// How often one call tries again because another broker has taken the next number.
 const MAX_CONFLICTS: usize = 32;
 
@@ -68,23 +67,13 @@ pub(super) enum Owner {
     Other,
 }
 
-fn checksum_line(checksum: u32) -> String {
-    format!("{checksum:08x}\n")
-}
-
-fn is_intact(bytes: &[u8]) -> bool {
-    let Some((line, json)) = bytes.split_at_checked(CHECKSUM_BYTES) else { return false };
-    line == checksum_line(crc32c(json)).as_bytes()
-}
-
 fn encode(point: Point, checkpoint: u64, parent: Option<u32>, body: Body) -> Bytes {
     let mut entry = Entry { version: VERSION, point, checkpoint, parent, body, checksum: 0 };
     if let Body::Checkpoint(catalog) = &mut entry.body {
         catalog.mark_checkpoint(point);
         entry.checkpoint = point.number;
     }
-    let json = serde_json::to_string(&entry).expect("all keys of a catalog are strings or numbers");
-    (checksum_line(crc32c(json.as_bytes())) + &json).into()
+    checksummed::encode(&entry).into()
 }
 
 impl Head {
@@ -123,7 +112,8 @@ impl Backup {
     /// Returns `None` if the entry is missing or damaged.
     pub(super) async fn read_entry(&self, number: u64) -> Outcome<Option<Entry>> {
         let key = self.entry_key(number);
-        let Some(bytes) = self.bucket.get_intact(&key, None, &is_intact).await? else { return Ok(None) };
+        let bytes = self.bucket.get_intact(&key, None, &|bytes| checksummed::verify(bytes).is_some()).await?;
+        let Some(bytes) = bytes else { return Ok(None) };
         let json = bytes.slice(CHECKSUM_BYTES..);
         match serde_json::from_slice::<Entry>(&json) {
             Ok(entry) if entry.version == VERSION => {

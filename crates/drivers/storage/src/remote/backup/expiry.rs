@@ -39,6 +39,7 @@ impl Catalog {
         }
         let below = self.checkpoints.partition_point(|it| it.point.number <= self.floor);
         self.checkpoints.drain(..below.saturating_sub(1));
+        self.expire_deleted();
     }
 
     /// Returns the latest checkpoint that is known to have been in the store at `clock_ms`.
@@ -67,6 +68,7 @@ impl Catalog {
                 unused_since.get_or_insert(point.number);
             }
         }
+        self.renew_unfinished_deletions();
     }
 
     /// Returns whether a restore point that has not expired may use an object.
@@ -89,7 +91,7 @@ impl Catalog {
         self.checkpoints.iter().rfind(|it| it.point.number <= self.floor).map_or(0, |it| it.purge)
     }
 
-    fn followed_purge(&self) -> i64 {
+    pub(super) fn followed_purge(&self) -> i64 {
         self.latest_confirmed().map_or(0, |stamp| stamp.purge)
     }
 

@@ -96,6 +96,16 @@ impl LogCopy {
         self.leader.map(|(_, epoch)| LeaderEpoch::new(epoch))
     }
 
+    /// Leaves only the remote segments.
+    pub(super) fn clear_parts(&mut self) {
+        self.rewrite = None;
+        self.current.parts.clear();
+
+        let header = &mut self.current.header;
+        header.end = header.uploaded_end;
+        header.leader_epochs.retain(|(_, start)| *start < header.end);
+    }
+
     pub(super) fn is_led_by(&self, broker: i32) -> bool {
         self.leader.is_some_and(|(id, _)| id == broker)
     }
@@ -119,6 +129,15 @@ impl LogManifest {
 
     pub(super) fn size_bytes(&self) -> u64 {
         self.parts.iter().map(|part| part.size_bytes).sum()
+    }
+
+    /// Returns the size of the parts and the remote segments.
+    pub(super) fn total_bytes(&self) -> u64 {
+        self.size_bytes() + self.segments.iter().map(|segment| segment.size_bytes).sum::<u64>()
+    }
+
+    pub(super) const fn offset_count(&self) -> u64 {
+        self.header.end.abs_diff(self.header.start)
     }
 }
 

@@ -7,6 +7,7 @@
 //! | [`manifest`], [`catalog`], [`change`], [`expiry`] | the state of a backup and its rules, without I/O |
 //! | [`entries`] | reads and appends the entries of a catalog |
 //! | [`writer`], [`copy`], [`local`], [`packer`], [`commit`], [`audit`], [`rollback`] | a broker's rounds |
+//! | [`tombstone`], [`deleted_topics`], [`deletion_reports`], [`final_upload`], [`undo`] | deleted topics (ADR 0037) |
 //! | [`deletion`] | deletes what no backup holds |
 //! | [`point`], [`plan`], [`download`], [`restore`], [`verify`] | read a backup |
 
@@ -15,10 +16,13 @@ mod catalog;
 mod change;
 mod commit;
 mod copy;
+mod deleted_topics;
 mod deletion;
+mod deletion_reports;
 mod download;
 mod entries;
 mod expiry;
+mod final_upload;
 mod heartbeat;
 mod local;
 mod manifest;
@@ -27,6 +31,8 @@ mod plan;
 mod point;
 mod restore;
 mod rollback;
+mod tombstone;
+mod undo;
 mod verify;
 mod writer;
 
@@ -36,6 +42,7 @@ pub use self::catalog::UsedIds;
 pub use self::plan::{Loss, PartitionPlan};
 pub use self::point::{At, RestorePoint, SelectError};
 pub use self::restore::RestoredLog;
+pub use self::undo::Deletion;
 pub use self::verify::Verification;
 pub(super) use self::writer::Writer;
 use super::bucket::{Bucket, Outcome};

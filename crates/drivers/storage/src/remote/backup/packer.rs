@@ -54,6 +54,17 @@ impl Packer {
         self.remaining_bytes == 0
     }
 
+    /// Withholds half of the remaining space until [`Self::add_space`] is called with the result.
+    pub(super) const fn withhold_half(&mut self) -> u64 {
+        let withheld_bytes = self.remaining_bytes / 2;
+        self.remaining_bytes -= withheld_bytes;
+        withheld_bytes
+    }
+
+    pub(super) const fn add_space(&mut self, size_bytes: u64) {
+        self.remaining_bytes += size_bytes;
+    }
+
     /// Returns the size that the next part should not exceed.
     pub(super) fn next_part_bytes(&self) -> u64 {
         self.remaining_bytes.min(self.pack_bytes)

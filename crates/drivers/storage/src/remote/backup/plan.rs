@@ -79,11 +79,14 @@ impl Backup {
     /// # Errors
     /// A request has failed.
     pub async fn plan(&self, point: &RestorePoint, log: LogId) -> Outcome<PartitionPlan> {
-        let Some(known) = point.catalog.log(log) else { return Ok(PartitionPlan::empty(log)) };
-        let manifest = &known.copy.current;
+        let (topic, manifest) = match (point.catalog.log(log), point.catalog.final_copy(log)) {
+            (Some(live), _) => (&live.topic, &live.copy.current),
+            (None, Some((tombstone, deleted))) => (&tombstone.topic().name, &deleted.copy.current),
+            (None, None) => return Ok(PartitionPlan::empty(log)),
+        };
         let mut plan = PartitionPlan::of(log, manifest);
         if plan.offsets.start < plan.local_start {
-            self.plan_segments(&mut plan, &known.topic, manifest).await?;
+            self.plan_segments(&mut plan, topic, manifest).await?;
         }
         let is_missing = |part: &Part| point.sizes.get(&*part.pack).is_none_or(|size| *size < part.range().end);
         if plan.offsets.start == plan.local_start {
@@ -113,10 +116,8 @@ impl Backup {
     async fn plan_segments(&self, plan: &mut PartitionPlan, topic: &str, manifest: &LogManifest) -> Outcome<()> {
         let remote = plan.offsets.start..plan.local_start;
         let dir = partition_dir(&self.key_prefix, topic, plan.log);
-        let sizes: OrdMap<String, u64> = self.bucket.list(&dir).await?.into_iter().collect();
-        let searches = manifest.segments.iter().map(|it| self.find_segment(&it.stem, &sizes).boxed()).collect();
-        let mut segments: Vec<_> = concurrently(searches).await?.into_iter().flatten().collect();
-        segments.sort_by_key(|segment| segment.offsets.start);
+        let stems = manifest.segments.iter().map(|segment| Arc::clone(&segment.stem)).collect();
+        let mut segments = self.find_segments(topic, plan.log, stems).await?;
         // The local log needs the producer state at its start, which only the end of a segment provides.
         let anchor_end = loop {
             plan.lineage = Lineage::new(&segments, &plan.epochs, &remote);
@@ -140,6 +141,22 @@ impl Backup {
             plan.parts.clear();
         }
         Ok(())
+    }
+
+    /// Returns those of a partition's segments that are complete in the store, sorted by their first offset.
+    pub(super) async fn find_segments(
+        &self,
+        topic: &str,
+        log: LogId,
+        stems: Vec<Arc<str>>,
+    ) -> Outcome<Vec<Arc<RemoteSegment>>> {
+        let dir = partition_dir(&self.key_prefix, topic, log);
+        let sizes: OrdMap<String, u64> = self.bucket.list(&dir).await?.into_iter().collect();
+
+        let searches = stems.iter().map(|stem| self.find_segment(stem, &sizes).boxed()).collect();
+        let mut segments: Vec<_> = concurrently(searches).await?.into_iter().flatten().collect();
+        segments.sort_by_key(|segment| segment.offsets.start);
+        Ok(segments)
     }
 
     /// Returns a segment if its three objects exist, with the right sizes.

@@ -80,6 +80,16 @@ impl RestorePoint {
         self.catalog.log(log).map(|log| &*log.topic)
     }
 
+    /// Returns the id of the topic that has this name, with its number of offsets and its size in bytes.
+    #[must_use]
+    pub fn live_topic(&self, name: &str) -> Option<(TopicId, u64, u64)> {
+        let logs = self.catalog.logs.iter().filter(|(_, log)| *log.topic == *name);
+        let (first, _) = logs.clone().next()?;
+        let offsets = logs.clone().map(|(_, log)| log.copy.current.offset_count()).sum();
+        let size_bytes = logs.map(|(_, log)| log.copy.current.total_bytes()).sum();
+        Some((first.0.topic_id, offsets, size_bytes))
+    }
+
     /// Returns all partitions with their leader epochs. No record has a later one.
     pub fn leader_epochs(&self) -> impl Iterator<Item = (LogId, LeaderEpoch)> {
         self.catalog.logs.iter().map(|(key, log)| {
@@ -169,6 +179,18 @@ impl Backup {
             last = first.saturating_sub(1);
         }
         Ok(None)
+    }
+
+    /// Reads the entry `number`, which must not follow `point`, whether or not the backup was complete there. Returns
+    /// `None` if it has expired.
+    ///
+    /// # Errors
+    /// A request has failed, or the catalog is lost.
+    pub async fn load_earlier(&self, point: &RestorePoint, number: u64) -> Outcome<Option<RestorePoint>> {
+        if number < point.catalog.floor {
+            return Ok(None);
+        }
+        self.read_point(&self.list_entries(0).await?, number, Arc::clone(&point.sizes)).await.map(Some)
     }
 
     /// Returns the metadata snapshot of a point, or `None` if the cluster had not uploaded one.

@@ -62,6 +62,8 @@ impl Backup {
             catalog.metadata = None;
             catalog.brokers.clear();
             catalog.logs.clear();
+            catalog.deleted.clear();
+            catalog.expired_deletion = None;
             catalog.confirmed.clear();
             Some(Body::Checkpoint(Box::new(catalog)))
         };

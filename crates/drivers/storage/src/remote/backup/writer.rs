@@ -15,6 +15,7 @@ use super::change::Change;
 use super::commit::Commit;
 use super::copy::Copier;
 use super::entries::{Appender, Body, Owner};
+use super::final_upload::Turn;
 use super::packer::Packer;
 use crate::remote::RemoteStorage;
 use crate::remote::bucket::Outcome;
@@ -41,6 +42,12 @@ impl RemoteStorage {
                 progress.has_more = commit.has_more || !Arc::ptr_eq(&commit.round, round);
                 progress.truncated = commit.truncated.iter().map(|log| (*log, commit.entry)).collect();
                 progress.errors = commit.errors;
+
+                let catalog = writer.appender.catalog()?;
+                let has_advanced = commit.reports_deletions || !commit.turns.is_empty();
+                progress.has_more |= has_advanced && !Turn::all(catalog, round, commit.broker).is_empty();
+                progress.released_logs = catalog.released_logs(round);
+                progress.released_transactions = catalog.released_transactions(round);
             }
             BackupStep::Sweep => progress.has_more = backup.sweep(&mut writer.appender, job.history).await?,
         }
@@ -130,8 +137,14 @@ impl RemoteStorage {
         }
         // A large backlog must not delay the other partitions.
         work.sort_by_key(|(it, old, _)| (old.rewrite.is_some(), it.offsets.end.get() - old.current.copied_end().get()));
-        let mut copies = OrdMap::new();
+
+        // Neither the deleted partitions nor the others may take all of the space.
         let mut errors = Vec::new();
+        let withheld_bytes = copier.packer.withhold_half();
+        let turns = copier.take_turns(catalog, round, &mut errors).await?;
+        copier.packer.add_space(withheld_bytes);
+
+        let mut copies = OrdMap::new();
         for (leader, old, stamp) in work {
             if copier.packer.is_full() {
                 break;
@@ -157,6 +170,8 @@ impl RemoteStorage {
             snapshot,
             truncated: copier.truncated,
             copies,
+            turns,
+            reports_deletions: !catalog.report_deletions(round).is_empty(),
             lost: findings.lost.clone(),
             purge: if is_purge_open { catalog.purged } else { copier.purge },
             has_more,

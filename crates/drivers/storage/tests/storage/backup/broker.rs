@@ -7,11 +7,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId};
+use ottla_protocol::log::{DeletedLog, DeletedPartition, DeletedTopic, LogConfig, LogId};
 use ottla_protocol::records::{BatchBuilder, NewRecord, batches};
 use ottla_protocol::remote::{
-    BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, HistoryId, Lineage,
-    LogBackup, MetadataBackup, RemoteJob, RemoteOutcome,
+    BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, DeletedLogBackup,
+    HistoryId, Lineage, LocalLog, LogBackup, MetadataBackup, RemoteJob, RemoteOutcome,
 };
 use ottla_storage::LogManager;
 use ottla_storage::remote::{At, Backup, Outcome, RemoteConfig, RemoteStorage};
@@ -37,6 +37,8 @@ pub(super) struct Broker {
     pub(super) uploaded_end: Option<i64>,
     /// The logs that the jobs have reported as truncated.
     pub(super) truncated: Vec<(LogId, u64)>,
+    /// The deleted partitions that have not been released.
+    pub(super) deleted: Vec<DeletedLogBackup>,
     storage: Arc<RemoteStorage>,
     jobs: u32,
 }
@@ -68,6 +70,7 @@ impl Broker {
             retention_ms: 86_400_000,
             truncated: Vec::new(),
             uploaded_end: None,
+            deleted: Vec::new(),
             jobs: 0,
         }
     }
@@ -95,6 +98,29 @@ impl Broker {
         bytes.len()
     }
 
+    /// Deletes a topic with one partition, and keeps its log.
+    pub(super) fn delete(&mut self, log: LogId) {
+        let topic = Arc::new(DeletedTopic {
+            name: "t".into(),
+            partitions: 1,
+            is_restorable: true,
+            metadata_offset: self.jobs.into(),
+            purge_request: self.requests.purge,
+            ..DeletedTopic::default()
+        });
+        let partition = Some(DeletedPartition {
+            topic,
+            leader_epoch: LeaderEpoch::new(0),
+            replicas: vec![NODE],
+            is_unclean: false,
+        });
+        let deleted = DeletedLog { log, partition };
+
+        self.logs.remove(&log);
+        self.node.keep_deleted(&deleted).unwrap();
+        self.deleted.push(DeletedLogBackup { deleted, local: LocalLog::KeptByLeader, first_entry: 0 });
+    }
+
     pub(super) fn step(&mut self, step: BackupStep) -> Outcome<BackupProgress> {
         self.jobs += 1;
         let id = self.history.issue(Uuid::from_u128(self.jobs.into()));
@@ -102,6 +128,7 @@ impl Broker {
         let RemoteOutcome::BackedUp(progress) = at_once(Arc::clone(&self.storage).execute(job))? else { panic!() };
         assert_eq!(progress.errors, []);
         self.truncated.extend(&progress.truncated);
+        self.deleted.retain(|item| !progress.released_logs.contains(&item.deleted.log));
         Ok(*progress)
     }
 
@@ -148,6 +175,8 @@ impl Broker {
             retention_ms: self.retention_ms,
             metadata_end: metadata.end_offset,
             metadata: Some(metadata),
+            deleted: self.deleted.clone(),
+            transactions: Vec::new(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod broker;
 mod bucket;
+mod deleted;
 
 use std::collections::BTreeMap;
 

@@ -25,7 +25,7 @@ const REPLICAS_PER_STEP: usize = 500;
 pub(super) fn new_round(entry: u64, started: BackupTime, requests: BackupRequests, cx: &Context<'_>) -> BackupRound {
     let retention_ms = cx.config.remote_storage.backup_retention_ms;
     let metadata_end = cx.image.end_offset;
-    BackupRound { entry, started, requests, logs: Vec::new(), retention_ms, metadata_end, metadata: None }
+    BackupRound { entry, started, requests, retention_ms, metadata_end, ..BackupRound::default() }
 }
 
 /// Adds some of the replicas that follow `after`. Returns the last of them, unless no more remain.
