@@ -180,6 +180,13 @@ pub(crate) const KINDS: &[Kind] = &[
                     ottla.remote.storage.url. If the cluster has lost its disks, stop it and run `ottla restore`.",
     },
     Kind {
+        name: "deleted_topic_incomplete",
+        check: "deleted_topics",
+        problem: "reports that the backup lacks the last records of a deleted topic",
+        next_step: "To be able to undo the deletion, start the broker or repair the store, and follow the upload with \
+                    `ottla backup deleted`. Otherwise this ends when the topic expires from the backup.",
+    },
+    Kind {
         name: "offline_replica",
         check: "offline_replicas",
         problem: "offline",

@@ -55,6 +55,7 @@ pub use ottla_protocol::config::{
     CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator, broker,
 };
 pub use registry::RegistryConfig;
+pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};
 pub use remote_storage::{REMOTE_STORAGE_READ_ONLY, REMOTE_STORAGE_URL, RemoteStorageConfig, Store};
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use share_partition::SharePartitionConfig;

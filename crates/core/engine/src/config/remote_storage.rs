@@ -18,8 +18,8 @@ pub const REMOTE_STORAGE_READ_ONLY: &str = "ottla.remote.storage.read.only";
 /// The properties of the backup.
 pub(crate) const BACKUP_INTERVAL: &str = "ottla.backup.interval.ms";
 pub(crate) const BACKUP_RETENTION: &str = "ottla.backup.retention.ms";
-pub(super) const BACKUP_REQUEST: &str = "ottla.backup.request";
-pub(super) const PURGE_REQUEST: &str = "ottla.backup.purge.request";
+pub(crate) const BACKUP_REQUEST: &str = "ottla.backup.request";
+pub(crate) const PURGE_REQUEST: &str = "ottla.backup.purge.request";
 const OPTIONS: &str = "ottla.remote.storage.options";
 const PLUGIN_CLASS: &str = "remote.log.storage.manager.class.name";
 const METADATA_CLASS: &str = "remote.log.metadata.manager.class.name";

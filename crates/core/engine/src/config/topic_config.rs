@@ -28,6 +28,8 @@ const UNLIMITED_DECOMPRESSION: u32 = 2_147_483_639;
 pub struct TopicConfig {
     /// The configuration of each partition's log.
     pub log: Arc<LogConfig>,
+    /// Whether the topic is hidden until its restore is complete (ADR 0028).
+    pub is_restoring: bool,
     /// `min.insync.replicas`.
     pub min_insync_replicas: u32,
     /// `unclean.leader.election.enable`.
@@ -116,7 +118,8 @@ impl TopicReader<'_> {
             segment_ms: self.integer("segment.ms").min(segment_ms_max),
             tiering: is_tiered.then(|| self.tiering()),
         };
-        if self.overrides.contains_key(topic::restore::RESTORE_ID) {
+        let is_restoring = self.overrides.contains_key(topic::restore::RESTORE_ID);
+        if is_restoring {
             // Only the restore deletes records, to set the log start offset. Tiering continues, because the topic may
             // be larger than the disks.
             log.cleanup_policy = CleanupPolicy { delete: true, compact: false };
@@ -125,6 +128,7 @@ impl TopicReader<'_> {
         }
         TopicConfig {
             log: Arc::new(log),
+            is_restoring,
             min_insync_replicas: self.unsigned("min.insync.replicas"),
             unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),

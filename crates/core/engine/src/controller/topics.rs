@@ -59,7 +59,8 @@ impl Controller {
                 }
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))
             } else {
-                self.check_new_topic(topic, cause, &mut budget, &mut checked, quota.as_mut())
+                self.check_name(topic, request.validate_only)
+                    .and_then(|()| self.check_new_topic(topic, cause, &mut budget, &mut checked, quota.as_mut()))
             };
             topics.push(match outcome {
                 Ok(new) => {
@@ -88,8 +89,6 @@ impl Controller {
         checked: &mut Option<ConfigMap>,
         quota: Option<&mut MutationQuota>,
     ) -> Result<NewTopic, ApiError> {
-        names::check_new(&topic.name)?;
-        self.check_name_available(&topic.name)?;
         let mut overrides = self.check_overrides(topic, checked)?;
         super::operation_state::remove_copied(&mut overrides);
         self.check_new_restore(&topic.name, &overrides)?;
@@ -106,8 +105,15 @@ impl Controller {
         Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides })
     }
 
-    fn check_name_available(&self, name: &str) -> Result<(), ApiError> {
+    fn check_name(&self, topic: &CreatableTopic, is_validation: bool) -> Result<(), ApiError> {
+        let name = &topic.name;
+        names::check_new(name)?;
+
         if self.image.topics.by_name(name).is_some() {
+            // A restore validates its topic before it deletes the one that it replaces (ADR 0028).
+            if is_validation && topic.configs.iter().any(|config| config.name == topic_keys::restore::RESTORE_ID) {
+                return Ok(());
+            }
             let message = format!("Topic '{name}' already exists.");
             return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
         }

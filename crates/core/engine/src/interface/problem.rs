@@ -44,6 +44,8 @@ pub enum Problem {
     /// A restore would lose more than `ottla.backup.interval.ms` of the cluster's writes, or the backup fails in
     /// another way, for this reason.
     BackupOverdue(Arc<str>),
+    /// The backup lacks these records of a deleted topic, so an undo would lose them (ADR 0037).
+    DeletedTopicIncomplete(Arc<str>),
     /// One kind of client state is near its memory budget (ADR 0033).
     MemoryBudget(BudgetReport),
 }
@@ -101,7 +103,7 @@ impl Problem {
         match self {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
             Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
-            Self::RestoreUnfinished(_) => false,
+            Self::RestoreUnfinished(_) | Self::DeletedTopicIncomplete(_) => false,
             // The partitions that could not be handed over still fail.
             Self::Stall(stall) => {
                 stall.is_current && matches!(stall.kind, StallKind::HungLogDir | StallKind::Unreachable)

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
-use ottla_protocol::log::LogId;
+use ottla_protocol::log::{DeletedLog, LogId};
 
 use super::image::{Image, Topic};
 
@@ -66,6 +66,9 @@ pub enum Change {
     PartitionChanged(HostedPartition),
     /// The partition was reassigned away from this node. The broker deletes the log.
     ReplicaRemoved(LogId),
+    /// Describes all partitions of a topic whose `TopicDeleted` follows, unless a snapshot has skipped the deletion.
+    /// Unlike the other changes, this is also emitted before the node has caught up.
+    DeletionDescribed(Vec<DeletedLog>),
     /// A topic was deleted. The broker deletes its local logs.
     TopicDeleted {
         /// The id of the deleted topic.

@@ -2,6 +2,7 @@
 
 mod change;
 mod coordinator_topics;
+mod deletion;
 mod effective;
 mod features;
 pub mod image;
@@ -17,6 +18,7 @@ mod viewer;
 
 pub use change::{Change, HostedPartition};
 pub(crate) use coordinator_topics::{CoordinatorTopic, has_backup};
+pub(crate) use deletion::describe_deletion;
 pub(crate) use effective::{TopicConfigs, layers};
 pub use effective::{cleanup_configs, topic_config};
 pub(crate) use features::{

@@ -97,6 +97,7 @@ impl Harness {
     fn of(hosted: &HostedPartition, min_insync_replicas: u32, flush_messages: Option<u64>, state: LogState) -> Self {
         let config = TopicConfig {
             log: Arc::new(LogConfig { flush_messages, ..LogConfig::default() }),
+            is_restoring: false,
             min_insync_replicas,
             unclean_leader_election_enable: false,
             max_decompressed_message_bytes: 1 << 30,

@@ -14,9 +14,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::LogId;
+use ottla_protocol::log::{DeletedTopic, LogId};
 use ottla_protocol::messages::{
-    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, TopicRecord,
+    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord,
+    TopicRecord,
 };
 use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
@@ -116,6 +117,33 @@ impl Source {
                 self.image.replay(&set(ConfigResource::topic(&topic.name), name, value)).expect("the topic exists");
             }
         }
+    }
+
+    /// Turns a topic's retention by time off.
+    pub fn disable_retention(&mut self, topic: &str) {
+        self.image
+            .replay(&set(ConfigResource::topic(topic), "retention.ms", "-1"))
+            .expect("any config can be replayed");
+    }
+
+    /// Adds a deleted topic, in place of any other topic with its name.
+    ///
+    /// # Errors
+    /// Returns the reason if the id is taken.
+    pub fn add_deleted_topic(&mut self, topic_id: Uuid, topic: &DeletedTopic) -> Result<(), String> {
+        let mut records: Vec<MetadataRecord> = Vec::new();
+        if let Some(successor) = self.image.topics.by_name(&topic.name) {
+            records.push(RemoveTopicRecord { topic_id: successor.id, ..Default::default() }.into());
+        }
+
+        records.push(TopicRecord { name: topic.name.to_string(), topic_id, ..Default::default() }.into());
+        for partition_id in 0..topic.partitions {
+            let replicas = (0..topic.replication_factor.into()).collect();
+            records.push(PartitionRecord { partition_id, topic_id, replicas, ..Default::default() }.into());
+        }
+        records.extend(topic.configs.iter().map(|(name, value)| set(ConfigResource::topic(&topic.name), name, value)));
+
+        records.iter().try_for_each(|record| self.image.replay(record)).map_err(|error| error.to_string())
     }
 
     /// Returns the same metadata for another history.

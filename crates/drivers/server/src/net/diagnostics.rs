@@ -14,6 +14,7 @@ use ottla_lag::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+use ottla_protocol::remote::RestorableTopic;
 use serde_json::{Value, json};
 
 use super::{Net, activity_reports};
@@ -120,7 +121,7 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<String, Er
         }
         Diagnostic::Backup => {
             require_on_cluster(Operation::Describe)?;
-            Value::from_iter(backup_to_json(net))
+            Value::from_iter(backup_to_json(net, &|topic| may_describe(ResourceType::Topic, topic)))
         }
         Diagnostic::Problems => {
             let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
@@ -140,10 +141,12 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<String, Er
     Ok(entries.to_string())
 }
 
-fn backup_to_json(net: &Net) -> Option<Value> {
+fn backup_to_json(net: &Net, may_describe_topic: &dyn Fn(&str) -> bool) -> Option<Value> {
     let status = net.driver.remote_status().backup?;
     let is_failing = net.driver.problems(usize::MAX).iter().any(|it| matches!(it, Problem::BackupOverdue(_)));
+    let deleted_topics = status.deleted_topics.iter().filter(|topic| may_describe_topic(&topic.name));
     Some(json!({
+        "restore_point": status.restore_point,
         "interval_ms": status.interval_ms,
         "retention_ms": status.retention_ms,
         "lag_ms": status.lag_ms.max(0),
@@ -155,7 +158,21 @@ fn backup_to_json(net: &Net) -> Option<Value> {
         "completed_purge": status.completed_purge,
         "is_failing": is_failing,
         "obstacles": status.obstacle.as_deref().as_slice(),
+        "deleted_topics": Value::from_iter(deleted_topics.map(deleted_topic_to_json)),
     }))
+}
+
+fn deleted_topic_to_json(topic: &RestorableTopic) -> Value {
+    json!({
+        "name": &*topic.name,
+        "id": topic.id.to_string(),
+        "deleted_at_ms": topic.deleted_at.get(),
+        "partitions": topic.partitions,
+        "offsets": topic.offsets,
+        "size_bytes": topic.size_bytes,
+        "state": topic.completeness.name(),
+        "missing": topic.completeness.missing(),
+    })
 }
 
 fn share_partition_report(status: SharePartitionStatus) -> SharePartitionReport {
@@ -210,6 +227,7 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::RemoteStorageReadOnly => ("remote_storage_read_only", None, None),
         Problem::Tiering(it) => of_replica("tiering_failing", it),
         Problem::BackupOverdue(reason) => ("backup_overdue", None, Some(reason.to_string())),
+        Problem::DeletedTopicIncomplete(missing) => ("deleted_topic_incomplete", None, Some(missing.to_string())),
         Problem::MemoryBudget(report) => ("memory_budget", None, Some(report.to_string())),
         Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
             let kind = match outlook {

@@ -8,12 +8,14 @@ mod deletions;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::{DiskJob, LogId, ScannedLog};
 use ottla_protocol::messages::ResponseBody;
 
 use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::interface::effect::Effect;
+use crate::interface::event::PartitionName;
 use crate::interface::input::RequestId;
 use crate::metadata::HostedPartition;
 use crate::replica::{Replica, Replicas};
@@ -47,17 +49,13 @@ impl Logs {
         self.found = found;
     }
 
-    /// Marks the logs that were found at startup as stray, unless they are `hosted`.
-    pub(super) fn mark_strays(&mut self, hosted: &[HostedPartition], cx: &mut Context<'_>) {
-        let hosted_logs: OrdSet<LogId> = hosted.iter().map(|hosted| hosted.log).collect();
-        // The storage decides about a directory that a hosted log needs, because its topic id may just be damaged.
-        let needed: OrdSet<_> = hosted.iter().map(|it| (it.log_dir, &*it.topic, it.log.partition)).collect();
-        for found in core::mem::take(&mut self.found) {
-            let is_needed = needed.contains(&(Some(found.log_dir), &*found.topic, found.log.partition));
-            if found.log != LogId::METADATA && !hosted_logs.contains(&found.log) && !is_needed {
-                cx.effects.push(Effect::Disk(DiskJob::MarkStray(found.log)));
-            }
-        }
+    /// Returns whether a log of this topic was found at startup, until recovery has taken those.
+    pub(super) fn has_found(&self, topic_id: TopicId) -> bool {
+        self.found.iter().any(|found| found.log.topic_id == topic_id)
+    }
+
+    pub(super) fn take_found(&mut self) -> Vec<ScannedLog> {
+        core::mem::take(&mut self.found)
     }
 
     pub(super) fn new_replica(&self, hosted: &HostedPartition, config: TopicConfig, cx: &Context<'_>) -> Replica {
@@ -135,14 +133,19 @@ impl Logs {
         self.delayed_responses.retain(|reply| reply.request != request);
     }
 
-    pub(super) fn delete(&mut self, log: LogId, replica: Option<&Replica>, cx: &mut Context<'_>) {
+    /// Returns whether the log may exist on disk. The caller must then start a job that reports it as deleted.
+    pub(super) fn begin_deletion(&mut self, log: LogId, replica: Option<&Replica>) -> bool {
         self.missing_log_dir.remove(&log);
         if replica.is_some_and(Replica::is_flushing) {
             self.deletions.abandon_flush(log);
         }
-        if replica.is_none_or(|replica| self.deletions.begin(&replica.name, log)) {
-            cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
-        }
+        replica.is_none_or(|replica| self.deletions.begin(&replica.name, log))
+    }
+
+    /// Like [`Self::begin_deletion`], for a log that was found at startup. Returns `false` if another log with that
+    /// name is being deleted.
+    pub(super) fn begin_deletion_of_found(&mut self, name: &PartitionName, log: LogId) -> bool {
+        self.deletions.begin(name, log)
     }
 
     /// Returns whether the deletion of `log` has been requested and has not completed.

@@ -31,7 +31,7 @@ use ottla_protocol::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport, S
 use ottla_protocol::wire::EncodeError;
 
 pub use self::backups::BackupStatus;
-use self::backups::Backups;
+use self::backups::{Backups, DeletedLogs};
 use self::deletions::Deletion;
 use self::ids::Ids;
 use self::leftovers::Leftovers;
@@ -40,6 +40,7 @@ use self::status::{Health, Operation};
 pub use self::status::{RemoteCounters, RemoteStatus, TieredPartition};
 use self::topic::MetadataTopic;
 use self::uploads::Upload;
+use super::log_dirs::LogDirs;
 use crate::config::RemoteStorageConfig;
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::interface::effect::Effect;
@@ -180,6 +181,27 @@ impl Remote {
 
     pub(super) fn on_topic_deleted(&mut self, topic_id: TopicId) {
         self.touched.extend(self.topic.segments.logs_of(topic_id));
+    }
+
+    /// Returns whether this broker keeps the logs of deleted topics for the backup.
+    pub(super) fn keeps_deleted_logs(&self, cx: &Context<'_>) -> bool {
+        self.is_enabled() && backups::interval_ms(cx).is_some()
+    }
+
+    pub(super) const fn deleted(&mut self) -> &mut DeletedLogs {
+        &mut self.backups.deleted
+    }
+
+    /// Deletes the kept logs if backups have been turned off, or if they fail while the space is needed.
+    pub(super) fn check_deleted_logs(&mut self, log_dirs: &LogDirs, cx: &mut Context<'_>) {
+        if cfg!(target_family = "wasm") || self.backups.deleted.is_empty() {
+            return;
+        }
+        if backups::interval_ms(cx).is_none() {
+            self.backups.deleted.release_all(cx);
+        } else if log_dirs.has_full() {
+            self.backups.on_log_dir_full(log_dirs.full(), cx);
+        }
     }
 
     /// Returns whether `__remote_log_metadata` has to be created.

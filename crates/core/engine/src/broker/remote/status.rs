@@ -274,7 +274,8 @@ impl Remote {
             self.backups.health.problem()
         };
         let overdue = reason.map(Problem::BackupOverdue);
-        [failing, overdue, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
+        let undo = self.backups.health.undo_problem().map(Problem::DeletedTopicIncomplete);
+        [failing, overdue, undo, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
     }
 
     /// Lists the partitions for which something fails, with the reason.

@@ -8,6 +8,7 @@ use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_protocol::log::{DiskJob, LogId};
 
 use super::Broker;
+use super::deletions::Removal;
 use crate::broker::shared::BrokerState;
 use crate::broker::{retention, tiered};
 use crate::config::TopicConfig;
@@ -27,7 +28,8 @@ impl Broker {
                 cx.effects.push(Effect::SecurityChanged(SecurityChange::Quotas(cx.image.security.quotas().clone())));
             }
             Change::UserDeleted(user) => cx.effects.push(Effect::SecurityChanged(SecurityChange::UserDeleted(user))),
-            _ if matches!(self.shared.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) => {}
+            Change::DeletionDescribed(logs) => self.on_deletion_described(logs, cx),
+            _ if !self.has_replicas() => {}
             Change::PartitionsAdded(partitions) => self.open(&partitions, cx),
             Change::PartitionChanged(hosted) => {
                 self.on_partition_changed(&hosted, cx);
@@ -43,10 +45,10 @@ impl Broker {
                     self.fetchers.follow(hosted.log, None);
                 }
             }
-            Change::ReplicaRemoved(log) => self.delete(log, cx),
+            Change::ReplicaRemoved(log) => self.delete(log, Removal::Reassigned, cx),
             Change::TopicDeleted { topic_id, name, logs } => {
                 for log in logs {
-                    self.delete(log, cx);
+                    self.delete(log, Removal::TopicDeleted, cx);
                 }
                 self.coordinators.groups.on_topic_deleted(&name, topic_id, cx);
                 self.coordinators.share_state.on_topic_deleted(cx);
@@ -60,6 +62,11 @@ impl Broker {
                 self.configure(&topics, cx);
             }
         }
+    }
+
+    /// Returns whether the broker has created its replicas from the image, and so has to apply each change to them.
+    pub(super) const fn has_replicas(&self) -> bool {
+        !matches!(self.shared.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering)
     }
 
     /// Creates the replicas that do not exist yet, and opens their logs.
@@ -122,12 +129,12 @@ impl Broker {
         self.on_leader_changed(log, cx);
     }
 
-    fn delete(&mut self, log: LogId, cx: &mut Context<'_>) {
+    fn delete(&mut self, log: LogId, removal: Removal, cx: &mut Context<'_>) {
         self.cleaner.forget(log, cx.timers);
         self.withdrawals.forget(log);
         self.repairs.forget(log);
         self.remote.touch(log);
-        self.logs.delete(log, self.shared.replicas.get(log), cx);
+        self.remove_log(log, removal, cx);
         if let Some(mut replica) = self.shared.replicas.remove(log) {
             let mut done = Vec::new();
             replica.fail_waiting(cx.image.deleted_replica_error(log), &mut done);
@@ -199,10 +206,15 @@ impl Broker {
             if self.shared.replicas.get(log).is_some_and(|replica| replica.config == *config) {
                 continue;
             }
+            let was_restoring = self.shared.replicas.get(log).is_some_and(|replica| replica.config.is_restoring);
             if let Some(settings) =
                 self.shared.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone()))
             {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, settings)));
+                // A backup can have values that compaction had removed. They must not stay until the next roll.
+                if was_restoring && config.log.cleanup_policy.compact {
+                    cx.effects.push(Effect::Disk(DiskJob::Roll(log)));
+                }
                 self.reject_if_tiered(log, cx);
                 self.remote.touch(log);
                 self.cleaner.schedule(log, &self.shared.replicas, cx);

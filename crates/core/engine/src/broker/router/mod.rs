@@ -3,6 +3,7 @@
 
 mod changes;
 mod damage;
+mod deletions;
 mod moves;
 mod remote;
 mod reports;

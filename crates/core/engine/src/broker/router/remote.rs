@@ -77,6 +77,11 @@ impl Broker {
     }
 
     pub(super) fn flush_remote(&mut self, cx: &mut Context<'_>) {
+        self.collect_last_transactions(cx);
+        if self.is_serving() {
+            self.remote.check_deleted_logs(&self.log_dirs, cx);
+        }
+
         if self.is_stopping() && self.remote.awaits_last_backup() && self.produces.is_idle() {
             return self.remote.flush_backup(&self.shared.replicas, cx);
         }

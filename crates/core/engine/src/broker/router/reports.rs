@@ -94,6 +94,7 @@ impl Broker {
             DiskReport::Moved(log, result) => self.on_moved(log, &result, cx),
             DiskReport::Deleted(log, result) => {
                 self.stalls.on_log_deleted();
+                self.remote.deleted().on_closed(log, result.is_ok());
                 if let Some(abandoned) = self.logs.on_deleted(log, &self.shared.replicas, cx) {
                     self.finish_opening(abandoned, cx);
                 }

@@ -20,6 +20,7 @@ impl Broker {
         self.lifecycle.start(found.clean_broker_epoch, &mut self.shared);
         self.log_dirs.start(&found.log_dirs);
         self.logs.start(found.logs);
+        self.remote.deleted().start(found.kept);
         self.moves.start(found.futures);
     }
 
@@ -104,7 +105,7 @@ impl Broker {
             BrokerState::New | BrokerState::Starting | BrokerState::Registering => {}
             BrokerState::Recovering => {
                 let hosted = HostedPartition::all(cx.image, cx.config.node_id);
-                self.logs.mark_strays(&hosted, cx);
+                self.remove_found_logs(&hosted, cx);
                 self.open(&hosted, cx);
                 self.moves.resume(&self.shared.replicas, cx);
                 self.continue_moves(cx);

@@ -11,6 +11,7 @@
 //! verification also delays the other verifications in the same AddPartitionsToTxn request.
 
 mod admin;
+mod deleted_topics;
 mod execution;
 mod markers;
 mod memory;
@@ -24,7 +25,10 @@ mod state;
 #[cfg(test)]
 mod tests;
 
+use alloc::vec::Vec;
+
 use ottla_protocol::messages::AddPartitionsToTxnResponse;
+use ottla_protocol::remote::LastTransaction;
 
 use crate::config::StateKind;
 use crate::context::PartialResponses;
@@ -49,6 +53,8 @@ type Transactions<'a> = ShardHandle<'a, TransactionShard>;
 pub(crate) struct Shared {
     pub(crate) producer_ids: ProducerIdPool,
     pub(crate) memory: ShardMemory,
+    /// The results in [deleted topics](deleted_topics) that the broker has yet to pass to the backup.
+    pub(crate) last_transactions: Vec<LastTransaction>,
     markers: LeaderCalls<PendingMarker>,
     /// The AddPartitionsToTxn requests in progress. From version 4, one request can have several transactions.
     additions: PartialResponses<RequestId, AddPartitionsToTxnResponse>,
@@ -59,6 +65,7 @@ impl TransactionCoordinator {
         Self::with_shared(Shared {
             producer_ids: ProducerIdPool::default(),
             memory: ShardMemory::new(StateKind::TransactionalIds),
+            last_transactions: Vec::new(),
             markers: LeaderCalls::default(),
             additions: PartialResponses::default(),
         })

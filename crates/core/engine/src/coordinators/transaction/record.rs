@@ -6,7 +6,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};
+use ottla_collections::OrdSet;
+use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TopicId};
 use ottla_protocol::messages::TransactionLogValue;
 use ottla_protocol::messages::transaction_log_value::PartitionsSchema;
 use ottla_protocol::transaction::{TransactionState, decode_record, encode_record};
@@ -14,6 +15,9 @@ use ottla_protocol::wire::EncodeError;
 
 use super::state::Transaction;
 use crate::coordinators::shard::Record;
+
+/// The tagged field with [`Transaction::topic_ids`], of 16 bytes each. Apache Kafka ignores it (KIP-482).
+const TOPIC_IDS_TAG: u32 = 20_300;
 
 /// A record of `__transaction_state`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,7 +48,7 @@ fn to_value(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue
         ..Default::default()
     });
     let tagged_id = |id: Option<ProducerId>| if is_flexible { id.map_or(-1, ProducerId::get) } else { -1 };
-    TransactionLogValue {
+    let mut value = TransactionLogValue {
         producer_id: transaction.producer.id.get(),
         producer_epoch: transaction.producer.epoch.get(),
         previous_producer_id: tagged_id(transaction.previous_producer_id),
@@ -61,10 +65,22 @@ fn to_value(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue
         transaction_start_timestamp_ms: transaction.started_at.map_or(-1, Timestamp::get),
         client_transaction_version: if is_flexible { transaction.version } else { 0 },
         ..Default::default()
+    };
+
+    if is_flexible && !transaction.topic_ids.is_empty() {
+        let ids = transaction.topic_ids.iter().flat_map(|id| id.as_u128().to_be_bytes());
+        value.unknown_tagged_fields.push(TOPIC_IDS_TAG, ids.collect());
     }
+    value
+}
+
+fn topic_ids_of(value: &TransactionLogValue) -> OrdSet<TopicId> {
+    let fields = value.unknown_tagged_fields.iter().filter(|(tag, _)| *tag == TOPIC_IDS_TAG);
+    fields.flat_map(|(_, data)| data.as_chunks().0).map(|id| TopicId::from_u128(u128::from_be_bytes(*id))).collect()
 }
 
 fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
+    let topic_ids = topic_ids_of(&value);
     let status = value.transaction_status;
     let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
     let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();
@@ -86,6 +102,7 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
             .into_iter()
             .map(|it| (it.topic.into(), it.partition_ids.into_iter().map(PartitionId::new).collect()))
             .collect(),
+        topic_ids,
         started_at: Timestamp::from_wire(value.transaction_start_timestamp_ms),
         updated_at: Timestamp::new(value.transaction_last_update_timestamp_ms),
         version: value.client_transaction_version,

@@ -11,6 +11,7 @@ use ottla_protocol::ids::Timestamp;
 use ottla_protocol::records::Compression;
 use ottla_protocol::transaction::TransactionState;
 
+use super::deleted_topics::LastResults;
 use super::operation::{Completion, Operation};
 use super::record::TransactionRecord;
 use super::state::{Environment, Transaction};
@@ -39,6 +40,8 @@ pub(crate) struct TransactionShard {
     /// The ids whose committed state [is open](is_open). This index avoids scanning `entries`, which can hold millions
     /// of ids.
     pub(super) open: OrdSet<Arc<str>>,
+    /// Filled while the shard loads, because the last coordinator may not have passed them to the backup.
+    last_results: LastResults,
 }
 
 /// One transactional id.
@@ -89,13 +92,18 @@ impl Shard for TransactionShard {
     fn replay(&mut self, entry: LogEntry<TransactionRecord>, _now: Now) {
         let LogEntry::Record { record: TransactionRecord { id, transaction, .. }, .. } = entry else { return };
         match transaction {
-            Some(_) => self.entries.entry(id).or_default().committed = transaction,
+            Some(transaction) => {
+                self.last_results.replay(&transaction);
+                self.entries.entry(id).or_default().committed = Some(transaction);
+            }
             None => drop(self.entries.remove(&id)),
         }
     }
 
     fn on_loaded(shard: &mut Transactions<'_>, took_us: u64, cx: &mut Context<'_>) {
         shard.shared.memory.on_loaded(shard.log, cx);
+        let last_results = core::mem::take(&mut shard.state.last_results);
+        shard.shared.last_transactions.extend(last_results.in_deleted_topics(cx.image));
         let ids: Vec<_> = shard.state.entries.keys().cloned().collect();
         ids.iter().for_each(|id| shard.enter_state(id, cx));
         let partition = shard.log.partition;
@@ -184,11 +192,17 @@ impl Transactions<'_> {
     pub(super) fn write(
         &mut self,
         id: &Arc<str>,
-        transaction: Option<Transaction>,
+        mut transaction: Option<Transaction>,
         completion: Option<Completion>,
         cause: Cause,
         cx: &Context<'_>,
     ) {
+        if let Some(transaction) = &mut transaction
+            && cx.config.remote_storage.backup_interval_ms.is_some()
+        {
+            transaction.add_topic_ids(cx.image);
+        }
+
         let is_flexible = cx.image.feature_level(TRANSACTION_VERSION) >= 1;
         let record = TransactionRecord { id: id.clone(), transaction, is_flexible };
         self.state.entries.entry(id.clone()).or_default().is_writing |= !record.is_completion();
@@ -260,9 +274,14 @@ impl Transactions<'_> {
     /// Writes the `CompleteCommit` or `CompleteAbort` record of a prepared transaction, if all its markers are
     /// acknowledged.
     pub(super) fn complete_if_marked(&mut self, id: &Arc<str>, cx: &Context<'_>) {
-        if let Some(completed) = self.state.entries.get(id).and_then(|entry| entry.completed(cx.now.wall)) {
-            self.write(id, Some(completed), None, Cause::Node, cx);
-        }
+        let Some(entry) = self.state.entries.get(id) else { return };
+        let (Some(prepared), Some(completed)) = (&entry.committed, entry.completed(cx.now.wall)) else { return };
+
+        let mut results = LastResults::default();
+        results.replay(prepared);
+        self.shared.last_transactions.extend(results.in_deleted_topics(cx.image));
+
+        self.write(id, Some(completed), None, Cause::Node, cx);
     }
 }
 

@@ -14,7 +14,7 @@ use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};
+use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TopicId};
 use ottla_protocol::records::TransactionResult;
 use ottla_protocol::transaction::TransactionState;
 
@@ -46,6 +46,8 @@ pub(crate) struct Transaction {
     pub(super) timeout_ms: i32,
     /// The partitions of the open or prepared transaction.
     pub(super) partitions: Partitions,
+    /// With backups, all ids that the topics of `partitions` have had during the transaction.
+    pub(super) topic_ids: OrdSet<TopicId>,
     /// When the latest transaction began.
     pub(super) started_at: Option<Timestamp>,
     pub(super) updated_at: Timestamp,
@@ -92,6 +94,7 @@ impl Transaction {
             last_producer: None,
             timeout_ms,
             partitions: Partitions::new(),
+            topic_ids: OrdSet::new(),
             started_at: None,
             updated_at: env.now,
             version: 0,
@@ -266,6 +269,7 @@ impl Transaction {
             next_producer_id: None,
             next_producer_epoch: None,
             partitions: Partitions::new(),
+            topic_ids: OrdSet::new(),
             updated_at: now,
             ..*self
         }

@@ -28,7 +28,9 @@ use self::snapshot_changes::changes_between;
 pub use self::takeover::check_takeover;
 use crate::config::{NodeConfig, broker, unprefixed};
 use crate::metadata::image::{ConfigResource, Image, METADATA_VERSION, Partition, ResourceType, Topic, type_name};
-use crate::metadata::{Change, HostedPartition, MetadataCause, MetadataEvent, MetadataEventKind, PartitionChanges};
+use crate::metadata::{
+    Change, HostedPartition, MetadataCause, MetadataEvent, MetadataEventKind, PartitionChanges, describe_deletion,
+};
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::Fatal;
 use crate::quorum::raft::batches::{Batch, Content, Control, Entry};
@@ -278,6 +280,12 @@ impl Publisher {
         delta: &mut BatchDelta,
     ) -> Result<(), Fatal> {
         self.is_new_cluster = false;
+        if let MetadataRecord::RemoveTopicRecord(removal) = record
+            && let Some(topic) = self.image.topics.by_id(removal.topic_id)
+        {
+            let logs = describe_deletion(&self.image, topic, offset, self.last_timestamp);
+            delta.changed.push(Change::DeletionDescribed(logs));
+        }
         let before = if self.has_caught_up { self.prior_state(record) } else { PriorState::default() };
         self.image_mut()
             .replay(record)

@@ -79,6 +79,11 @@ pub(super) const METRICS: &[Metric] = &[
         "1 if that exceeds ottla.backup.interval.ms or the backup fails, otherwise 0",
         |s, out| out.value(s.count(|it| matches!(it, Problem::BackupOverdue(_)))),
     ),
+    gauge(
+        "ottla_backup_deleted_topic_incomplete",
+        "1 if the last records of a deleted topic cannot be uploaded, otherwise 0",
+        |s, out| out.value(s.count(|it| matches!(it, Problem::DeletedTopicIncomplete(_)))),
+    ),
 ];
 
 fn each_operation(scrape: &Scrape, out: &mut Page, value: fn(RemoteCounters) -> u64) {

@@ -4,22 +4,27 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_protocol::log::StorageErrorKind;
 use ottla_protocol::remote::{
-    BackupProgress, BackupRequests, BackupStep, BackupSummary, BackupTime, Laggard, REMOTE_LOG_METADATA_TOPIC,
+    BackupProgress, BackupRequests, BackupStep, BackupSummary, BackupTime, Completeness, Laggard,
+    REMOTE_LOG_METADATA_TOPIC, RestorableTopic,
 };
 
 use super::super::warn;
+use super::deleted::DeletedLogs;
 use super::{interval_ms, is_first_broker};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::Context;
 use crate::primitives::time::Mono;
 
-/// A broker that has never backed anything up reports that after this many failures, without waiting for the interval.
-const MAX_FIRST_FAILURES: u32 = 5;
+/// After this many failures in a row, a broker that has never backed anything up, or that has a deleted topic to
+/// upload, reports that without waiting for the interval.
+const MAX_FAILURES: u32 = 5;
 /// How often the descriptions are renewed while no job ends.
 const REFRESH_INTERVAL_MS: i64 = 100;
+/// A longer list of deleted topics is renewed only at that interval, instead of for each deletion.
+const MAX_EAGERLY_LISTED: usize = 1000;
 
 /// The backup of the whole cluster, as one broker has last seen it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -34,6 +39,8 @@ pub struct BackupStatus {
     pub measured_at: Mono,
     /// The earliest time that can be restored.
     pub oldest_at: Option<Timestamp>,
+    /// The number of the latest restore point that the broker has read, or 0.
+    pub restore_point: u64,
     /// The time of the latest restore point.
     pub latest_at: Option<Timestamp>,
     /// A restore of that point returns all records, offsets and metadata from before this time.
@@ -46,6 +53,8 @@ pub struct BackupStatus {
     pub completed_purge: i64,
     /// What fails, or what a late backup or an open request waits for.
     pub obstacle: Option<Arc<str>>,
+    /// The deleted topics that can be restored, or whose upload has yet to start.
+    pub deleted_topics: Arc<[RestorableTopic]>,
 }
 
 #[derive(Debug, Default)]
@@ -65,6 +74,10 @@ pub(in crate::broker::remote) struct BackupHealth {
     refresh_at: Mono,
     status: BackupStatus,
     problem: Option<Arc<str>>,
+    /// The [`DeletedLogs::changed_at`] of the status's deleted topics. `None` if the catalog has changed since.
+    listed_at: Option<Mono>,
+    /// Describes the records of a deleted topic that cannot be uploaded.
+    undo_problem: Option<Arc<str>>,
 }
 
 const fn to_ms(time: Mono) -> i64 {
@@ -88,6 +101,22 @@ impl BackupHealth {
         self.problem.clone()
     }
 
+    pub(in crate::broker::remote) fn undo_problem(&self) -> Option<Arc<str>> {
+        self.undo_problem.clone()
+    }
+
+    /// Returns whether the running brokers can still get a deleted topic's last records into the store.
+    pub(super) fn can_upload(&self, id: TopicId) -> bool {
+        let topics = &self.summary.deleted_topics;
+        let index = topics.binary_search_by_key(&id, |topic| topic.id);
+        let is_incomplete = index.is_ok_and(|index| matches!(topics[index].completeness, Completeness::Incomplete(_)));
+        !is_incomplete && !self.keeps_failing()
+    }
+
+    const fn keeps_failing(&self) -> bool {
+        self.failures >= MAX_FAILURES
+    }
+
     pub(super) fn time(&self, cx: &Context<'_>) -> BackupTime {
         BackupTime { clock_ms: self.clock_ms(cx.now.mono), wall: cx.now.wall }
     }
@@ -107,6 +136,7 @@ impl BackupHealth {
         let offset_ms = progress.summary.latest.clock_ms.saturating_sub(to_ms(cx.now.mono));
         self.clock_offset_ms = self.clock_offset_ms.max(Some(offset_ms));
         self.summary = progress.summary.clone();
+        self.listed_at = None;
         self.missing.clone_from(&progress.missing);
         self.refresh_at = cx.now.mono;
         match step {
@@ -133,18 +163,26 @@ impl BackupHealth {
         self.sweep_error = Some((since, format!("cannot delete expired objects: {reason}")));
     }
 
-    pub(super) fn update(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn update(&mut self, deleted: &DeletedLogs, cx: &mut Context<'_>) {
         let now = cx.now.mono;
         let Some(interval_ms) = interval_ms(cx) else {
             self.enabled_at = None;
             self.problem = None;
+            self.undo_problem = None;
             return;
         };
-        let enabled_ms = to_ms(now) - to_ms(*self.enabled_at.get_or_insert(now));
+        let enabled_at = *self.enabled_at.get_or_insert(now);
+        let enabled_ms = to_ms(now) - to_ms(enabled_at);
         let complete = self.summary.complete;
         let lag_ms = complete.map_or(enabled_ms, |complete| self.clock_ms(now).saturating_sub(complete.clock_ms));
         self.status.lag_ms = lag_ms;
         self.status.measured_at = now;
+
+        // A restore that follows a deletion at once must find the topic here.
+        let may_list = now >= self.refresh_at || self.status.deleted_topics.len() <= MAX_EAGERLY_LISTED;
+        if may_list && self.listed_at.replace(deleted.changed_at()) != Some(deleted.changed_at()) {
+            self.status.deleted_topics = deleted.list(&self.summary.deleted_topics, cx.config.node_id).into();
+        }
         if now < self.refresh_at {
             return;
         }
@@ -158,6 +196,8 @@ impl BackupHealth {
             warn(None, format!("the backup fails: {reason}").into(), cx);
         }
         self.problem = problem;
+        let is_stuck = self.keeps_failing() || deleted.changed_at().max(enabled_at).plus_ms(interval_ms) < now;
+        self.undo_problem = self.find_undo_problem(is_stuck).map(Arc::from);
         let is_waiting = !self.has_fulfilled(cx.config.remote_storage.backup_requests);
         self.status = BackupStatus {
             interval_ms,
@@ -165,17 +205,19 @@ impl BackupHealth {
             lag_ms,
             measured_at: now,
             oldest_at: self.summary.oldest_at,
+            restore_point: self.summary.entry,
             latest_at: complete.and(Some(self.summary.latest.wall)),
             complete_at: complete.map(|complete| complete.wall),
             size_bytes: self.summary.size_bytes,
             completed_request: self.summary.completed.backup,
             completed_purge: self.summary.completed.purge,
             obstacle: self.problem().or_else(|| is_waiting.then(|| self.cause(is_late, cx).into())),
+            deleted_topics: Arc::clone(&self.status.deleted_topics),
         };
     }
 
     fn find_problem(&self, is_late: bool, interval_ms: i64, cx: &Context<'_>) -> Option<String> {
-        let cannot_start = !self.has_copied && self.failures >= MAX_FIRST_FAILURES;
+        let cannot_start = !self.has_copied && self.keeps_failing();
         if cannot_start {
             return self.error.clone();
         }
@@ -188,6 +230,16 @@ impl BackupHealth {
         }
         let sweep_error = self.sweep_error.as_ref().filter(|(since, _)| since.plus_ms(interval_ms) < cx.now.mono);
         self.missing.as_ref().or(sweep_error.map(|(_, reason)| reason)).cloned()
+    }
+
+    /// An upload in progress is a problem only if it `is_stuck`.
+    fn find_undo_problem(&self, is_stuck: bool) -> Option<String> {
+        self.status.deleted_topics.iter().find_map(|topic| match (&topic.completeness, &self.error) {
+            (Completeness::Incomplete(missing), _) => Some(missing.clone()),
+            (Completeness::Uploading(missing), Some(error)) if is_stuck => Some(format!("{missing}: {error}")),
+            (Completeness::Uploading(missing), None) if is_stuck => Some(missing.clone()),
+            (Completeness::Complete | Completeness::NotKept(_) | Completeness::Uploading(_), _) => None,
+        })
     }
 
     fn cause(&self, is_late: bool, cx: &Context<'_>) -> String {
@@ -210,7 +262,11 @@ impl BackupHealth {
                 let topic = cx.image.topics.by_id(log.topic_id).map_or("a deleted topic", |topic| &topic.name);
                 match cx.image.partition(log).and_then(|partition| partition.leader) {
                     Some(id) => format!("broker {id} has not finished copying {topic}-{}", log.partition),
-                    None => format!("{topic}-{} has no leader", log.partition),
+                    None => format!(
+                        "{topic}-{} has no leader, which also holds back the offsets of all groups. Start one of its \
+                         replicas, or delete the topic",
+                        log.partition
+                    ),
                 }
             }
             Some(Laggard::Broker(_)) | None => {

@@ -11,6 +11,7 @@
 //!
 //! A round ends early after a failure, or when the next one is due. The storage keeps its progress.
 
+mod deleted;
 mod health;
 mod heartbeat;
 mod scan;
@@ -18,13 +19,16 @@ mod scan;
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
+use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogId, StorageError};
 use ottla_protocol::remote::{
     BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, MetadataBackup, RemoteJob, RemoteOutcome,
 };
 use ottla_protocol::wire::EncodeError;
 
+pub(in crate::broker) use self::deleted::DeletedLogs;
 use self::health::BackupHealth;
 pub use self::health::BackupStatus;
 use self::heartbeat::Heartbeat;
@@ -40,6 +44,8 @@ use crate::replica::{Replicas, Throttle};
 const ROUNDS_PER_INTERVAL: i64 = 4;
 /// The shortest pause between the rounds that follow a request. It grows with the age of the request.
 const MIN_PAUSE_MS: i64 = 100;
+/// How often a full log directory is checked for deleted logs that have to be given up.
+const SPACE_CHECK_INTERVAL_MS: i64 = 500;
 const MAX_JITTER_PERCENT: u8 = 16;
 /// How often a round looks for objects that have disappeared.
 const AUDIT_INTERVAL_MS: i64 = 6 * 3_600_000;
@@ -70,6 +76,9 @@ pub(super) struct Backups {
     /// The earliest timer that is known to be set.
     timer: Mono,
     heartbeat: Heartbeat,
+    pub(super) deleted: DeletedLogs,
+    /// When [`Self::on_log_dir_full`] next looks at the kept logs.
+    next_space_check: Mono,
     pub(super) health: BackupHealth,
 }
 
@@ -125,6 +134,14 @@ impl Backups {
         self.last_rounds.is_some()
     }
 
+    /// An operator deletes topics to free a full disk, which must work without the store too.
+    pub(super) fn on_log_dir_full(&mut self, full: impl Iterator<Item = Uuid>, cx: &mut Context<'_>) {
+        if self.next_space_check <= cx.now.mono {
+            self.next_space_check = cx.now.mono.plus_ms(SPACE_CHECK_INTERVAL_MS);
+            self.deleted.give_up_logs(&Vec::from_iter(full), |topic_id| self.health.can_upload(topic_id), cx);
+        }
+    }
+
     pub(super) fn flush(&mut self, ids: &mut Ids, throttle: &Throttle, replicas: &Replicas, cx: &mut Context<'_>) {
         let now = cx.now.mono;
         self.heartbeat.flush(ids, cx);
@@ -135,7 +152,7 @@ impl Backups {
             self.next_audit = now;
             self.is_round_due = true;
         }
-        self.health.update(cx);
+        self.health.update(&self.deleted, cx);
         let Some(period_ms) = period_ms(cx) else {
             self.last_rounds = None;
             if !self.is_running {
@@ -185,18 +202,32 @@ impl Backups {
         start(RemoteJob::BackUp(BackupJob { history, id: ids.next(), now: self.health.time(cx), step }), cx);
     }
 
-    /// Until a request is fulfilled, rounds are more frequent, because that takes a few of them on each broker.
+    /// Until a request is fulfilled or a deleted topic is uploaded, rounds are more frequent, because that takes a few
+    /// of them on each broker.
     fn next_round(&self, period_ms: i64) -> Mono {
-        let shorten = |ms: i64| ms - ms / 100 * i64::from(self.jitter_percent);
-        let regular = self.started_at.plus_ms(shorten(period_ms));
         if self.is_round_due || self.last_rounds.is_some() {
-            self.ended_at
-        } else if self.health.has_fulfilled(self.requests) {
-            regular
-        } else {
-            let waited_ms = self.ended_at.since_us(self.requested_at).cast_signed() / 1000;
-            regular.min(self.ended_at.plus_ms(shorten(MIN_PAUSE_MS.max(waited_ms / 4))))
+            return self.ended_at;
         }
+
+        let mut next = self.started_at.plus_ms(self.with_jitter(period_ms));
+        if !self.health.has_fulfilled(self.requests) {
+            next = next.min(self.end_of_pause(self.requested_at, MIN_PAUSE_MS));
+        }
+        if !self.deleted.is_empty() || self.health.summary().has_open_deletion {
+            let since = self.deleted.changed_at().max(self.requested_at);
+            next = next.min(self.end_of_pause(since, self.deleted.min_pause_ms()));
+        }
+        next
+    }
+
+    /// Returns the end of the pause after the last round, for work that has waited `since` then.
+    fn end_of_pause(&self, since: Mono, min_pause_ms: i64) -> Mono {
+        let waited_ms = self.ended_at.since_us(since).cast_signed() / 1000;
+        self.ended_at.plus_ms(self.with_jitter(min_pause_ms.max(waited_ms / 4)))
+    }
+
+    fn with_jitter(&self, ms: i64) -> i64 {
+        ms - ms / 100 * i64::from(self.jitter_percent)
     }
 
     fn start_round(&mut self, ids: &mut Ids, now: Mono) -> BackupStep {
@@ -218,6 +249,7 @@ impl Backups {
     fn end_scan(&mut self, cx: &mut Context<'_>) {
         let Phase::Scanning(mut round, _) = core::mem::take(&mut self.phase) else { unreachable!("a scan has ended") };
         round.metadata_end = cx.image.end_offset;
+        self.deleted.add_to(&mut round);
         if self.health.summary().metadata_end.is_none_or(|end| end < round.metadata_end) {
             scan::encode_metadata(cx);
             self.is_running = true;
@@ -280,6 +312,7 @@ impl Backups {
                 for (log, point) in &progress.truncated {
                     warn_of_truncation(*log, *point, cx);
                 }
+                self.deleted.on_progress(progress, cx);
                 self.backoff = Backoff::default();
                 if progress.has_more && (has_time || is_stopping) {
                     return;

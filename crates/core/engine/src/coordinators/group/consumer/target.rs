@@ -63,13 +63,22 @@ impl ConsumerGroup {
         let matched =
             member.pattern().and_then(|pattern| self.durable.protocol.resolved.get(pattern)).into_iter().flatten();
         let names = member.metadata.subscribed_topic_names.iter().chain(matched);
-        names.filter_map(|name| Some(cx.topics.by_name(name)?.id)).collect()
+        names.filter_map(|name| Some(assignable(name, cx)?.id)).collect()
     }
 
     /// Returns the existing topics that any member subscribes to.
     pub(super) fn subscribed<'a>(&self, cx: &Context<'a>) -> Vec<&'a Arc<Topic>> {
         let names: OrdSet<_> =
             self.durable.protocol.names.keys().chain(self.durable.protocol.resolved.values().flatten()).collect();
-        names.into_iter().filter_map(|name| cx.topics.by_name(name)).collect()
+        names.into_iter().filter_map(|name| assignable(name, cx)).collect()
     }
+}
+
+/// Looks up a topic, unless it is being restored. Members then give up their positions in the topic that it replaces
+/// (ADR 0028).
+fn assignable<'a>(name: &str, cx: &Context<'a>) -> Option<&'a Arc<Topic>> {
+    if cx.configs.restore_id(name).is_some() {
+        return None;
+    }
+    cx.topics.by_name(name)
 }

@@ -44,6 +44,7 @@ impl<'a> Environment<'a> {
         let own = self.image.configs.get(&ConfigResource { kind: ResourceType::Group, name: id.to_string() });
         step(&Context {
             topics: &self.image.topics,
+            configs: &self.image.configs,
             visible_topics: self.visible_topics,
             brokers: &self.image.brokers,
             version: self.image.end_offset.get().unsigned_abs(),

@@ -52,7 +52,7 @@ use crate::api::{Api, ApiError, Request};
 use crate::config::{ConfigMap, GroupsConfig, ModernGroupSettings};
 pub(super) use crate::interface::event::modern_group::{Change, LeaveReason, Trigger};
 use crate::interface::input::RequestId;
-use crate::metadata::image::{Broker, Topics};
+use crate::metadata::image::{Broker, Configs, Topics};
 use crate::primitives::deadlines::Deadlines;
 use crate::primitives::time::Now;
 
@@ -199,6 +199,8 @@ pub(super) enum VisibleTopics<'a> {
 #[derive(Debug)]
 pub(super) struct Context<'a, P: Protocol> {
     pub(super) topics: &'a Topics,
+    /// The dynamic configs, which show the topics that are being restored.
+    pub(super) configs: &'a Configs,
     /// The topics that regular expressions may match in this step.
     pub(super) visible_topics: VisibleTopics<'a>,
     /// The cluster's brokers, for their racks.

@@ -255,7 +255,15 @@ impl Harness {
 
 fn context<'a>(image: &'a Image, version: u64, settings: &'a Settings, ms: u64) -> Context<'a> {
     let visible_topics = VisibleTopics::All;
-    Context { topics: &image.topics, visible_topics, brokers: &image.brokers, version, settings, now: at(ms) }
+    Context {
+        topics: &image.topics,
+        configs: &image.configs,
+        visible_topics,
+        brokers: &image.brokers,
+        version,
+        settings,
+        now: at(ms),
+    }
 }
 
 fn one_reply(out: &mut Outcome, request: RequestId) -> ResponseBody {

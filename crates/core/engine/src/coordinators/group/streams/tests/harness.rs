@@ -104,6 +104,7 @@ impl Harness {
     fn context(&self) -> Context<'_> {
         Context {
             topics: &self.image.topics,
+            configs: &self.image.configs,
             visible_topics: VisibleTopics::All,
             brokers: &self.image.brokers,
             version: self.version,
