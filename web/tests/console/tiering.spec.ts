@@ -37,6 +37,11 @@ test("a tiered topic shows where its records are, a search finds one, and the ba
     await page.reload();
     await expect(page.locator("dt:text('Complete up to') + dd")).toHaveText(/\d\d:\d\d/);
     await expect(page.locator("dt:text('Status') + dd")).toHaveText("OK");
+
+    await node.ottla("topic delete old --yes".split(" "));
+    await node.ottla(["backup", "now"]);
+    await page.reload();
+    await expect(page.getByRole("table", { name: "Deleted topics" })).toContainText(/old.*Complete/);
     await expectLoaded(page);
   } finally {
     await node.stop();

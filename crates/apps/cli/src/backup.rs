@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use ottla_client::{Admin, ErrorCode};
-use ottla_operations::backup::{BackupRequest, BackupStatus};
+use ottla_operations::backup::{BackupRequest, BackupStatus, DeletedTopic, DeletedTopicState};
+use ottla_operations::undo::undo_command;
 use tokio::time::{Instant, sleep};
 
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::output::{Cell, Report};
+use crate::output::{Cell, Report, Table};
 use crate::units::{format_duration, format_time, parse_positive_duration};
 use crate::watch::Watch;
 use crate::watchdog::SILENCE_MAX;
@@ -31,6 +32,9 @@ enum Command {
     /// Show the times that can be restored (the default). Exits with 10 if the backup is off or failing.
     #[command(after_help = examples(&["ottla backup status  # exits with 10 if the backup is off or failing"]))]
     Status(Watch),
+    /// List the deleted topics that can be restored.
+    #[command(after_help = examples(&["ottla backup deleted  # exits with 10 if backups are off"]))]
+    Deleted(Watch),
     /// Back up everything that has been written so far, and wait for it.
     ///
     /// Exits with 10 if it finds objects missing that it cannot replace.
@@ -56,6 +60,9 @@ struct Wait {
 pub(crate) async fn run(args: BackupArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Status(watch) => status(watch, cx).await,
+        Command::Deleted(watch) => {
+            watch.run(cx, async || Ok(deleted_report(&read(&cx.responsive_admin().await?).await?.deleted_topics))).await
+        }
         Command::Now(wait) => execute(BackupRequest::Update, wait, cx).await,
         Command::Purge { wait, confirm } => purge(wait, confirm, cx).await,
     }
@@ -164,6 +171,8 @@ fn report(status: &BackupStatus) -> Report {
         ("Status", state),
         ("Restorable from", status.oldest_at_ms.map(format_time).into()),
         ("Complete up to", status.complete_at_ms.map(format_time).into()),
+        ("Latest point", Cell::count(status.restore_point)),
+        ("Deleted topics", status.deleted_topics.len().into()),
         ("Lag", Cell::millis(status.lag_ms)),
         ("Interval", Cell::millis(status.interval_ms)),
         ("Retention", Cell::millis(status.retention_ms)),
@@ -171,4 +180,32 @@ fn report(status: &BackupStatus) -> Report {
     ];
     let report = Report::new("Backup", [status]).fields(fields);
     if status.is_failing { report.with_warnings(&status.obstacles) } else { report }
+}
+
+fn deleted_report(topics: &[DeletedTopic]) -> Report {
+    let report = Report::new("DeletedTopic", topics).if_empty("The backup has no deleted topics.");
+    let Some(latest) = topics.first() else { return report };
+
+    let rows = topics.iter().map(|topic| {
+        let state = match topic.state {
+            DeletedTopicState::Complete => Cell::from("complete").good(),
+            DeletedTopicState::Uploading => Cell::from("uploading").warn(),
+            DeletedTopicState::Incomplete => Cell::from("incomplete").bad(),
+        };
+        [
+            (&topic.name).into(),
+            (&topic.id).into(),
+            format_time(topic.deleted_at_ms).into(),
+            topic.partitions.into(),
+            Cell::count(topic.offsets),
+            Cell::bytes(topic.size_bytes),
+            state,
+        ]
+    });
+    let missing = topics.iter().filter_map(|topic| Some(format!("the backup lacks {}", topic.missing.as_ref()?)));
+
+    report
+        .table(Table::new(["TOPIC", "ID", "DELETED", "PARTITIONS", "OFFSETS", "SIZE", "STATE"], rows))
+        .text(format!("Restore one as in: {}", undo_command(&latest.name, &latest.id)))
+        .with_warnings(missing)
 }

@@ -87,8 +87,17 @@ pub(crate) struct Connection {
 impl ConnectionArgs {
     /// Returns the flags that select the same cluster in another command. They omit `-X`, which may contain secrets.
     pub(crate) fn flags(&self, connection: &Connection) -> String {
+        self.flags_with("config", connection)
+    }
+
+    /// Like [`Self::flags`], for `ottla restore`, whose `--config` is the file of a node.
+    pub(crate) fn restore_flags(&self, connection: &Connection) -> String {
+        self.flags_with("command-config", connection)
+    }
+
+    fn flags_with(&self, file_flag: &str, connection: &Connection) -> String {
         let profile = self.profile.as_ref().map(|name| shell_flag("profile", name));
-        let file = self.config_file.as_ref().map(|path| shell_flag("config", &path.display().to_string()));
+        let file = self.config_file.as_ref().map(|path| shell_flag(file_flag, &path.display().to_string()));
         // Omit `-b` if the address came from a profile. Passing `-b` would disable the current profile, including its
         // credentials.
         let is_from_profile = connection.origin.as_ref().is_some_and(|origin| origin.starts_with("profile "));

@@ -1,5 +1,8 @@
 //! The status of an Ottla cluster's backup, and requests to update or purge it (ADR 0026).
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use futures_util::future::join_all;
 use ottla_client::admin::{ConfigResource, Diagnostic};
 use ottla_client::{Admin, Error, ErrorCode, Result};
@@ -33,6 +36,45 @@ pub struct BackupStatus {
     pub is_failing: bool,
     /// The brokers' errors, and what the backup is waiting for.
     pub obstacles: Vec<String>,
+    /// The number of the latest restore point, or 0.
+    #[serde(default)]
+    pub restore_point: u64,
+    /// The deleted topics that can be restored and that the user may describe, latest first.
+    #[serde(default)]
+    pub deleted_topics: Vec<DeletedTopic>,
+}
+
+/// A deleted topic in the backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DeletedTopic {
+    /// Its name, which other topics may have had too.
+    pub name: String,
+    /// Its id, for `ottla restore --topic-id`.
+    pub id: String,
+    /// When it was deleted.
+    pub deleted_at_ms: i64,
+    /// The number of its partitions.
+    pub partitions: usize,
+    /// The number of its offsets that are known to be in the backup.
+    pub offsets: u64,
+    /// The size of those records, including tiered ones.
+    pub size_bytes: u64,
+    /// Whether those are all of its records.
+    pub state: DeletedTopicState,
+    /// Unless it is complete, which records of one partition are missing, and why.
+    pub missing: Option<String>,
+}
+
+/// Whether the backup has all records of a deleted topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum DeletedTopicState {
+    /// It has all acknowledged records.
+    Complete,
+    /// A running broker has yet to upload the last records.
+    Uploading,
+    /// No running broker can upload the last records.
+    Incomplete,
 }
 
 impl BackupStatus {
@@ -65,8 +107,26 @@ impl BackupStatus {
         }
         status.obstacles.sort();
         status.obstacles.dedup();
+
+        let latest = reports.iter().max_by_key(|report| report.restore_point)?;
+        status.restore_point = latest.restore_point;
+        status.deleted_topics = combine_deleted_topics(latest, reports);
         Some(status)
     }
+}
+
+/// Returns the topics of the broker that has read the `latest` restore point, and those that others have yet to upload.
+fn combine_deleted_topics(latest: &BackupStatus, reports: &[BackupStatus]) -> Vec<DeletedTopic> {
+    let all = reports.iter().flat_map(|report| &report.deleted_topics);
+    let uploading = all.filter(|topic| topic.state == DeletedTopicState::Uploading);
+    let mut by_id = BTreeMap::new();
+    for topic in uploading.chain(&latest.deleted_topics) {
+        by_id.insert(&topic.id, topic);
+    }
+
+    let mut topics = Vec::from_iter(by_id.into_values().cloned());
+    topics.sort_by_key(|topic| Reverse(topic.deleted_at_ms));
+    topics
 }
 
 /// Work that an operator can request from the brokers.

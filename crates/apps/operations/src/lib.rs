@@ -48,6 +48,7 @@ pub mod text;
 pub mod throughput;
 pub mod topics;
 pub mod transactions;
+pub mod undo;
 pub mod units;
 pub mod voters;
 

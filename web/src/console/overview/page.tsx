@@ -14,6 +14,7 @@ import { Page, Section, Stats } from "../ui/page";
 import { Table } from "../ui/table";
 import { RecentEvents } from "./events";
 import { Backup } from "./backup";
+import { DeletedTopics } from "./deleted-topics";
 import { Findings, HealthStatus } from "./health";
 import { TrafficCharts } from "./traffic";
 
@@ -48,6 +49,7 @@ export default function OverviewPage() {
               <BrokerTable brokers={data.brokers} />
             </Section>
             {data.backup && <Backup {...data.backup} />}
+            <DeletedTopics topics={data.backup?.deleted_topics ?? []} />
           </>
         )}
       </Loaded>

@@ -114,7 +114,7 @@ export function DeleteTopic({ name }: { name: string }) {
       done={() => `Deleted the topic ${name}.`}
       onApplied={() => navigate("topics")}
       preview={(impact) => impact && <ImpactPreview impact={impact} />}
-      risk="A deleted topic cannot be restored."
+      risk="Only a backup can restore a deleted topic."
     />
   );
 }

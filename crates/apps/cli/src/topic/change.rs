@@ -1,6 +1,6 @@
 //! `ottla topic create`, `delete` and `add-partitions`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args, value_parser};
 use ottla_client::admin::NewTopic;
@@ -8,6 +8,7 @@ use ottla_client::{Admin, ErrorCode};
 use ottla_operations::impact::Impact;
 use ottla_operations::restores::restore_id;
 use ottla_operations::topics::{self, TopicDetails};
+use ottla_operations::undo::{Undo, undo_command};
 use serde_json::json;
 
 use crate::config::parse_setting;
@@ -120,9 +121,13 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
 pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (responsive, forwarder) = cx.responsive_admins().await?;
     let mut found = Vec::new();
+    let mut ids = BTreeMap::new();
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
-            Ok(topic) => found.push(topics::describe(&responsive, Some(&forwarder), topic).await),
+            Ok(topic) => {
+                ids.extend(topic.id.map(|id| (name.as_str(), id)));
+                found.push(topics::describe(&responsive, Some(&forwarder), topic).await);
+            }
             Err(error) if error.exit() == Exit::NotFound => match describe_unfinished(cx, name).await? {
                 Some(details) => found.push(details),
                 None if args.if_exists => {}
@@ -143,13 +148,22 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         return cx.print(&report.if_empty("No topic to delete."));
     }
     cx.print(&with_impact(report, &Impact::of_deletion(&responsive, &names).await?))?;
-    if !args.confirm.ask(cx, format!("Permanently delete {} with all records?", abbreviate(&names)))? {
+    if !args.confirm.ask(cx, format!("Delete {} with all records?", abbreviate(&names)))? {
         return Ok(());
     }
     let admin = cx.admin().await?;
+    let may_have_backup = Undo::read(&responsive).await != Undo::Impossible;
     let mut results = Vec::new();
     for name in names {
-        results.push((name, admin.delete_topic(name).await.inspect(|()| cx.note(format!("Deleted topic {name}.")))));
+        let result = admin.delete_topic(name).await;
+        if result.is_ok() {
+            cx.note(format!("Deleted topic {name}."));
+            if may_have_backup && let Some(id) = ids.get(name) {
+                let flags = cx.connection_args().restore_flags(cx.connection()?);
+                cx.note(format!("To undo: {} {flags}", undo_command(name, &id.to_string())).trim_end());
+            }
+        }
+        results.push((name, result));
     }
     all_succeeded("delete", "topic", results)
 }

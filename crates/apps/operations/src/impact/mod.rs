@@ -23,6 +23,7 @@ use crate::offsets::{self, Position, locate};
 use crate::seek::{Trim, plan_trim};
 use crate::text::{abbreviate, format_count, plural};
 use crate::topics::{is_tiered, partition_sizes};
+use crate::undo::Undo;
 use crate::units::format_bytes;
 use crate::{DETAIL_TIMEOUT, groups, now_ms};
 
@@ -62,6 +63,7 @@ impl Impact {
         let plan = impact.plan(admin, &metadata, &partitions, Position::Latest).await;
         let sizes = read_sizes(admin, &partitions).await;
         impact.summarize("This deletes", &plan, plan.iter().map(|it| deleted_bytes(it, &sizes)));
+        impact.summary.push(Undo::read(admin).await.describe());
         impact.add_groups(admin, &partitions, &plan).await;
         Ok(impact)
     }

@@ -4,6 +4,7 @@ use ottla_protocol::config::cost;
 
 use crate::backup::BackupStatus;
 use crate::configs::{ConfigChange, parse_limit};
+use crate::text::abbreviate;
 use crate::units::format_time;
 
 /// Says what a change does to this backup. Returns `None` if there is nothing to measure.
@@ -33,5 +34,13 @@ fn expiry(backup: &BackupStatus, horizon_ms: i64) -> Option<String> {
     if horizon_ms <= oldest_ms {
         return Some(format!("No restore point is lost yet: the oldest is from {oldest}."));
     }
-    Some(format!("This loses the restore points from {oldest} up to {}.", format_time(horizon_ms.min(latest_ms))))
+
+    let points =
+        format!("This loses the restore points from {oldest} up to {}", format_time(horizon_ms.min(latest_ms)));
+    let lost = backup.deleted_topics.iter().filter(|topic| topic.deleted_at_ms < horizon_ms);
+    let names = Vec::from_iter(lost.map(|topic| topic.name.clone()));
+    if names.is_empty() {
+        return Some(format!("{points}."));
+    }
+    Some(format!("{points}, and these deleted topics: {}.", abbreviate(&names)))
 }
