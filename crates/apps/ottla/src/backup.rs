@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::bail;
 use clap::{ArgMatches, Args, FromArgMatches as _, Subcommand};
-use ottla_cli::Progress;
+use ottla_cli::{Progress, format_time};
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
 use ottla_restore::{At, Restore, RestoreError};
@@ -108,11 +108,15 @@ async fn verify(args: &StoreArgs) -> anyhow::Result<()> {
     if restore.check_complete().is_err() || restore.describe_lag().is_some() {
         bail!("all objects are intact, but the backup is incomplete; ottla restore --dry-run has the details");
     }
+    let latest = restore.point.summary();
     let objects = plural(result.objects, "object");
     Ok(writeln!(
         stdout(),
-        "The backup of the cluster {id} is intact: {objects}, {}.",
-        format_bytes(result.total_bytes)
+        "The backup of the cluster {id} is intact: {objects}, {}. It ends with restore point {} of {}; if the cluster \
+         ran for longer, later entries are lost.",
+        format_bytes(result.total_bytes),
+        latest.entry,
+        format_time(latest.latest.wall.get())
     )?)
 }
 

@@ -3,10 +3,12 @@
 use std::io::{Write as _, stderr, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::ensure;
 use clap::Args;
 use ottla_cli::{Progress, format_time, parse_time};
+use ottla_engine::metadata::TRANSACTION_TOPIC;
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::Timestamp;
@@ -30,7 +32,7 @@ use crate::store::{self, StoreArgs, sleep_ms};
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   ottla restore /mnt/backup --at -2h --dry-run  # exits with 1 if that cannot be restored
-  ottla restore /mnt/backup --topic payments --dry-run  # exits with 1 if no restore point has the topic")]
+  ottla restore /mnt/backup --topic payments --dry-run  # exits with 1 if the backup has no such deleted topic")]
 pub(crate) struct RestoreArgs {
     #[command(flatten)]
     store: StoreArgs,
@@ -57,6 +59,13 @@ pub(crate) struct RestoreArgs {
     /// Finish even if objects are missing or damaged, without the records that are listed as lost.
     #[arg(long)]
     accept_loss: bool,
+    /// Restore the groups' latest offsets even if the backup of some partition is behind. Their applications do not
+    /// repeat what they wrote to that partition since.
+    #[arg(long, conflicts_with = "topic")]
+    latest_offsets: bool,
+    /// Set retention.ms=-1 for the topics whose retention would delete restored records at the first start.
+    #[arg(long, conflicts_with = "topic")]
+    keep_expired: bool,
     /// Succeed without a restore if this node needs none. For an init container, which runs before every start of every
     /// node.
     #[arg(long, requires_all = ["source_is_gone", "cluster_id"], conflicts_with = "dry_run")]
@@ -104,8 +113,12 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         writeln!(stderr(), "Checking that the source is gone, which takes up to 25 s.")?;
         check_source_is_gone(&backup, sleep_ms).await?;
     }
-    let restore = Restore::plan(backup, config.clone(), args.at()).await?;
-    print_plan(&restore)?;
+    let mut restore = Restore::plan(backup, config.clone(), args.at()).await?;
+    if args.latest_offsets {
+        restore.use_latest_offsets().await?;
+    }
+    print_plan(&restore, args.latest_offsets)?;
+    check_retention(&mut restore, args.keep_expired).await?;
     if !args.accept_loss {
         restore.check_complete()?;
     }
@@ -130,6 +143,13 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     writeln!(stdout(), "\nRestored as the cluster {cluster_id} in {}.", config.log_dirs.join(","))?;
     if aborted > 0 {
         writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
+    }
+    if restore.source.image().topics.by_name(TRANSACTION_TOPIC).is_some() {
+        writeln!(
+            stdout(),
+            "Partitions end at different times, so any transaction after the time up to which the backup is complete \
+             may be committed in some of them and missing in others."
+        )?;
     }
     Ok(print_next_steps(&restore, &config, options)?)
 }
@@ -168,7 +188,29 @@ fn print_next_steps(restore: &Restore, config: &NodeConfig, options: RestoreOpti
     Ok(())
 }
 
-fn print_plan(restore: &Restore) -> std::io::Result<()> {
+/// Warns of the records that retention would delete at the first start, or keeps them.
+async fn check_retention(restore: &mut Restore, keeps_expired: bool) -> anyhow::Result<()> {
+    let now = Timestamp::new(SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis().try_into()?);
+    let topics = Vec::from_iter(restore.topics_past_retention(now).await?);
+    if topics.is_empty() {
+        return Ok(());
+    }
+
+    let names = topics.join(", ");
+    if keeps_expired {
+        for topic in &topics {
+            restore.source.disable_retention(topic);
+        }
+        return Ok(writeln!(stdout(), "\nThese topics get retention.ms=-1, until you change it: {names}.")?);
+    }
+    Ok(writeln!(
+        stdout(),
+        "\nWarning: these topics have records older than their retention.ms, which the node may delete as soon as it \
+         starts: {names}. To keep them, restore into an empty directory with --keep-expired."
+    )?)
+}
+
+fn print_plan(restore: &Restore, has_latest_offsets: bool) -> std::io::Result<()> {
     let mut out = stdout();
     let id = restore.backup.cluster_id();
     let point = restore.point.summary();
@@ -179,7 +221,9 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
     let time = format_time(point.latest.wall.get());
     writeln!(out, "This is restore point {}, which has records up to {time}.", point.entry)?;
     if let Some(lag) = restore.describe_lag() {
-        writeln!(out, "Warning: {lag}.")?;
+        let offsets =
+            if has_latest_offsets { "" } else { ", and so are the groups' offsets, unless you pass --latest-offsets" };
+        writeln!(out, "Warning: {lag}{offsets}.")?;
     }
     if let Some(damage) = &restore.damage {
         writeln!(out, "Lost: the later restore points: {damage}")?;

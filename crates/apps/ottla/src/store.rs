@@ -17,7 +17,7 @@ use ottla_server::restore::list_backups;
 
 use crate::{platform, settings};
 
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct StoreArgs {
     /// The store: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path [default: the
     /// store in the settings].
@@ -42,6 +42,10 @@ impl StoreArgs {
         }
         sources.image_defaults();
         Ok(resolve(&sources).map_err(join)?.node)
+    }
+
+    pub(crate) fn with_url(&self, url: String) -> Self {
+        Self { url: Some(url), ..self.clone() }
     }
 
     /// Returns the chosen backup. Lists all of them if the choice is ambiguous.

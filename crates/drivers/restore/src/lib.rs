@@ -11,7 +11,7 @@ mod store;
 pub mod topic;
 
 pub use ottla_storage::remote::{
-    At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, Verification,
+    At, Backup, Deletion, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, Verification,
 };
 
 pub use self::error::RestoreError;

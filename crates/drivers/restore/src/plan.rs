@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_collections::OrdSet;
 use ottla_engine::config::NodeConfig;
-use ottla_engine::metadata::{ConfigResource, Topic};
+use ottla_engine::metadata::{ConfigResource, Topic, topic_config};
 use ottla_engine::restore::Source;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::LogId;
+use ottla_protocol::log::{LogId, StorageErrorKind};
+use ottla_protocol::records::parse_header;
 use ottla_protocol::remote::Laggard;
 use ottla_storage::remote::{At, Backup, PartitionPlan, RestorePoint};
 
@@ -42,43 +44,49 @@ impl Restore {
     /// # Errors
     /// There is no such restore point, its metadata is lost, or a request has failed.
     pub async fn plan(backup: Backup, config: NodeConfig, at: At) -> Result<Self, RestoreError> {
-        Self::plan_topics(backup, config, at, |_| true).await
-    }
-
-    /// Like [`Self::plan`], with the partitions of only some topics.
-    pub(crate) async fn plan_topics(
-        backup: Backup,
-        config: NodeConfig,
-        at: At,
-        is_needed: impl Fn(&Topic) -> bool,
-    ) -> Result<Self, RestoreError> {
         let point = backup.load(at).await?;
-        let Some(snapshot) = backup.read_metadata(&point).await? else {
-            let empty = format!("the cluster {} has not backed up anything", backup.cluster_id());
-            return refuse(point.damage.unwrap_or(empty));
-        };
-        let mut source = Source::read(&snapshot).or_else(|reason| refuse(format!("invalid metadata: {reason}")))?;
-        source.adopt_defaults(&point.defaults());
+        let mut source = read_source(&backup, &point).await?;
         let commit_point = backup.load_commit_point(&point).await?;
 
-        let mut logs = Vec::new();
-        for topic in source.topics().into_iter().filter(|topic| is_needed(topic)) {
-            logs.extend(
-                topic.iter().map(|(partition, _)| (Arc::clone(&topic), LogId { topic_id: topic.id, partition })),
-            );
-        }
-        let plans = stream::iter(logs).map(async |(topic, log)| {
-            let from = if Source::refers_to_offsets(&topic) { &commit_point } else { &point };
-            backup.plan(from, log).await.map(|plan| (topic, plan))
-        });
-        let partitions: Vec<_> = plans.buffered(CONCURRENT_PARTITIONS).try_collect().await?;
+        let others = source.topics().into_iter().filter(|topic| !Source::refers_to_offsets(topic)).collect();
+        let mut partitions = plan_topics(&backup, &point, others).await?;
+        partitions.extend(plan_topics(&backup, &commit_point, offset_topics(&source)).await?);
         for (topic, _) in partitions.iter().filter(|(_, plan)| plan.segments().next().is_some()) {
             source.enable_tiering(topic, &config);
         }
+
         let oldest = if commit_point.damage.is_some() { &commit_point } else { &point };
         let complete_at = oldest.summary().complete.map(|time| time.wall);
         let damage = point.damage.clone().or(commit_point.damage);
         Ok(Self { backup, point, source, complete_at, damage, partitions, config })
+    }
+
+    /// Takes the groups' offsets from the restore point itself, instead of its commit point. A restored commit may then
+    /// follow writes to a partition whose backup is behind.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub async fn use_latest_offsets(&mut self) -> Result<(), RestoreError> {
+        self.partitions.retain(|(topic, _)| !Source::refers_to_offsets(topic));
+        self.partitions.extend(plan_topics(&self.backup, &self.point, offset_topics(&self.source)).await?);
+        Ok(())
+    }
+
+    /// Returns the topics whose `retention.ms` has passed at `now` for the first record of some partition.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub async fn topics_past_retention(&self, now: Timestamp) -> Result<OrdSet<Arc<str>>, RestoreError> {
+        let checks = stream::iter(&self.partitions).map(async |(topic, plan)| {
+            let log = topic_config(self.source.image(), &self.config, topic).log;
+            let (true, Some(retention_ms)) = (log.cleanup_policy.delete, log.retention_ms) else { return Ok(None) };
+
+            let first = first_timestamp(&self.backup, plan).await?;
+            let is_past = first.is_some_and(|first| first.get().saturating_add(retention_ms) < now.get());
+            Ok::<_, RestoreError>(is_past.then(|| Arc::clone(&topic.name)))
+        });
+        let names: Vec<_> = checks.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
+        Ok(names.into_iter().flatten().collect())
     }
 
     /// Checks that the restore point is complete, and that none of its objects is known to be lost.
@@ -86,14 +94,19 @@ impl Restore {
     /// # Errors
     /// It needs [`accepts_loss`](crate::RestoreOptions::accepts_loss).
     pub fn check_complete(&self) -> Result<(), RestoreError> {
-        if self.damage.is_some() || self.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
-            return Err(RestoreError::Loss);
-        }
+        self.check_objects()?;
         if self.complete_at.is_none() {
             let laggard = self.laggard();
             return refuse(format!(
                 "{laggard} has not finished its first backup. Pass --accept-loss to restore what there is"
             ));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn check_objects(&self) -> Result<(), RestoreError> {
+        if self.damage.is_some() || self.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
+            return Err(RestoreError::Loss);
         }
         Ok(())
     }
@@ -108,7 +121,7 @@ impl Restore {
         if lag_ms <= interval_ms.max(MIN_REPORTED_LAG_MS) {
             return None;
         }
-        Some(format!("the backup of {} is {} s behind, and so are the groups' offsets", self.laggard(), lag_ms / 1000))
+        Some(format!("the backup of {} is {} s behind", self.laggard(), lag_ms / 1000))
     }
 
     /// Names the broker or the partition whose backup is the oldest.
@@ -118,5 +131,46 @@ impl Restore {
             Some(Laggard::Partition(log)) => format!("{}-{}", self.point.topic_of(log).unwrap_or("?"), log.partition),
             None => "the cluster".to_owned(),
         }
+    }
+}
+
+/// Reads the metadata of a restore point.
+pub(crate) async fn read_source(backup: &Backup, point: &RestorePoint) -> Result<Source, RestoreError> {
+    let Some(snapshot) = backup.read_metadata(point).await? else {
+        let empty = format!("the cluster {} has not backed up anything", backup.cluster_id());
+        return refuse(point.damage.clone().unwrap_or(empty));
+    };
+
+    let mut source = Source::read(&snapshot).or_else(|reason| refuse(format!("invalid metadata: {reason}")))?;
+    source.adopt_defaults(&point.defaults());
+    Ok(source)
+}
+
+/// Returns the topics that hold the offsets of groups.
+pub(crate) fn offset_topics(source: &Source) -> Vec<Arc<Topic>> {
+    source.topics().into_iter().filter(|topic| Source::refers_to_offsets(topic)).collect()
+}
+
+/// Plans all partitions of some topics, in order.
+pub(crate) async fn plan_topics(
+    backup: &Backup,
+    point: &RestorePoint,
+    topics: Vec<Arc<Topic>>,
+) -> Result<Vec<(Arc<Topic>, PartitionPlan)>, RestoreError> {
+    let mut logs = Vec::new();
+    for topic in topics {
+        logs.extend(topic.iter().map(|(partition, _)| (Arc::clone(&topic), LogId { topic_id: topic.id, partition })));
+    }
+
+    let plans = stream::iter(logs).map(async |(topic, log)| backup.plan(point, log).await.map(|plan| (topic, plan)));
+    Ok(plans.buffered(CONCURRENT_PARTITIONS).try_collect().await?)
+}
+
+/// Downloads the timestamp of a partition's first batch. If that is damaged, the restore itself reports it.
+pub(crate) async fn first_timestamp(backup: &Backup, plan: &PartitionPlan) -> Result<Option<Timestamp>, RestoreError> {
+    match backup.batches(plan).try_next().await {
+        Ok(bytes) => Ok(bytes.and_then(|bytes| parse_header(&bytes).ok()?.first_timestamp())),
+        Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => Ok(None),
+        Err(error) => Err(error.into()),
     }
 }

@@ -1,62 +1,118 @@
-//! Waits until running consumers have noticed that the topic was deleted.
+//! Makes running consumers give up their positions in the deleted topic.
 //!
-//! The restored topic ends before the deleted one. A consumer that has kept its position would skip the new records
-//! that get the offsets in between.
+//! A consumer that has kept its position in a re-created topic, or beyond the restored records, would skip records.
+//! Under the classic protocol, many keep it: librdkafka does not rebalance, and Java's consumer first retries its
+//! automatic commit for `max.poll.interval.ms`. Such members are removed from their group, and join it again.
 
 use std::io::{Write as _, stderr};
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use ottla_client::admin::MemberDescription;
+use ottla_client::admin::{GroupDescription, MemberDescription};
 use ottla_client::{Admin, ErrorCode};
+use ottla_operations::text::plural;
 
 /// Three default heartbeat intervals. Under KIP-848, a group's description omits a deleted topic at once, but a member
 /// gives its partitions up only at its next heartbeat.
 const MIN_WAIT: Duration = Duration::from_secs(15);
 const MAX_WAIT: Duration = Duration::from_secs(60);
+/// How long a classic member may take to notice a rebalance or its removal. Its default heartbeat interval is 3 s.
+const REACTION_TIME: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// `absent_since` is a time from which on no topic has had that name. Coordinators assign even a hidden one.
-pub(super) async fn await_release(admin: &Admin, topic: &str, absent_since: Instant) -> anyhow::Result<()> {
-    let mut is_announced = false;
-    loop {
-        let waited = absent_since.elapsed();
-        let may_have_position = |member: &MemberDescription| {
-            let is_assigned = member.assignment.iter().flatten().any(|partition| *partition.topic == *topic);
-            // A pattern has no names.
-            let may_subscribe = member.subscription.is_empty() || member.subscription.iter().any(|it| **it == *topic);
-            is_assigned || (may_subscribe && waited < MIN_WAIT)
+/// The consumers of the topics that have had one name.
+pub(super) struct Consumers<'a> {
+    pub(super) admin: &'a Admin,
+    pub(super) topic: &'a str,
+    /// The groups whose offsets are restored.
+    pub(super) readers: Vec<&'a str>,
+    /// A time from which on no visible topic has had the name.
+    pub(super) absent_since: Instant,
+}
+
+impl Consumers<'_> {
+    /// Waits until no member of a group has a position under the topic's name.
+    pub(super) async fn await_release(&self) -> anyhow::Result<()> {
+        let started = Instant::now();
+        let mut is_announced = false;
+        let mut has_removed = false;
+        loop {
+            let mut groups = active_groups(self.admin).await?;
+            groups.retain(|(id, group)| !self.holders(id, group).is_empty() || self.may_await_heartbeat(group));
+            if groups.is_empty() {
+                return Ok(());
+            }
+
+            let ids = Vec::from_iter(groups.iter().map(|(id, _)| id.escape_debug().to_string())).join(", ");
+            if started.elapsed() >= MAX_WAIT {
+                bail!("the groups {ids} still read the deleted topic, and could skip records. Stop their members");
+            }
+            if !is_announced {
+                writeln!(stderr(), "Waiting until these groups have given up their old positions: {ids}")?;
+                is_announced = true;
+            }
+
+            if !has_removed && started.elapsed() >= REACTION_TIME {
+                for (id, group) in &groups {
+                    self.remove_holders(id, group).await?;
+                }
+                has_removed = true;
+                tokio::time::sleep(REACTION_TIME).await;
+            } else {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        }
+    }
+
+    /// Returns the members that may still own partitions of the topic.
+    fn holders<'g>(&self, id: &str, group: &'g GroupDescription) -> Vec<&'g MemberDescription> {
+        // A classic group shows no assignments while it waits for its members to rejoin.
+        let is_unknown = group.state == "PreparingRebalance" && self.readers.contains(&id);
+        let is_assigned = |member: &MemberDescription| {
+            member.assignment.iter().flatten().any(|partition| *partition.topic == *self.topic)
         };
-        let groups = groups_with(admin, may_have_position).await?.join(", ");
-        if groups.is_empty() {
-            return Ok(());
+        group.members.iter().filter(|member| is_unknown || is_assigned(member)).collect()
+    }
+
+    fn may_await_heartbeat(&self, group: &GroupDescription) -> bool {
+        // A pattern has no names.
+        let may_subscribe = |member: &MemberDescription| {
+            member.subscription.is_empty() || member.subscription.iter().any(|topic| **topic == *self.topic)
+        };
+        self.absent_since.elapsed() < MIN_WAIT && group.members.iter().any(may_subscribe)
+    }
+
+    async fn remove_holders(&self, id: &str, group: &GroupDescription) -> anyhow::Result<()> {
+        let name = id.escape_debug();
+        let mut removed = 0_usize;
+        for member in self.holders(id, group) {
+            match self.admin.remove_group_member(id, group, &member.id).await {
+                Ok(()) => removed += 1,
+                Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => {}
+                Err(error) => writeln!(stderr(), "Warning: cannot make a member of {name} rejoin: {error}")?,
+            }
         }
-        if waited >= MAX_WAIT {
-            bail!(
-                "the groups {groups} still read the deleted topic, and could skip records. Restart their members, and \
-                 run the command again"
-            );
+
+        if removed > 0 {
+            writeln!(stderr(), "Made {} of the group {name} rejoin.", plural(removed, "member"))?;
         }
-        if !std::mem::replace(&mut is_announced, true) {
-            writeln!(stderr(), "Waiting until these groups have given up their old positions: {groups}")?;
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        Ok(())
     }
 }
 
-/// Returns the groups with a matching member. Those of a broker that is down move to another one.
-async fn groups_with(admin: &Admin, matches: impl Fn(&MemberDescription) -> bool) -> anyhow::Result<Vec<String>> {
+/// Returns the groups with members that have positions. Those of a broker that is down move to another one.
+async fn active_groups(admin: &Admin) -> anyhow::Result<Vec<(String, GroupDescription)>> {
     let listed = admin.list_groups().await?.into_values().flatten().flatten();
     let active = listed.filter(|group| group.state.as_deref() != Some("Empty") && group.protocol_type != "share");
-    let mut ids = Vec::new();
+
+    let mut groups = Vec::new();
     for (id, group) in admin.describe_groups(Vec::from_iter(active.map(|group| group.id))).await {
         match group {
-            Ok(group) if group.members.iter().any(&matches) => ids.push(id.escape_debug().to_string()),
-            Ok(_) => {}
+            Ok(group) => groups.push((id, group)),
             Err(error)
                 if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::GroupAuthorizationFailed)) => {}
             Err(error) => bail!("cannot describe the group {}: {error}", id.escape_debug()),
         }
     }
-    Ok(ids)
+    Ok(groups)
 }

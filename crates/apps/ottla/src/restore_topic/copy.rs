@@ -8,8 +8,8 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_cli::Progress;
 use ottla_client::{ErrorCode, Offset, PartitionId};
 use ottla_operations::text::plural;
-use ottla_restore::topic::{Chunk, Chunker, Group, GroupOffsets, TopicRestore};
-use ottla_restore::{Backup, PartitionPlan};
+use ottla_restore::PartitionPlan;
+use ottla_restore::topic::{Chunk, Group, GroupOffsets, TopicRestore};
 
 use super::report::{print_skipped, size_bytes};
 use super::target::HiddenTopic;
@@ -26,13 +26,17 @@ struct Copied {
     aborted_transactions: usize,
 }
 
-/// Writes whatever the topic lacks, and publishes it if it is then complete.
+/// Writes whatever the topic lacks, and publishes it if it is then complete. The groups get their offsets only after
+/// `release`.
 pub(super) async fn fill_and_publish(
     plan: &TopicRestore,
     groups: &[(Group, GroupOffsets)],
     topic: &HiddenTopic<'_>,
+    release: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<()> {
     let copied = copy_records(plan, topic).await?;
+    release.await?;
+
     for (group, offsets) in groups {
         let result = if group.is_share {
             topic.set_share_offsets(&group.id, offsets).await
@@ -67,14 +71,14 @@ async fn copy_records(plan: &TopicRestore, topic: &HiddenTopic<'_>) -> anyhow::R
         progress.set_bytes(done_bytes.get(), total_bytes);
     };
     let copies = stream::iter(plan.partitions()).map(async |partition| {
-        let copied = copy_partition(&plan.restore.backup, partition, topic, &on_progress).await;
+        let copied = copy_partition(plan, partition, topic, &on_progress).await;
         copied.with_context(|| format!("cannot restore partition {}", partition.log.partition))
     });
     copies.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await
 }
 
 async fn copy_partition(
-    backup: &Backup,
+    source: &TopicRestore,
     plan: &PartitionPlan,
     topic: &HiddenTopic<'_>,
     on_progress: &dyn Fn(u64),
@@ -96,8 +100,8 @@ async fn copy_partition(
         }
         anyhow::Ok(())
     };
-    let mut chunker = Chunker::new(&plan.losses);
-    let mut batches = backup.batches(plan);
+    let mut chunker = source.chunker(plan);
+    let mut batches = source.restore.backup.batches(plan);
     while let Some(bytes) = batches.try_next().await? {
         send(chunker.push(&bytes)?).await?;
         on_progress(bytes.len() as u64);

@@ -16,7 +16,7 @@ type Configs = BTreeMap<String, String>;
 
 /// A topic that the controller has accepted.
 pub(super) struct Definition<'a> {
-    name: &'a str,
+    pub(super) name: &'a str,
     partitions: i32,
     pub(super) replication_factor: i16,
     /// The topic's own configs.
@@ -77,12 +77,12 @@ impl<'a> Definition<'a> {
         Ok(Self { name, partitions: partitions.len().try_into()?, replication_factor, overrides, effective })
     }
 
-    /// Creates the topic, unless a topic has its name. That may be the work of a request whose response was lost, and
-    /// otherwise the restore cannot see it.
-    pub(super) async fn create(&self, admin: &Admin) -> anyhow::Result<()> {
+    /// Creates the topic. Returns `false` if a topic has its name. That may be the work of a request whose response was
+    /// lost, and otherwise the restore cannot see it.
+    pub(super) async fn create(&self, admin: &Admin) -> anyhow::Result<bool> {
         match send(admin, self.request()).await {
             Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => Err(self.explain(&error)),
-            Ok(_) | Err(_) => Ok(()),
+            result => Ok(result.is_ok()),
         }
     }
 

@@ -1,13 +1,15 @@
 //! `ottla restore --topic`: brings one topic back into a running cluster (ADR 0028).
 
+mod choice;
 mod consumers;
 mod copy;
 mod definition;
+mod replace;
 mod report;
 mod target;
 
-use std::io::{Write as _, stdout};
-use std::time::Instant;
+use std::io::{Write as _, stderr, stdout};
+use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail};
 use clap::Args;
@@ -15,14 +17,21 @@ use ottla_cli::{ClientArgs, Clients, parse_setting};
 use ottla_client::admin::{ConfigResource, Diagnostic};
 use ottla_client::{Admin, ErrorCode, Target};
 use ottla_operations::restores::restore_id;
-use ottla_restore::topic::TopicRestore;
+use ottla_protocol::ids::TopicId;
+use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
 use ottla_restore::{At, Backup};
-use ottla_server::config::NodeConfig;
+use ottla_server::config::{NodeConfig, REMOTE_STORAGE_URL};
 use ottla_server::restore::list_backups;
 
+use self::choice::{SHORT_TIMEOUT, Search, UPLOAD_TIMEOUT};
+use self::consumers::Consumers;
 use self::definition::Definition;
-use self::target::HiddenTopic;
+use self::replace::Existing;
+use self::target::{HiddenTopic, only};
 use crate::store::{self, StoreArgs};
+
+/// How long a request waits for one broker, which may be down.
+const BROKER_TIMEOUT: Duration = Duration::from_secs(5);
 
 // In this command, `--config` and `--brokers` already have other meanings.
 #[derive(Debug, Args)]
@@ -31,12 +40,24 @@ use crate::store::{self, StoreArgs};
 #[command(mut_arg("bootstrap", |arg| arg.alias(None).alias("bootstrap-server").requires("topic")))]
 #[command(mut_arg("profile", |arg| arg.requires("topic")), mut_arg("registry", |arg| arg.hide(true)))]
 pub(crate) struct TopicArgs {
-    /// Restore only this topic, into a running cluster. By default, it comes from the last restore point that has it.
+    /// Restore only this topic, into a running cluster. A deleted topic comes back as it was at its deletion.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["data", "brokers", "source_is_gone"])]
     pub(crate) topic: Option<String>,
+    /// The id of the topic, if several have had its name. `ottla backup deleted` lists them.
+    #[arg(long, value_name = "ID", value_parser = parse_topic_id, allow_hyphen_values = true, requires = "topic")]
+    topic_id: Option<TopicId>,
+    /// Delete the topic that has the name now, such as one that a client has re-created. The backup keeps it too.
+    #[arg(long, requires = "topic")]
+    replace: bool,
+    /// Confirm --replace for a topic that has records.
+    #[arg(long, short, requires = "replace")]
+    yes: bool,
     /// Give the restored topic this name.
     #[arg(long = "as", value_name = "NEW", requires = "topic")]
     new_name: Option<String>,
+    /// With --as, also commit the groups' offsets in the new topic.
+    #[arg(long, requires = "new_name")]
+    with_offsets: bool,
     /// Override a config of the topic, such as retention.ms=30d; may be repeated.
     #[arg(short = 'c', long = "topic-config", value_name = "KEY=VALUE", value_parser = parse_setting)]
     #[arg(requires = "topic")]
@@ -56,34 +77,49 @@ pub(crate) struct Selection<'a> {
     pub(crate) accepts_loss: bool,
 }
 
+fn parse_topic_id(text: &str) -> Result<TopicId, &'static str> {
+    TopicId::parse(text).ok_or("expected a topic id of 22 characters")
+}
+
 /// Restores `topic`, or continues an interrupted attempt.
 pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) -> anyhow::Result<()> {
+    TopicRestore::check_name(topic)?;
     let Clients { admin: builder, .. } = args.client.connect().await.map_err(store::Reported)?;
     let admin = builder.clone().build()?;
-    let name = args.new_name.as_deref().unwrap_or(topic);
     check_brokers(&admin).await?;
-    let unfinished = restore_id(&admin, name).await?;
-    if unfinished.is_none() && admin.describe_topic(name).await.is_ok() {
-        bail!("the topic {name} exists, and a restore never overwrites one. Choose another name with --as");
-    }
-    let absent_since = Instant::now();
+
+    let name = args.new_name.as_deref().unwrap_or(topic);
     let cluster_id = admin.describe_cluster().await?.cluster_id.unwrap_or_default();
-    let plan = plan(&cluster_id, topic, name, &from, unfinished.as_deref()).await?;
+    let config = store_config(from.store, &admin).await?;
+    let backup = choose_backup(&cluster_id, from.store, &config).await?;
+    let unfinished = restore_id(&admin, name).await?;
+    let attempt = Attempt {
+        admin: &admin,
+        cluster_id: &cluster_id,
+        backup: &backup,
+        config: &config,
+        topic,
+        name,
+        args,
+        from: &from,
+    };
+    let plan = match &unfinished {
+        Some(id) => attempt.continue_plan(id).await?,
+        None => attempt.new_plan().await?,
+    };
     report::print_source(&plan, name)?;
     if !from.accepts_loss {
-        plan.restore.check_complete()?;
+        plan.check_complete()?;
     }
+
     let restorer = builder.client_id(plan.id(&cluster_id)).build()?;
     let definition = match unfinished {
         Some(_) => Definition::of_unfinished(&restorer, name, &args.configs).await?,
         None => Definition::new(&restorer, &plan, name, &args.configs, args.replication_factor).await?,
     };
-    let groups = Vec::from_iter(plan.groups().await?);
+    let groups = if name == topic || args.with_offsets { Vec::from_iter(plan.groups().await?) } else { Vec::new() };
     report::print_target(&definition, &groups)?;
     report::warn_of_retention(&plan, &definition).await?;
-    if unfinished.is_none() && from.at == At::Latest {
-        report::warn_of_predecessor(&plan).await?;
-    }
     if from.is_dry_run {
         return Ok(writeln!(stdout(), "Dry run: nothing was changed.")?);
     }
@@ -91,16 +127,39 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     if unfinished.is_some() {
         let changes = Vec::from_iter(args.configs.iter().map(|(key, value)| (key.clone(), Some(value.clone()))));
         restorer.alter_configs(&ConfigResource::Topic(name.into()), &changes).await?;
+    } else if args.replace {
+        replace::take_name(&admin, &restorer, &definition, args.yes).await?;
     } else {
-        consumers::await_release(&admin, name, absent_since).await?;
         definition.create(&restorer).await?;
     }
-    let hidden = HiddenTopic::open(&restorer, name).await.map_err(|error| {
+    let id = complete(&admin, &restorer, name, &plan, &groups).await?;
+
+    if name == topic {
+        writeln!(
+            stdout(),
+            "Reset any consumer that keeps its offsets outside a group: those after END are used again."
+        )?;
+    }
+    Ok(writeln!(stdout(), "Restored the topic {name}, with the new id {id}.")?)
+}
+
+/// Fills and publishes the hidden topic `name`. Returns its id.
+async fn complete(
+    admin: &Admin,
+    restorer: &Admin,
+    name: &str,
+    plan: &TopicRestore,
+    groups: &[(Group, GroupOffsets)],
+) -> anyhow::Result<TopicId> {
+    let hidden = HiddenTopic::open(restorer, name).await.map_err(|error| {
         anyhow!(
             "cannot open the new topic {name}, which another client may have created: {error}. Run the command again"
         )
     })?;
-    if let Err(error) = copy::fill_and_publish(&plan, &groups, &hidden).await {
+
+    let readers = groups.iter().map(|(group, _)| group.id.as_str()).collect();
+    let consumers = Consumers { admin, topic: name, readers, absent_since: Instant::now() };
+    if let Err(error) = copy::fill_and_publish(plan, groups, &hidden, consumers.await_release()).await {
         // A concurrent command may have finished the same topic.
         if !admin.describe_topic(name).await.is_ok_and(|topic| topic.id == Some(hidden.id)) {
             bail!(
@@ -110,18 +169,14 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
             );
         }
     }
-    hidden.await_publication(&admin).await;
-    if name == topic {
-        writeln!(
-            stdout(),
-            "Reset any consumer that keeps its offsets outside a group: those after END are used again."
-        )?;
-    }
-    Ok(writeln!(stdout(), "Restored the topic {name}, with the new id {}.", hidden.id)?)
+
+    hidden.await_publication(admin).await;
+    Ok(hidden.id)
 }
 
 /// Apache Kafka would ignore `ottla.restore.id`, and serve the partial topic.
 async fn check_brokers(admin: &Admin) -> anyhow::Result<()> {
+    let admin = admin.limited_to(BROKER_TIMEOUT);
     for broker in admin.brokers().await? {
         // A broker that is down must not prevent a restore.
         let Ok(response) = admin.call(Target::Broker(broker.id), Diagnostic::Problems.request()).await else {
@@ -138,37 +193,93 @@ async fn check_brokers(admin: &Admin) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Plans the restore of `topic` as `name`. An `unfinished` attempt continues with its own restore point.
-async fn plan(
-    cluster_id: &str,
-    topic: &str,
-    name: &str,
-    from: &Selection<'_>,
-    unfinished: Option<&str>,
-) -> anyhow::Result<TopicRestore> {
-    let config = from.store.node_config(None)?;
-    let backup = choose_backup(cluster_id, from.store, &config).await?;
-    let plan_at = async |at| {
-        let mut plan = TopicRestore::plan(&backup, &config, topic, at).await?;
-        if from.accepts_loss {
+/// What one run of the command plans from.
+struct Attempt<'a> {
+    admin: &'a Admin,
+    cluster_id: &'a str,
+    backup: &'a Backup,
+    config: &'a NodeConfig,
+    /// The names of the source and of the target.
+    topic: &'a str,
+    name: &'a str,
+    args: &'a TopicArgs,
+    from: &'a Selection<'a>,
+}
+
+impl Attempt<'_> {
+    async fn new_plan(&self) -> anyhow::Result<TopicRestore> {
+        let Self { admin, backup, topic, name, args, from, .. } = *self;
+        let search = Search {
+            admin,
+            backup,
+            name: topic,
+            is_own_backup: backup.cluster_id() == self.cluster_id,
+            timeout: if from.is_dry_run || from.accepts_loss { SHORT_TIMEOUT } else { UPLOAD_TIMEOUT },
+        };
+
+        if let Some(existing) = Existing::find(admin, name).await? {
+            if !args.replace {
+                return Err(if name == topic { search.explain_existing().await? } else { replace::name_taken(name) });
+            }
+            existing.check(admin, args.yes || from.is_dry_run).await?;
+            writeln!(stdout(), "This replaces {existing}.")?;
+        }
+
+        if from.at != At::Latest {
+            return self.plan(args.topic_id, from.at).await;
+        }
+        let id = search.choose(args.topic_id, name != topic, from.accepts_loss).await?;
+        self.plan(Some(id), At::Latest).await
+    }
+
+    /// An unfinished attempt, which has the restore id `id`, continues with its own restore point.
+    async fn continue_plan(&self, id: &str) -> anyhow::Result<TopicRestore> {
+        let name = self.name;
+        let (own_point, own_topic) = TopicRestore::parse_id(id).unzip();
+        let at = if self.from.at == At::Latest { own_point.unwrap_or(At::Latest) } else { self.from.at };
+
+        let reason = match self.plan(self.args.topic_id.or(own_topic), at).await {
+            Ok(plan) if plan.id(self.cluster_id) == id => {
+                writeln!(stdout(), "Continuing the unfinished restore of the topic {name}.")?;
+                return Ok(plan);
+            }
+            Ok(_) => "it has another restore point or topic, or other objects are lost".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        bail!(
+            "cannot continue the unfinished restore of the topic {name} ({id}): {reason}. Repeat its command, or start \
+             over after `ottla topic delete {name}`"
+        )
+    }
+
+    async fn plan(&self, id: Option<TopicId>, at: At) -> anyhow::Result<TopicRestore> {
+        let mut plan = TopicRestore::plan(self.backup, self.config, self.topic, id, at).await?;
+        if self.from.accepts_loss {
             plan.exclude_damage().await?;
         }
-        anyhow::Ok(plan)
-    };
-    let Some(id) = unfinished else { return plan_at(from.at).await };
-    let at = if from.at == At::Latest { TopicRestore::point_of(id).unwrap_or(At::Latest) } else { from.at };
-    let reason = match plan_at(at).await {
-        Ok(plan) if plan.id(cluster_id) == id => {
-            writeln!(stdout(), "Continuing the unfinished restore of the topic {name}.")?;
-            return Ok(plan);
+        Ok(plan)
+    }
+}
+
+/// Returns the settings from the command line. If they name no store, uses that of the brokers.
+async fn store_config(store: &StoreArgs, admin: &Admin) -> anyhow::Result<NodeConfig> {
+    let config = store.node_config(None)?;
+    if config.remote_storage.is_enabled() {
+        return Ok(config);
+    }
+
+    for broker in admin.brokers().await? {
+        let results = admin.limited_to(BROKER_TIMEOUT).describe_configs([ConfigResource::Broker(broker.id)]).await;
+        let entry = only(results).ok().and_then(|entries| entries.into_iter().find(|it| it.name == REMOTE_STORAGE_URL));
+        if let Some(url) = entry.and_then(|entry| entry.value) {
+            writeln!(
+                stderr(),
+                "Reading the brokers' store {url}. If it needs more settings, pass --config server.properties."
+            )?;
+            return store.with_url(url).node_config(None);
         }
-        Ok(_) => "it has another restore point, or other objects are lost".to_owned(),
-        Err(error) => error.to_string(),
-    };
-    bail!(
-        "cannot continue the unfinished restore of the topic {name} ({id}): {reason}. Repeat its command, or start \
-         over after `ottla topic delete {name}`"
-    )
+    }
+    bail!("cannot read {REMOTE_STORAGE_URL} from a broker. Pass the URL of the store, or --config server.properties")
 }
 
 /// Prefers the running cluster's own backup.

@@ -1,6 +1,6 @@
 //! Prints the plan of a topic's restore, and its warnings.
 
-use std::io::{self, Write as _, stderr, stdout};
+use std::io::{self, Write, stderr, stdout};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ottla_cli::format_time;
@@ -9,7 +9,7 @@ use ottla_operations::shell::shell_word;
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
 use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
-use ottla_restore::{Loss, PartitionPlan};
+use ottla_restore::{Deletion, Loss, PartitionPlan};
 
 use super::definition::Definition;
 
@@ -29,13 +29,18 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
         point.entry,
         restore.backup.cluster_id()
     )?;
-    if let Some(at) = restore.complete_at {
+    if let Some(deletion) = &plan.deletion {
+        print_deletion(&mut out, plan, deletion)?;
+    } else if let Some(at) = restore.complete_at {
         writeln!(
             out,
             "It is complete up to {}, and has records up to {}.",
             format_time(at.get()),
             format_time(point.latest.wall.get())
         )?;
+        if let Some(lag) = restore.describe_lag() {
+            writeln!(out, "Warning: {lag}.")?;
+        }
     }
     if let Some(damage) = &restore.damage {
         writeln!(out, "Lost: the later restore points: {damage}")?;
@@ -57,7 +62,31 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
             writeln!(out, "Lost: {}-{}, offsets {} to {last}: {reason}", topic.name, it.log.partition, offsets.start)?;
         }
     }
+    for missing in plan.missing() {
+        writeln!(out, "Missing: {missing}.")?;
+    }
     writeln!(out, "\nTarget: the topic {name}.")
+}
+
+fn print_deletion(out: &mut impl Write, plan: &TopicRestore, deletion: &Deletion) -> io::Result<()> {
+    if let Some(topic) = &deletion.topic {
+        writeln!(out, "It had the id {}, and was deleted at {}.", plan.topic.id, format_time(topic.deleted_at_ms))?;
+    }
+    if plan.check_complete().is_ok() {
+        writeln!(out, "The backup has its records up to the deletion.")?;
+    }
+
+    for leader in &deletion.absent_leaders {
+        writeln!(
+            out,
+            "Warning: followers have uploaded the partitions that broker {leader} led. As in any failover, the last \
+             writes with acks=1 may be missing."
+        )?;
+    }
+    if plan.may_lack_offsets() {
+        writeln!(out, "Warning: the backup may lack the groups' last offsets. Check them with `ottla group lag`.")?;
+    }
+    Ok(())
 }
 
 pub(super) fn print_target(topic: &Definition<'_>, groups: &[(Group, GroupOffsets)]) -> io::Result<()> {
@@ -113,21 +142,4 @@ pub(super) async fn warn_of_retention(plan: &TopicRestore, topic: &Definition<'_
         warn("retention.bytes", format!("a partition has {}", format_bytes(largest)))?;
     }
     Ok(())
-}
-
-/// Clients often re-create a deleted topic, and the operator then wants the one before.
-pub(super) async fn warn_of_predecessor(plan: &TopicRestore) -> io::Result<()> {
-    match plan.predecessor().await {
-        Ok(None) => Ok(()),
-        Ok(Some(earlier)) => {
-            let point = earlier.restore.point.summary();
-            writeln!(
-                stderr(),
-                "Warning: an earlier topic had the same name until {}. To restore that one, pass --point {}.",
-                format_time(point.latest.wall.get()),
-                point.entry
-            )
-        }
-        Err(error) => writeln!(stderr(), "Warning: cannot check whether an earlier topic had the same name: {error}"),
-    }
 }

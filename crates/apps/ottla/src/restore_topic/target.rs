@@ -2,20 +2,18 @@
 
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use ottla_client::admin::{ConfigResource, OffsetSpec, Results};
 use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, Offset, PartitionId, Result, Target, TopicPartition};
-use ottla_engine::config::topic::restore::{PREVIOUS_END_TAG, RESTORE_ID};
+use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_protocol::ids::TopicId;
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::messages::{MetadataRequest, OffsetCommitRequest, ProduceRequest};
-use ottla_protocol::records::Records;
+use ottla_protocol::messages::{MetadataRequest, OffsetCommitRequest};
 use ottla_restore::topic::{Chunk, GroupOffsets};
 
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
-const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// How long a broker works on a request before it is repeated.
 pub(super) const REQUEST_TIMEOUT_MS: i32 = 10_000;
 
@@ -45,12 +43,7 @@ impl<'a> HiddenTopic<'a> {
 
     /// Returns once the batches are committed. `leader` caches the partition's leader between calls.
     pub(super) async fn append(&self, partition: PartitionId, chunk: Chunk, leader: &mut Option<Target>) -> Result<()> {
-        let records = Some(Records::Memory(chunk.batches));
-        let mut data = PartitionProduceData { index: partition.get(), records, ..Default::default() };
-        let previous_end = Bytes::copy_from_slice(&chunk.offsets.start.get().to_be_bytes());
-        data.unknown_tagged_fields.push(PREVIOUS_END_TAG, previous_end);
-        let topic_data = vec![TopicProduceData { topic_id: self.id, partition_data: vec![data], ..Default::default() }];
-        let request = ProduceRequest { acks: -1, timeout_ms: REQUEST_TIMEOUT_MS, topic_data, ..Default::default() };
+        let request = chunk.to_request(LogId { topic_id: self.id, partition }, REQUEST_TIMEOUT_MS);
         let send = async || {
             let target = match leader.take() {
                 Some(target) => target,

@@ -1,5 +1,6 @@
 //! `ottla restore --topic` on three nodes, with a directory as the store.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -91,6 +92,12 @@ impl Site {
         self.run("backup now --max-wait 2m");
     }
 
+    /// Deletes a topic, and returns the arguments of the command that undoes it.
+    fn delete(&self, topic: &str) -> String {
+        let output = self.run(&format!("topic delete {topic} --yes"));
+        output.split("To undo: ottla ").nth(1).unwrap().split(" -b ").next().unwrap().to_owned()
+    }
+
     fn is_unfinished(&self) -> bool {
         self.json("cluster health").to_string().contains("topic_restores")
     }
@@ -128,9 +135,9 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     let original = site.contents("orders");
     assert_eq!(original.0.len(), 9);
     site.await_backup();
-    assert!(site.expect(exit::FAILURE, "restore --topic orders").contains("never overwrites"));
+    assert!(site.expect(exit::FAILURE, "restore --topic orders").contains("--replace"));
     assert!(site.expect(exit::FAILURE, "restore --topic __consumer_offsets --as copy").contains("is internal"));
-    assert!(site.expect(exit::FAILURE, "restore --topic missing").contains("no restore point"));
+    assert!(site.expect(exit::FAILURE, "restore --topic missing").contains("no deleted topic"));
     site.run("topic delete orders --yes");
     assert!(site.run("restore --topic orders --dry-run -c retention.ms=1h").contains("-c retention.ms=-1"));
     assert!(!site.run("restore --topic orders --dry-run").contains("Warning"));
@@ -174,14 +181,15 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     site.run("produce orders -p 1 d");
     wait_until(|| site.partitions("orders", "local_log_start_offset")[0] >= 10);
     site.await_backup();
-    let output = site.run("restore --topic orders --as copy");
+    let output = site.expect(exit::FAILURE, "restore --topic orders --as copy");
+    let ids = Vec::from_iter(output.lines().skip(1).take(2).map(|row| &row[..22]));
+    site.run(&format!("restore --topic orders --as copy --topic-id {}", ids[1]));
     let copy = site.contents("copy");
     assert_eq!(copy.1, [[3, 3, 0], [12, 4, 0]]);
     assert_eq!(copy, site.contents("orders"));
 
-    // The plan names the last restore point of the deleted topic.
-    let point = output.split("pass --point ").nth(1).unwrap().split('.').next().unwrap();
-    site.run(&format!("restore --topic orders --as earlier --point {point}"));
+    site.run(&format!("restore --topic orders --as earlier --topic-id {}", ids[0]));
+    assert_eq!(site.group_offset("readers", "earlier"), Value::Null);
     assert_eq!(site.contents("earlier"), original);
 }
 
@@ -223,7 +231,7 @@ async fn transactions_and_compacted_ranges_are_restored_next_to_running_clients(
     assert_eq!(site.contents("accounts2"), site.contents("accounts"));
     assert!(site.run("topic describe accounts2").contains("compact"));
 
-    assert!(site.run("restore --topic orders --as copy").contains("Aborted 1 open transaction"));
+    assert!(site.run("restore --topic orders --as copy --with-offsets").contains("Aborted 1 open transaction"));
     producer.commit_transaction().await.unwrap();
     // This batch has the same producer id and sequence as the source's first one.
     idempotent.send(record("copy", "new")).await.unwrap().await.unwrap();
@@ -231,10 +239,91 @@ async fn transactions_and_compacted_ranges_are_restored_next_to_running_clients(
     assert_eq!(site.group_offset("readers", "copy"), 1);
     assert_eq!(site.group_offset("workers", "copy"), 1);
 
-    // The restore does not start while a consumer may have a position in the deleted one.
+    // The restore does not finish while a consumer may have a position in the deleted one.
     site.run("topic delete orders --yes");
     let mut attempt = site.command("restore --topic orders");
     let attempt = Process::spawn_unread(attempt.stdout(Stdio::null()).stderr(Stdio::piped()));
     let mut lines = BufReader::new(attempt.child().stderr.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().contains("old positions: readers")));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_undo_has_all_records_offsets_and_transactions_although_the_store_and_the_brokers_have_failed() {
+    let site = Site::start();
+    site.run("topic create scratch -p 1");
+    assert!(site.run("topic delete scratch --yes").contains("cannot be undone"));
+    site.await_backup();
+
+    // The backup has nothing of this topic before its deletion.
+    let backups = site.dir.join("bucket/ottla");
+    fs::rename(&backups, site.dir.join("unmounted")).unwrap();
+    fs::write(&backups, "").unwrap();
+    site.run("topic create orders -p 3 -c max.message.bytes=123456");
+    site.run("produce orders -p 0 first second");
+    site.run("group seek readers --create -t orders -p 0 --to 1 --yes");
+    let mut producers = Vec::new();
+    for id in ["committed", "aborted"] {
+        let producer = Producer::builder(site.cluster.bootstrap()).transactional_id(id).connect().await.unwrap();
+        producer.init_transactions().await.unwrap();
+        producer.begin_transaction().unwrap();
+        producer.send(Record { value: Some(id.as_bytes()), ..Record::new("orders") }).await.unwrap().await.unwrap();
+        producers.push(producer);
+    }
+
+    let undo = site.delete("orders");
+    site.run("topic create orders -p 1");
+    site.run("produce orders re-created");
+    producers[0].commit_transaction().await.unwrap();
+    producers[1].abort_transaction().await.unwrap();
+    wait_until(|| site.json("cluster health").to_string().contains("the last records of orders"));
+    assert_eq!(site.json("backup deleted")[0]["state"], "uploading");
+
+    // Each broker loses what it has in memory.
+    for id in 1..=3 {
+        site.cluster.kill(id);
+        site.cluster.start_node(id);
+        wait_until(|| {
+            site.json("topic describe orders")[0]["partitions"][0]["isr"].as_array().is_some_and(|isr| isr.len() == 3)
+        });
+    }
+    fs::remove_file(&backups).unwrap();
+    fs::rename(site.dir.join("unmounted"), &backups).unwrap();
+
+    assert!(site.expect(exit::FAILURE, "restore --topic orders").contains("has been re-created"));
+    assert!(site.expect(exit::FAILURE, "restore --topic orders --as copy").contains("several topics"));
+    assert!(site.expect(exit::FAILURE, &undo).contains("Pass --yes"));
+    let output = site.run(&format!("{undo} --yes"));
+    assert!(output.contains("max.message.bytes=123456"));
+
+    let values = site.run("consume orders -e -q --isolation read-committed");
+    assert_eq!(BTreeSet::from_iter(values.lines()), ["first", "second", "committed"].into());
+    assert_eq!(site.group_offset("readers", "orders"), 1);
+
+    // The topic that the undo has replaced is in the backup too.
+    let replaced = &output.split("--topic-id ").nth(1).unwrap()[..22];
+    site.run(&format!("restore --topic orders --topic-id {replaced} --as later"));
+    assert_eq!(site.run("consume later -e -q"), "re-created\n");
+}
+
+#[test]
+fn the_only_replica_completes_a_topic_that_was_deleted_while_it_was_down() {
+    let site = Site::start();
+    site.await_backup();
+    site.run("topic create accounts -p 1 -r 1 -c cleanup.policy=compact");
+    site.run("produce accounts -K : a:1 a:2");
+    let leader = site.partitions("accounts", "leader")[0].try_into().unwrap();
+    site.cluster.kill(leader);
+    wait_until(|| site.json("topic describe accounts")[0]["partitions"][0].get("leader") == Some(&Value::Null));
+
+    let undo = site.delete("accounts");
+    let reason = format!("broker {leader} is down, and uploads them when it returns");
+    wait_until(|| site.json("cluster health").to_string().contains(&reason));
+    assert!(site.expect(exit::FAILURE, &undo).contains(&reason));
+
+    site.cluster.start_node(leader);
+    wait_until(|| site.json("backup deleted")[0]["state"] == "complete");
+    site.run(&undo);
+
+    // The superseded value does not wait for `segment.ms`.
+    wait_until(|| site.run("consume accounts -e -q") == "2\n");
 }

@@ -5,8 +5,12 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_engine::config::topic::restore::PREVIOUS_END_TAG;
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::ProduceRequest;
+use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::records::{
     BatchBuilder, BatchError, BatchView, EndTxn, ProducerBatch, TransactionResult, batches, end_txn_batch, patch,
     with_producer,
@@ -30,6 +34,20 @@ pub struct Chunk {
     pub batches: Bytes,
 }
 
+impl Chunk {
+    /// Returns the request that appends the chunk to a hidden topic. It needs version 13, and the restore's client id.
+    #[must_use]
+    pub fn to_request(&self, log: LogId, timeout_ms: i32) -> ProduceRequest {
+        let records = Some(self.batches.clone().into());
+        let mut data = PartitionProduceData { index: log.partition.get(), records, ..Default::default() };
+        let previous_end = Bytes::copy_from_slice(&self.offsets.start.get().to_be_bytes());
+        data.unknown_tagged_fields.push(PREVIOUS_END_TAG, previous_end);
+
+        let topic = TopicProduceData { topic_id: log.topic_id, partition_data: vec![data], ..Default::default() };
+        ProduceRequest { acks: -1, timeout_ms, topic_data: vec![topic], ..Default::default() }
+    }
+}
+
 /// Converts one partition. Its first batch is a chunk of its own, so that the caller can set the log start offset
 /// before the first segment is closed and tiered.
 #[derive(Debug, Default)]
@@ -42,13 +60,18 @@ pub struct Chunker {
     open: OrdMap<ProducerId, EndTxn>,
     /// The first offset of each range of lost records.
     losses: Vec<Offset>,
+    committed: OrdSet<ProducerId>,
 }
 
 impl Chunker {
-    /// Starts a partition whose backup has these losses.
-    #[must_use]
-    pub fn new(losses: &[Loss]) -> Self {
-        Self { losses: losses.iter().map(|loss| loss.offsets.start).collect(), ..Self::default() }
+    /// Starts a partition whose backup has these losses. The transactions that the `committed` producers have open at
+    /// its end have committed since.
+    pub(super) fn new(losses: &[Loss], committed: impl IntoIterator<Item = ProducerId>) -> Self {
+        Self {
+            losses: losses.iter().map(|loss| loss.offsets.start).collect(),
+            committed: committed.into_iter().map(restored_id).collect(),
+            ..Self::default()
+        }
     }
 
     /// Adds the backup's next batches, and returns the chunks that are complete.
@@ -67,7 +90,7 @@ impl Chunker {
             }
             let end = batch.header().next_offset();
             if let Some(mut producer) = batch.header().producer() {
-                producer.id = ProducerId::new(producer.id.get() | RESTORED_PRODUCER);
+                producer.id = restored_id(producer.id);
                 self.track_transaction(&batch, producer);
                 self.add(&with_producer(batch.bytes(), producer)?, end);
             } else {
@@ -80,15 +103,20 @@ impl Chunker {
     /// Returns the number of transactions that [`Self::finish`] would abort.
     #[must_use]
     pub fn open_transactions(&self) -> usize {
-        self.open.len()
+        self.open.keys().filter(|producer| !self.committed.contains(producer)).count()
     }
 
-    /// Returns the last chunks, which extend the log to the backup's `end` offset and then abort the open transactions.
+    /// Returns the last chunks, which extend the log to the backup's `end` offset and then end the open transactions.
     #[must_use]
     pub fn finish(mut self, end: Offset) -> Vec<Chunk> {
         // The last records may have been deleted, but their offsets must not be used again.
         if self.offsets.end < end {
             self.add(&BatchBuilder::new().base_offset(Offset::new(end.get() - 1)).build(), end);
+        }
+        for producer in std::mem::take(&mut self.committed) {
+            if let Some(marker) = self.open.remove(&producer) {
+                self.add_marker(&marker, TransactionResult::Commit);
+            }
         }
         self.abort_open_transactions();
         self.close_chunk();
@@ -97,10 +125,14 @@ impl Chunker {
 
     fn abort_open_transactions(&mut self) {
         for marker in std::mem::take(&mut self.open).into_values() {
-            let mut batch = end_txn_batch(&marker, TransactionResult::Abort).to_vec();
-            patch(&mut batch, self.offsets.end, LeaderEpoch::new(0)).expect("a marker has a header");
-            self.add(&batch, self.offsets.end.next());
+            self.add_marker(&marker, TransactionResult::Abort);
         }
+    }
+
+    fn add_marker(&mut self, marker: &EndTxn, result: TransactionResult) {
+        let mut batch = end_txn_batch(marker, result).to_vec();
+        patch(&mut batch, self.offsets.end, LeaderEpoch::new(0)).expect("a marker has a header");
+        self.add(&batch, self.offsets.end.next());
     }
 
     fn track_transaction(&mut self, batch: &BatchView<'_>, producer: ProducerBatch) {
@@ -135,6 +167,10 @@ impl Chunker {
     }
 }
 
+const fn restored_id(producer: ProducerId) -> ProducerId {
+    ProducerId::new(producer.get() | RESTORED_PRODUCER)
+}
+
 #[cfg(test)]
 mod tests {
     use ottla_protocol::ids::ProducerEpoch;
@@ -144,7 +180,8 @@ mod tests {
     #[test]
     fn transactions_are_aborted_at_a_loss_and_at_the_end_but_not_at_a_compacted_range() {
         let producer = ProducerBatch { id: ProducerId::new(7), epoch: ProducerEpoch::new(0), base_sequence: None };
-        let mut chunker = Chunker::new(&[Loss { offsets: Offset::new(21)..Offset::new(30), reason: String::new() }]);
+        let mut chunker =
+            Chunker::new(&[Loss { offsets: Offset::new(21)..Offset::new(30), reason: String::new() }], []);
         let mut chunks = Vec::new();
         for offset in [10, 20, 30] {
             let batch = BatchBuilder::new().base_offset(Offset::new(offset)).producer(Some(producer));

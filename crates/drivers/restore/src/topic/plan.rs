@@ -10,16 +10,17 @@ use ottla_engine::metadata::{
     ConfigResource, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic, cleanup_configs,
 };
 use ottla_engine::restore::Source;
-use ottla_protocol::ids::{PartitionId, Timestamp, TopicId};
+use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
-use ottla_protocol::records::{crc32c, parse_header};
-use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
-use ottla_storage::remote::{At, Backup, PartitionPlan, SelectError};
+use ottla_protocol::records::crc32c;
+use ottla_protocol::remote::{Completeness, REMOTE_LOG_METADATA_TOPIC};
+use ottla_storage::remote::{At, Backup, Deletion, PartitionPlan, RestorePoint};
 
+use super::chunks::Chunker;
 use super::progress::{GroupOffsets, Replay};
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};
-use crate::plan::Restore;
+use crate::plan::{Restore, first_timestamp, offset_topics, plan_topics, read_source};
 
 /// One topic at one restore point.
 #[derive(Debug)]
@@ -28,8 +29,10 @@ pub struct TopicRestore {
     pub restore: Restore,
     /// The topic, as the source had it.
     pub topic: Arc<Topic>,
-    /// Later topics of the same name, which were unfinished restores.
-    skipped: Vec<TopicId>,
+    /// Present if the topic had been deleted before the restore point.
+    pub deletion: Option<Deletion>,
+    /// In that case, the partitions with the groups' offsets as they were before the deletion.
+    earlier_offsets: OrdMap<LogId, PartitionPlan>,
 }
 
 /// A group that has consumed the topic.
@@ -42,42 +45,119 @@ pub struct Group {
 }
 
 impl TopicRestore {
-    /// Plans the restore of the topic `name`. [`At::Latest`] selects the last restore point that has it.
+    /// Plans the restore of the topic `name`. With an `id`, that topic may have been deleted before the restore point.
     ///
     /// # Errors
     /// The topic is internal or not in the backup, or as for [`Restore::plan`].
-    pub async fn plan(backup: &Backup, config: &NodeConfig, name: &str, at: At) -> Result<Self, RestoreError> {
+    pub async fn plan(
+        backup: &Backup,
+        config: &NodeConfig,
+        name: &str,
+        id: Option<TopicId>,
+        at: At,
+    ) -> Result<Self, RestoreError> {
+        Self::check_name(name)?;
+        let point = backup.load(at).await?;
+        let deletion = id.and_then(|id| point.deletion(id));
+
+        let mut source = match id.zip(deletion.as_ref()) {
+            Some((id, deletion)) => source_with_deleted(backup, &point, id, deletion).await?,
+            None => read_source(backup, &point).await?,
+        };
+        let topic = find_topic(&source, &point, name, id)?;
+
+        let mut partitions = plan_topics(backup, &point, vec![Arc::clone(&topic)]).await?;
+        if partitions.iter().any(|(_, plan)| plan.segments().next().is_some()) {
+            source.enable_tiering(&topic, config);
+        }
+
+        // The other topics keep their records, so unlike those of a cluster, these offsets can be the latest ones.
+        partitions.extend(plan_topics(backup, &point, offset_topics(&source)).await?);
+        let mut earlier_offsets = OrdMap::new();
+        if let Some(entry) = deletion.as_ref().and_then(|deletion| deletion.offsets_entry)
+            && let Some(earlier) = backup.load_earlier(&point, entry).await?
+        {
+            for (_, plan) in plan_topics(backup, &earlier, offset_topics(&source)).await? {
+                earlier_offsets.insert(plan.log, plan);
+            }
+        }
+
+        let restore = Restore {
+            backup: backup.clone(),
+            complete_at: point.summary().complete.map(|time| time.wall),
+            damage: point.damage.clone(),
+            point,
+            source,
+            partitions,
+            config: config.clone(),
+        };
+        Ok(Self { restore, topic, deletion, earlier_offsets })
+    }
+
+    /// Checks that a topic with this name can be restored on its own.
+    ///
+    /// # Errors
+    /// The topic is internal.
+    pub fn check_name(name: &str) -> Result<(), RestoreError> {
         if [OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, REMOTE_LOG_METADATA_TOPIC].contains(&name) {
             return refuse(format!("the topic {name} is internal, so it can only be restored with the whole cluster"));
         }
-        if at == At::Latest {
-            return match Self::plan_last(backup, config, name, Vec::new()).await? {
-                Some(plan) => Ok(plan),
-                None => refuse(format!("no restore point has the topic {name}; check its name, and --cluster-id")),
-            };
-        }
-        let plan = Self::plan_at(backup, config, name, at).await?;
-        if plan.is_unfinished() {
-            return refuse(format!("the topic {name} was itself being restored at that time; choose another time"));
-        }
-        Ok(plan)
+        Ok(())
     }
 
-    /// Returns the last restore point of a deleted topic that had the same name before this one.
+    /// Describes what the backup lacks of a deleted topic, besides the losses of its objects.
+    #[must_use]
+    pub fn missing(&self) -> Vec<String> {
+        let Some(deletion) = &self.deletion else { return Vec::new() };
+        let mut missing =
+            Vec::from_iter(deletion.partitions.iter().filter_map(Completeness::missing).map(str::to_owned));
+        for producer in &deletion.undecided {
+            missing.push(format!(
+                "the result of the last transaction of producer {producer}, which may still be open until its \
+                 transaction.timeout.ms. Without it, the transaction is restored as aborted"
+            ));
+        }
+        missing
+    }
+
+    /// Returns whether the backup may lack offsets that the groups had committed in a deleted topic.
+    #[must_use]
+    pub fn may_lack_offsets(&self) -> bool {
+        let Some(deletion) = &self.deletion else { return false };
+
+        let has_groups = self.restore.partitions.iter().any(|(topic, _)| topic.id != self.topic.id);
+        let has_expired = deletion.offsets_entry.is_some() && self.earlier_offsets.is_empty();
+        let has_losses = self.earlier_offsets.values().any(|plan| !plan.losses.is_empty());
+        has_groups && (has_expired || has_losses || !deletion.has_last_offsets)
+    }
+
+    /// Checks that the backup has all of the topic.
     ///
     /// # Errors
-    /// As for [`Restore::plan`].
-    pub async fn predecessor(&self) -> Result<Option<Self>, RestoreError> {
-        let Restore { backup, config, .. } = &self.restore;
-        // Most topics are older than all restore points, which saves reading the whole catalog.
-        let first = LogId { topic_id: self.topic.id, partition: PartitionId::new(0) };
-        if let Some(oldest) = backup.load(At::Latest).await?.summary().oldest_at
-            && backup.load(At::Time(oldest)).await.is_ok_and(|point| point.topic_of(first).is_some())
-        {
-            return Ok(None);
+    /// The operator has to accept a loss.
+    pub fn check_complete(&self) -> Result<(), RestoreError> {
+        if self.deletion.is_none() {
+            return self.restore.check_complete();
         }
-        let skipped = [&self.skipped[..], &[self.topic.id]].concat();
-        Self::plan_last(backup, config, &self.topic.name, skipped).await
+
+        self.restore.check_objects()?;
+        if !self.missing().is_empty() {
+            return refuse(
+                "the backup lacks what is listed as missing. Run the command again once the brokers have uploaded it, \
+                 or pass --accept-loss",
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the converter for one of the topic's partitions.
+    #[must_use]
+    pub fn chunker(&self, plan: &PartitionPlan) -> Chunker {
+        // Before lost records, an earlier transaction of the same producer may be the open one.
+        let has_end = plan.losses.iter().all(|loss| loss.offsets.start < plan.offsets.end);
+        let committed = self.deletion.iter().flat_map(|deletion| &deletion.committed);
+        let in_partition = committed.filter(|(partition, _)| has_end && *partition == plan.log.partition);
+        Chunker::new(&plan.losses, in_partition.map(|(_, producer)| *producer))
     }
 
     /// Downloads all partitions once, and turns their damaged objects into losses.
@@ -85,7 +165,7 @@ impl TopicRestore {
     /// # Errors
     /// A request has failed.
     pub async fn exclude_damage(&mut self) -> Result<(), RestoreError> {
-        for (_, plan) in &mut self.restore.partitions {
+        for plan in self.restore.partitions.iter_mut().map(|(_, plan)| plan).chain(self.earlier_offsets.values_mut()) {
             self.restore.backup.exclude_damage(plan).await?;
         }
         Ok(())
@@ -110,11 +190,12 @@ impl TopicRestore {
         format!("{RESTORE_ID_PREFIX}{point}:{cluster_id}:{}:{target}:{:x}", self.topic.id, crc32c(losses.as_bytes()))
     }
 
-    /// Returns the restore point that an [id](Self::id) names.
+    /// Returns the restore point and the topic that an [id](Self::id) names.
     #[must_use]
-    pub fn point_of(id: &str) -> Option<At> {
-        let (point, _) = id.strip_prefix(RESTORE_ID_PREFIX)?.split_once(':')?;
-        point.parse().ok().map(At::Point)
+    pub fn parse_id(id: &str) -> Option<(At, TopicId)> {
+        let mut fields = id.strip_prefix(RESTORE_ID_PREFIX)?.split(':');
+        let point = fields.next()?.parse().ok()?;
+        Some((At::Point(point), TopicId::parse(fields.nth(1)?)?))
     }
 
     /// Returns the topic's own configs, without the state of operations.
@@ -134,12 +215,9 @@ impl TopicRestore {
     /// Downloads the first batch of each partition, and returns the earliest of their timestamps.
     ///
     /// # Errors
-    /// An object is damaged, or a request has failed.
+    /// A request has failed.
     pub async fn oldest_timestamp(&self) -> Result<Option<Timestamp>, RestoreError> {
-        let downloads = stream::iter(self.partitions()).map(async |plan| {
-            let bytes = self.restore.backup.batches(plan).try_next().await?;
-            Ok::<_, RestoreError>(bytes.and_then(|bytes| parse_header(&bytes).ok()?.first_timestamp()))
-        });
+        let downloads = stream::iter(self.partitions()).map(|plan| first_timestamp(&self.restore.backup, plan));
         let timestamps: Vec<_> = downloads.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
         Ok(timestamps.into_iter().flatten().min())
     }
@@ -151,7 +229,7 @@ impl TopicRestore {
     pub async fn groups(&self) -> Result<OrdMap<Group, GroupOffsets>, RestoreError> {
         let ends: OrdMap<_, _> = self.partitions().map(|plan| (plan.log.partition, plan.offsets.end)).collect();
         let logs = self.restore.partitions.iter().filter(|(topic, _)| topic.id != self.topic.id);
-        let replays = stream::iter(logs).map(|(internal, plan)| self.replay(internal, plan));
+        let replays = stream::iter(logs).map(|(internal, plan)| self.read_offsets(internal, plan));
         let mut replays = replays.buffer_unordered(CONCURRENT_PARTITIONS);
         let mut groups = OrdMap::<Group, GroupOffsets>::new();
         while let Some(replay) = replays.try_next().await? {
@@ -165,51 +243,71 @@ impl TopicRestore {
         Ok(groups)
     }
 
-    async fn replay(&self, internal: &Topic, plan: &PartitionPlan) -> Result<Replay<'_>, RestoreError> {
+    /// A deletion removes the offsets of all groups. So for a deleted topic, this adds the later commits to the offsets
+    /// that the groups had shortly before.
+    async fn read_offsets(&self, internal: &Topic, plan: &PartitionPlan) -> Result<Replay<'_>, RestoreError> {
         let mut replay = Replay::new(&self.topic, &internal.name);
+        if self.deletion.is_some() {
+            let earlier = self.earlier_offsets.get(&plan.log);
+            if let Some(earlier) = earlier {
+                self.replay(&mut replay, internal, earlier).await?;
+            }
+            replay.restart_with_only_commits_from(earlier.map_or(Offset::ZERO, |earlier| earlier.offsets.end));
+        }
+
+        self.replay(&mut replay, internal, plan).await?;
+        Ok(replay)
+    }
+
+    async fn replay(
+        &self,
+        replay: &mut Replay<'_>,
+        internal: &Topic,
+        plan: &PartitionPlan,
+    ) -> Result<(), RestoreError> {
         let mut batches = self.restore.backup.batches(plan);
         while let Some(bytes) = batches.try_next().await? {
             if let Err(error) = replay.push(&bytes) {
                 return refuse(format!("cannot read the backup of {}-{}: {error}", internal.name, plan.log.partition));
             }
         }
-        Ok(replay)
+        Ok(())
     }
+}
 
-    /// The backup also has the partial topics of earlier attempts, which this passes over.
-    async fn plan_last(
-        backup: &Backup,
-        config: &NodeConfig,
-        name: &str,
-        mut skipped: Vec<TopicId>,
-    ) -> Result<Option<Self>, RestoreError> {
-        while let Some(number) = backup.last_point_with(name, &skipped).await? {
-            let plan = match Self::plan_at(backup, config, name, At::Point(number)).await {
-                Err(RestoreError::Select(SelectError::NotFound(_))) => break,
-                result => result?,
-            };
-            if skipped.contains(&plan.topic.id) {
-                break;
-            }
-            if !plan.is_unfinished() {
-                return Ok(Some(Self { skipped, ..plan }));
-            }
-            skipped.push(plan.topic.id);
-        }
-        Ok(None)
-    }
+/// Returns the cluster's metadata at the time of a deletion, with the deleted topic.
+async fn source_with_deleted(
+    backup: &Backup,
+    point: &RestorePoint,
+    id: TopicId,
+    deletion: &Deletion,
+) -> Result<Source, RestoreError> {
+    // That entry can have expired during a long upload.
+    let earlier = backup.load_earlier(point, deletion.metadata_entry).await?;
+    let mut source = read_source(backup, earlier.as_ref().unwrap_or(point)).await?;
 
-    async fn plan_at(backup: &Backup, config: &NodeConfig, name: &str, at: At) -> Result<Self, RestoreError> {
-        let is_needed = |topic: &Topic| *topic.name == *name || Source::refers_to_offsets(topic);
-        let restore = Restore::plan_topics(backup.clone(), config.clone(), at, is_needed).await?;
-        let Some(topic) = restore.source.image().topics.by_name(name).cloned() else {
-            let point = restore.point.summary().entry;
-            return refuse(format!("restore point {point} has no topic {name}; choose a time at which it existed"));
-        };
-        Ok(Self { restore, topic, skipped: Vec::new() })
+    if let Some(topic) = &deletion.topic {
+        source.add_deleted_topic(id, topic).or_else(|reason| refuse(format!("invalid metadata: {reason}")))?;
     }
+    Ok(source)
+}
 
-    fn is_unfinished(&self) -> bool {
-        self.restore.source.image().configs.restore_id(&self.topic.name).is_some()
+fn find_topic(
+    source: &Source,
+    point: &RestorePoint,
+    name: &str,
+    id: Option<TopicId>,
+) -> Result<Arc<Topic>, RestoreError> {
+    let number = point.summary().entry;
+    let Some(topic) = source.image().topics.by_name(name) else {
+        return refuse(format!("restore point {number} has no topic {name}; choose a time at which it existed"));
+    };
+
+    if id.is_some_and(|id| id != topic.id) {
+        return refuse(format!("at restore point {number}, the topic {name} had the id {}", topic.id));
     }
+    if source.image().configs.restore_id(name).is_some() {
+        return refuse(format!("the topic {name} was itself being restored at that time; choose another time"));
+    }
+    Ok(Arc::clone(topic))
 }

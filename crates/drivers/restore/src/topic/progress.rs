@@ -31,6 +31,8 @@ struct Change {
     key: (String, i32),
     /// `None` removes the position.
     commit: Option<Commit>,
+    /// False if the record has only the name, which a later topic may have too.
+    has_topic_id: bool,
 }
 
 /// The replay of one partition of `__consumer_offsets` or `__share_group_state`.
@@ -42,12 +44,21 @@ pub(super) struct Replay<'a> {
     latest: OrdMap<(String, i32), (Offset, Option<Commit>)>,
     /// The changes of open transactions.
     pending: OrdMap<ProducerId, Vec<(Offset, Change)>>,
+    /// The records from this offset on may follow the topic's deletion.
+    only_commits_from: Option<Offset>,
 }
 
 impl<'a> Replay<'a> {
     pub(super) fn new(topic: &'a Topic, internal_topic: &str) -> Self {
         let is_share_state = internal_topic == SHARE_STATE_TOPIC;
-        Self { topic, is_share_state, latest: OrdMap::new(), pending: OrdMap::new() }
+        Self { topic, is_share_state, latest: OrdMap::new(), pending: OrdMap::new(), only_commits_from: None }
+    }
+
+    /// Keeps the positions, and expects a later copy of the log from its start. From `offset` on, only the commits that
+    /// have the topic's id count.
+    pub(super) fn restart_with_only_commits_from(&mut self, offset: Offset) {
+        self.pending.clear();
+        self.only_commits_from = Some(offset);
     }
 
     /// Applies the next batches. Fails if one is malformed.
@@ -79,6 +90,10 @@ impl<'a> Replay<'a> {
                     GroupRecord::from_key_value(key, value)?.and_then(|it| self.group_change(it))
                 };
                 let Some(change) = change else { continue };
+                let may_follow_deletion = self.only_commits_from.is_some_and(|from| record.offset >= from);
+                if may_follow_deletion && (change.commit.is_none() || !change.has_topic_id) {
+                    continue;
+                }
                 match header.producer_id {
                     Some(producer) if header.attributes.is_transactional() => {
                         self.pending.entry(producer).or_default().push((record.offset, change));
@@ -109,12 +124,13 @@ impl<'a> Replay<'a> {
         match record {
             GroupRecord::OffsetCommit(key, value) if key.topic == *self.topic.name => {
                 let value = value.filter(|it| it.topic_id.is_zero() || it.topic_id == self.topic.id);
+                let has_topic_id = value.as_ref().is_some_and(|it| !it.topic_id.is_zero());
                 let commit = value.and_then(|it| commit(it.offset, it.metadata));
-                Some(Change { key: (key.group, key.partition), commit })
+                Some(Change { key: (key.group, key.partition), commit, has_topic_id })
             }
             GroupRecord::LegacyOffsetCommit(key, value) if key.topic == *self.topic.name => {
                 let commit = value.and_then(|it| commit(it.offset, it.metadata));
-                Some(Change { key: (key.group, key.partition), commit })
+                Some(Change { key: (key.group, key.partition), commit, has_topic_id: false })
             }
             _ => None,
         }
@@ -124,11 +140,12 @@ impl<'a> Replay<'a> {
         match record {
             ShareStateRecord::Snapshot(key, value) if key.topic_id == self.topic.id => {
                 let commit = value.and_then(|it| commit(it.start_offset, String::new()));
-                Some(Change { key: (key.group_id, key.partition), commit })
+                Some(Change { key: (key.group_id, key.partition), commit, has_topic_id: true })
             }
             // An update without a start offset leaves it unchanged.
             ShareStateRecord::Update(key, Some(value)) if key.topic_id == self.topic.id && value.start_offset >= 0 => {
-                Some(Change { key: (key.group_id, key.partition), commit: commit(value.start_offset, String::new()) })
+                let commit = commit(value.start_offset, String::new());
+                Some(Change { key: (key.group_id, key.partition), commit, has_topic_id: true })
             }
             ShareStateRecord::Snapshot(..) | ShareStateRecord::Update(..) => None,
         }

@@ -151,36 +151,6 @@ impl Backup {
         self.read_point(&self.list_entries(0).await?, stamp.entry, Arc::clone(&point.sizes)).await
     }
 
-    /// Returns the number of the last restore point that has a topic with this name, other than the `skipped` ones.
-    ///
-    /// # Errors
-    /// A request has failed, or a later entry is lost.
-    pub async fn last_point_with(&self, topic: &str, skipped: &[TopicId]) -> Outcome<Option<u64>> {
-        let listed = self.list_entries(0).await?;
-        let Some(mut last) = listed.last().copied() else { return Ok(None) };
-        let latest = self.require_catalog(&listed, last).await?.catalog;
-        let has_topic =
-            |it: &Catalog| it.logs.iter().any(|(key, log)| *log.topic == *topic && !skipped.contains(&key.0.topic_id));
-        for checkpoint in latest.checkpoints.iter().rev() {
-            let first = checkpoint.point.number;
-            let mut head = self.require_catalog(&listed, first).await?;
-            let mut found = has_topic(&head.catalog).then_some(head.number());
-            for entry in self.read_entries((head.number() + 1..=last).collect()).await? {
-                if !head.advance(entry) {
-                    return Err(self.catalog_damage(Some(&head)));
-                }
-                if has_topic(&head.catalog) {
-                    found = Some(head.number());
-                }
-            }
-            if let Some(number) = found {
-                return Ok((number >= latest.floor).then_some(number));
-            }
-            last = first.saturating_sub(1);
-        }
-        Ok(None)
-    }
-
     /// Reads the entry `number`, which must not follow `point`, whether or not the backup was complete there. Returns
     /// `None` if it has expired.
     ///
