@@ -1,7 +1,7 @@
 //! Requests between nodes. They are encoded in the wire format at the latest stable version.
 
 use bytes::Bytes;
-use ottla_engine::peer::Endpoint;
+use ottla_engine::peer::{Endpoint, Link};
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::messages::ApiKey;
 use ottla_protocol::records::REGISTRY_CLIENT_ID;
@@ -44,10 +44,10 @@ impl Simulation {
             api_key: body.api_key(),
             version: *body.api_key().stable_versions().end(),
             correlation_id,
-            client_id: Some(if matches!(sender, Sender::Registry(_)) {
-                REGISTRY_CLIENT_ID.to_owned()
-            } else {
-                host(from)
+            client_id: Some(match sender {
+                Sender::Registry(_) => REGISTRY_CLIENT_ID.to_owned(),
+                Sender::Engine(Link::RemoteLogWrites) => format!("ottla-{}", self.machines[from].node_id()),
+                Sender::Engine(_) => host(from),
             }),
         };
         let frame = match encode_request(&header, &body) {

@@ -66,6 +66,8 @@ pub(super) struct Probes {
     pending: OrdMap<ConnectionId, (usize, Purpose)>,
     sent: u64,
     pub(super) responses: Vec<ResponseBody>,
+    /// The client id of the next probe only.
+    pub(super) client_id: Option<String>,
 }
 
 impl Simulation {
@@ -75,11 +77,12 @@ impl Simulation {
     }
 
     pub(super) fn probe(&mut self, at: usize, user: &str, purpose: Purpose, version: i16, body: &RequestBody) {
+        let client_id = self.probes.client_id.take();
         let Some(machine) = self.machines.get_mut(at).filter(|machine| machine.is_running()) else { return };
         let id = ConnectionId(u64::MAX - self.probes.sent);
         self.probes.sent += 1;
         self.probes.pending.insert(id, (at, purpose));
-        let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id: None };
+        let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id };
         let frame = encode_request(&header, body).expect("the request is valid for its version").to_bytes().slice(4..);
         let is_for_quorum = matches!(
             body,

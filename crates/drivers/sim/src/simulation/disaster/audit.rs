@@ -1,5 +1,7 @@
 //! Reads all records of a running cluster as a consumer does, and compares them with its history (`wrong-records`).
 
+use std::ops::Range;
+
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
@@ -21,19 +23,27 @@ impl Disaster {
         let mut contents = Contents::new();
         for (log, topic) in logs {
             if !self.clusters[at].written.deletions.contains_key(&log.topic_id) {
-                contents.insert(log, self.calmly(|disaster| disaster.consume(at, log, topic))?);
+                let written = &self.clusters[at].written;
+                let offsets = written.start(log, self.now)..written.end(log);
+                contents.insert(log, self.calmly(|disaster| disaster.consume(at, log, topic, offsets))?);
             }
         }
         let difference = self.clusters[at].written.find_difference(&contents, self.now, started);
         difference.map_or(Ok(()), |detail| Err(self.wrong_records(at, detail)))
     }
 
-    /// Reads from the highest requested start offset to the end of the committed records.
-    fn consume(&mut self, at: usize, log: LogId, topic: &'static str) -> Checked<Content> {
-        let start = self.clusters[at].written.start(log, self.now);
+    /// Reads `offsets`, and any records that are committed meanwhile.
+    pub(super) fn consume(
+        &mut self,
+        at: usize,
+        log: LogId,
+        topic: &'static str,
+        offsets: Range<Offset>,
+    ) -> Checked<Content> {
+        let start = offsets.start;
         let mut content = Content { topic, offsets: start..start, records: OrdMap::new() };
         let deadline = self.now + TIMEOUT_US;
-        while content.offsets.end < self.clusters[at].written.end(log) {
+        while content.offsets.end < offsets.end.max(self.clusters[at].written.end(log)) {
             let from = content.offsets.end;
             let response = self.fetch(at, log, from)?;
             let bytes = response.as_ref().and_then(|it| it.records.as_ref()?.in_memory()).cloned().unwrap_or_default();

@@ -50,6 +50,8 @@ pub(super) struct Cluster {
     pub(super) lost_at: Option<u64>,
     /// Whether it has created a catalog whose deletion has not started.
     pub(super) has_backup: bool,
+    /// False while a deletion is being undone.
+    pub(super) may_purge: bool,
     pub(super) written: Written,
     /// Some of its complete restore points, oldest first.
     pub(super) points: Vec<KnownPoint>,
@@ -137,6 +139,7 @@ impl Cluster {
             has_started: false,
             lost_at: None,
             has_backup: false,
+            may_purge: true,
             written: Written::default(),
             points: Vec::new(),
             issued: OrdSet::new(),

@@ -10,6 +10,7 @@
 //! - `commit-ahead`: a restore has all records that were committed before any of its offset commits ([`records`]).
 //! - `reused-identifier`: no leader epoch or producer id is issued again ([`identifiers`]).
 //! - `wrong-records`: a running cluster serves all records that it has inherited or committed ([`audit`]).
+//! - `wrong-undo`: the backup of a deleted topic has all of its committed records ([`undo`]).
 //! - `no-recovery`: without faults, backups, restores and deletions finish ([`script`]).
 
 mod audit;
@@ -22,6 +23,7 @@ mod restore;
 mod script;
 #[cfg(test)]
 mod tests;
+mod undo;
 mod workload;
 
 use std::fmt;

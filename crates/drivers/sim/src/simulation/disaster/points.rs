@@ -1,14 +1,12 @@
 //! Reads restore points when they are new, and again just before they may expire (`wrong-restore` and
 //! `lost-restore-point`).
 
-use futures_util::TryStreamExt as _;
-use ottla_collections::OrdMap;
 use ottla_restore::{At, Restore, RestoreError};
 
 use super::super::backup_requests::SeenPoint;
 use super::super::executor::at_once;
 use super::cluster::KnownPoint;
-use super::records::{Content, Contents, Moment, checked_topic, decode};
+use super::records::{Contents, Moment, download};
 use super::{Anomaly, Checked, Disaster};
 
 impl Disaster {
@@ -23,6 +21,7 @@ impl Disaster {
         let (restore, contents) = self.read_point(at, At::Latest)?;
         self.check_contents(at, &restore, &contents)?;
         let summary = restore.point.summary();
+        self.check_deleted_topics(at, &summary)?;
         let segments = restore.partitions.iter().flat_map(|(_, plan)| plan.segments()).map(|it| it.id.to_string());
         self.clusters[at].points.push(KnownPoint {
             seen: SeenPoint::new(&summary, self.now),
@@ -92,18 +91,4 @@ impl Disaster {
         let detail = format!("{selected:?} cannot be restored: {why}");
         self.locate(at, Anomaly { name: "lost-restore-point", detail })
     }
-}
-
-async fn download(restore: &Restore) -> Result<Contents, RestoreError> {
-    let mut contents = Contents::new();
-    for (topic, plan) in &restore.partitions {
-        let Some(topic) = checked_topic(&topic.name) else { continue };
-        let mut records = OrdMap::new();
-        let mut batches = restore.backup.batches(plan);
-        while let Some(bytes) = batches.try_next().await? {
-            records.extend(decode(&bytes).filter(|(offset, _)| *offset >= plan.offsets.start));
-        }
-        contents.insert(plan.log, Content { topic, offsets: plan.offsets.clone(), records });
-    }
-    Ok(contents)
 }

@@ -4,12 +4,14 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use futures_util::TryStreamExt as _;
 use ottla_collections::OrdMap;
 use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::batches;
+use ottla_restore::{Restore, RestoreError};
 
 use super::{Anomaly, Checked};
 
@@ -73,6 +75,21 @@ pub(super) fn decode(bytes: &Bytes) -> impl Iterator<Item = (Offset, Record)> {
     })
 }
 
+/// Reads the checked topics of a restore point.
+pub(super) async fn download(restore: &Restore) -> Result<Contents, RestoreError> {
+    let mut contents = Contents::new();
+    for (topic, plan) in &restore.partitions {
+        let Some(topic) = checked_topic(&topic.name) else { continue };
+        let mut records = OrdMap::new();
+        let mut batches = restore.backup.batches(plan);
+        while let Some(bytes) = batches.try_next().await? {
+            records.extend(decode(&bytes).filter(|(offset, _)| *offset >= plan.offsets.start));
+        }
+        contents.insert(plan.log, Content { topic, offsets: plan.offsets.clone(), records });
+    }
+    Ok(contents)
+}
+
 impl Written {
     /// Starts the history of a cluster that has been restored with these contents.
     pub(super) fn inherit(contents: &Contents) -> Self {
@@ -133,6 +150,27 @@ impl Written {
             }
         }
         self.find_missing(contents, as_of_us, complete)
+    }
+
+    /// Describes a committed record that the backup of a deleted topic lacks. It may also have the records that were in
+    /// flight at the deletion.
+    pub(super) fn find_loss_of_deleted(&self, contents: &Contents) -> Option<String> {
+        for (log, content) in contents {
+            let end = self.end(*log);
+            let mut committed = content.clone();
+            committed.offsets.end = end;
+            committed.records.retain(|offset, _| *offset < end);
+
+            let why = if content.offsets.end < end {
+                Some(format!("ends before the committed records, which end at {end}"))
+            } else {
+                self.compare(*log, &committed, u64::MAX)
+            };
+            if let Some(why) = why {
+                return Some(format!("{:?} of {} ({log}) {why}", content.offsets, content.topic));
+            }
+        }
+        None
     }
 
     fn compare(&self, log: LogId, content: &Content, as_of_us: u64) -> Option<String> {

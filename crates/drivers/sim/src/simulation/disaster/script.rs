@@ -18,6 +18,7 @@ impl Disaster {
         let first = self.found(None)?;
         self.run_for(2 * SECOND_US)?;
         self.back_up_now(first)?;
+        self.delete_and_undo(first)?;
         self.work()?;
         for _ in 0..self.random.between(2, 4) {
             self.strike()?;
@@ -30,7 +31,7 @@ impl Disaster {
         self.calmly(Self::finish)
     }
 
-    fn work(&mut self) -> Checked {
+    pub(super) fn work(&mut self) -> Checked {
         let us = self.random.below(3 * SECOND_US);
         self.run_for(us)
     }
@@ -66,6 +67,10 @@ impl Disaster {
     pub(super) fn start(&mut self, at: usize) -> Checked {
         self.log(format_args!("start cluster {at}"));
         self.clusters[at].has_started = true;
+        self.await_start(at)
+    }
+
+    pub(super) fn await_start(&mut self, at: usize) -> Checked {
         self.calmly(|disaster| {
             disaster.wait_for(at, |cluster| {
                 let machine = cluster.sim.machines.iter().find(|machine| !machine.is_serving())?;
@@ -135,6 +140,9 @@ impl Disaster {
         if !is_drill && self.random.chance(1, 2) {
             self.run_for(SECOND_US)?;
             self.back_up_now(at)?;
+            if self.random.chance(1, 4) {
+                self.delete_and_undo(at)?;
+            }
         }
         Ok(())
     }

@@ -118,6 +118,22 @@ fn detects_wrong_contents() {
 }
 
 #[test]
+fn detects_an_undo_without_the_last_records() {
+    let mut disaster = recovered().unwrap();
+    let log = disaster.clusters[RESTORED].pick_log(PLAIN, &mut disaster.random).unwrap();
+    disaster.clusters[RESTORED].delete_topic(log);
+    disaster.run_for(SECOND_US).unwrap();
+    disaster.back_up_now(RESTORED).unwrap();
+    let (plan, contents) = disaster.read_deleted(RESTORED, PLAIN, log.topic_id).unwrap();
+    assert!(plan.deletion.is_some());
+
+    let written = &mut disaster.clusters[RESTORED].written;
+    let record = contents[&log].records.values().next().unwrap().clone();
+    written.add(log, PLAIN, written.end(log), record, Moment::default());
+    assert_eq!(disaster.check_latest_point(RESTORED).unwrap_err().name, "wrong-undo");
+}
+
+#[test]
 fn detects_a_lost_segment() {
     let mut disaster = recovered().unwrap();
     let key = disaster.segment_of(RESTORED);

@@ -19,7 +19,7 @@ use super::records::{COMPACTED, PLAIN, TIERED};
 use crate::random::Random;
 
 const GROUP: &str = "group";
-const TIMEOUT_MS: i32 = 2_000;
+pub(super) const TIMEOUT_MS: i32 = 2_000;
 /// The age of all records, in ms. A node with the default retention would delete them.
 const AGE_MS: i64 = 30 * 86_400_000;
 
@@ -31,7 +31,7 @@ impl Cluster {
             // A restore changes the offset commits of a deleted topic, so the group's topic stays.
             0..2 if topic != PLAIN => self.delete_topic(log),
             2..12 if topic != COMPACTED => self.trim(topic, log, random),
-            12 => self.sim.tiering.requests.request_purge(),
+            12 if self.may_purge => self.sim.tiering.requests.request_purge(),
             13 => self.sim.tiering.requests.request_backup(self.sim.now),
             14..20 => self.send_to_any(4, InitProducerIdRequest { transactional_id: None, ..Default::default() }),
             20..40 => self.commit(random),
@@ -67,7 +67,7 @@ impl Cluster {
         self.send_to_any(7, CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() });
     }
 
-    fn delete_topic(&mut self, log: LogId) {
+    pub(super) fn delete_topic(&mut self, log: LogId) {
         self.written.deletions.entry(log.topic_id).or_insert(self.sim.now);
         let topics = vec![DeleteTopicState { name: None, topic_id: log.topic_id, ..Default::default() }];
         self.send_to_any(6, DeleteTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() });

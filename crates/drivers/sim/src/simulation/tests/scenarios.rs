@@ -104,6 +104,8 @@ impl Simulation {
         let name = self.metadata.topic_of(log).unwrap().into();
         let data = PartitionProduceData { records: Some(Records::Memory(batch)), ..Default::default() };
         let topic_data = vec![TopicProduceData { name, partition_data: vec![data], ..Default::default() }];
+        // Only a broker may write to `__remote_log_metadata`.
+        self.probes.client_id = Some("ottla-9".to_owned());
         self.send_to(leader, 9, ProduceRequest { acks: -1, timeout_ms: 5000, topic_data, ..Default::default() }.into());
         self.run_until("the batch is committed", |sim| sim.machines[leader].high_watermark(log) > base);
         base
