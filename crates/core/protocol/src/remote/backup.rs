@@ -97,6 +97,8 @@ pub struct LogBackup {
     pub offsets: Range<Offset>,
     /// Whether the high watermark covers all that earlier leaders have committed.
     pub is_high_watermark_current: bool,
+    /// Whether `cleanup.policy` includes `compact`.
+    pub is_compacted: bool,
     /// The remote segments, if the log is tiered.
     pub lineage: Option<Lineage>,
     /// The records below this offset are in those segments, and need no other copy.

@@ -42,6 +42,7 @@ impl Copier<'_> {
             || current.offsets().end < current.copied_end()
             || (leader.lineage.is_some() && current.header.uploaded_end < leader.uploaded_end.get())
             || (leader.lineage.is_none() && !current.segments.is_empty())
+            || current.header.was_compacted != leader.is_compacted
             || copy.rewrite.is_some()
             || self.has_garbage(leader, copy)
     }
@@ -106,7 +107,13 @@ impl Copier<'_> {
     fn needs_rewrite(&self, current: &LogManifest, leader: &LogBackup, view: &View) -> bool {
         let is_mostly_garbage = view.delete_retention_ms.is_some() && current.size_bytes() > 2 * view.size_bytes;
         let is_no_longer_tiered = leader.lineage.is_none() && !current.segments.is_empty();
-        current.header.is_stale || current.header.purge < self.purge || is_mostly_garbage || is_no_longer_tiered
+        // No cleaner would remove the superseded values from a restored topic.
+        let is_no_longer_compacted = current.header.was_compacted && !leader.is_compacted;
+        current.header.is_stale
+            || current.header.purge < self.purge
+            || is_mostly_garbage
+            || is_no_longer_tiered
+            || is_no_longer_compacted
     }
 
     async fn advance(
@@ -116,6 +123,8 @@ impl Copier<'_> {
         view: &View,
         stamp: Option<Stamp>,
     ) -> Outcome<()> {
+        manifest.header.was_compacted |= leader.is_compacted;
+
         // Only a rewrite removes the records that compaction has deleted.
         if manifest.parts.is_empty() || view.delete_retention_ms.is_none() {
             manifest.header.purge = self.purge;

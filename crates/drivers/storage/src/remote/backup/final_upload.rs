@@ -161,6 +161,7 @@ impl Copier<'_> {
             // Its high watermark may lag behind the records that the leader has acknowledged.
             offsets: offsets.start..offsets.end,
             is_high_watermark_current: true,
+            is_compacted: turn.copy.current.header.was_compacted,
             uploaded_end: lineage.uploaded_end(log.local_start()),
             lineage: Some(lineage),
         };

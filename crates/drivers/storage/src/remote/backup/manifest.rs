@@ -45,6 +45,9 @@ pub(super) struct Header {
     pub(super) purge: i64,
     /// Whether the copy cannot be continued, and waits for its rewrite.
     pub(super) is_stale: bool,
+    /// Whether the topic's policy was `compact` during the copy, which can then have records that the log has removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) was_compacted: bool,
     /// For a compacted log, when the copy last had all tombstones of its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) baseline: Option<Baseline>,

@@ -33,6 +33,7 @@ pub(super) struct Broker {
     pub(super) now: BackupTime,
     pub(super) requests: BackupRequests,
     pub(super) retention_ms: i64,
+    pub(super) is_compacted: bool,
     /// Makes the logs tiered up to this offset, in segments that the broker does not know yet.
     pub(super) uploaded_end: Option<i64>,
     /// The logs that the jobs have reported as truncated.
@@ -68,6 +69,7 @@ impl Broker {
             now: BackupTime::default(),
             requests: BackupRequests::default(),
             retention_ms: 86_400_000,
+            is_compacted: config.cleanup_policy.compact,
             truncated: Vec::new(),
             uploaded_end: None,
             deleted: Vec::new(),
@@ -156,6 +158,7 @@ impl Broker {
             leader_epoch,
             offsets: at(offsets.start)..at(offsets.end),
             is_high_watermark_current: true,
+            is_compacted: self.is_compacted,
             lineage: self.uploaded_end.map(|_| Lineage::default()),
             uploaded_end: at(self.uploaded_end.unwrap_or(offsets.start)),
         };

@@ -192,6 +192,21 @@ fn a_purge_removes_deleted_trimmed_and_compacted_records_from_shared_packs() {
 }
 
 #[test]
+fn superseded_values_leave_the_copy_when_compaction_ends() {
+    let mut broker = Broker::new([LOG], &compacted());
+    broker.write(LOG, "0", Some("superseded"));
+    (0..30).for_each(|key| _ = broker.write(LOG, &key.to_string(), Some("v")));
+    broker.rounds(2);
+    clean(&mut broker);
+    broker.rounds(1);
+    assert_eq!(broker.restored(LOG, At::Latest).len(), 31);
+
+    broker.is_compacted = false;
+    broker.rounds(1);
+    assert_eq!(broker.restored(LOG, At::Latest).len(), 30);
+}
+
+#[test]
 fn nothing_is_written_to_the_backup_of_another_history_or_of_another_version() {
     let of_another_history = |broker: &mut Broker| broker.history = HistoryId(Uuid::from_u128(8 << 100));
     let of_another_version = |broker: &mut Broker| {

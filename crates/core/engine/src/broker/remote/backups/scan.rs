@@ -46,6 +46,7 @@ fn state_of(replica: &Replica) -> Option<LogBackup> {
         leader_epoch: replica.leader_epoch(),
         offsets: replica.log_start_offset()..replica.high_watermark(),
         is_high_watermark_current: replica.is_high_watermark_current(),
+        is_compacted: replica.config.log.cleanup_policy.compact,
         lineage,
         uploaded_end: replica.uploaded_end(),
     })
