@@ -183,8 +183,9 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "deleted_topic_incomplete",
         check: "deleted_topics",
         problem: "reports that the backup lacks the last records of a deleted topic",
-        next_step: "To be able to undo the deletion, start the broker or repair the store, and follow the upload with \
-                    `ottla backup deleted`. Otherwise this ends when the topic expires from the backup.",
+        next_step: "If a broker or the store is down, bring it back, and follow the upload with `ottla backup deleted`. \
+                    The logs keep their disk space until then, or until backups are turned off. If they are lost, \
+                    restore the rest with --accept-loss. This check passes again when the topic expires or is purged.",
     },
     Kind {
         name: "offline_replica",

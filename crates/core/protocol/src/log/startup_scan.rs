@@ -33,8 +33,8 @@ pub struct StartupScan {
     pub salvaged_snapshot: Bytes,
     /// Every partition directory.
     pub logs: Vec<ScannedLog>,
-    /// The logs of deleted topics that are kept for the backup, each with the id of its log directory.
-    pub kept: Vec<(DeletedLog, Uuid)>,
+    /// The logs of deleted topics that are kept for the backup.
+    pub kept: Vec<DeletedLog>,
     /// The future logs of unfinished moves between log directories.
     pub futures: Vec<ScannedFuture>,
     /// The broker epoch at the last shutdown, if that shutdown was clean in every log directory (KIP-966).

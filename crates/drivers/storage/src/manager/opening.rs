@@ -80,7 +80,7 @@ impl LogManager {
             match names::parse_dir(&entry.name) {
                 kind @ (DirName::Deleted | DirName::Stray) if entry.is_dir => {
                     match self.scan_kept(log_dir, &entry.name)? {
-                        Some(kept) => found.kept.push((kept, log_dir.id)),
+                        Some(kept) => found.kept.push(kept),
                         None if kind == DirName::Stray => self.new_strays.lock().push(path),
                         None => self.schedule_dir_deletion(path, 0),
                     }

@@ -40,7 +40,8 @@ impl Broker {
 
         match replica {
             Some(replica) if is_needed && may_exist => {
-                self.remote.deleted().keep(log, replica.log_dir(), replica.is_leader() && replica.is_online(), cx);
+                let full_dir = self.log_dirs.full().find(|id| Some(*id) == replica.log_dir());
+                self.remote.deleted().keep(log, full_dir, replica.is_leader() && replica.is_online(), cx);
             }
             _ if is_needed => self.remote.deleted().on_never_created(log),
             _ if may_exist => cx.effects.push(Effect::Disk(DiskJob::Delete(log))),
@@ -64,7 +65,7 @@ impl Broker {
             let is_deleted = !is_dir_hosted || self.remote.deleted().is_described(log);
             let name = PartitionName { topic: found.topic.clone(), partition: log.partition };
             if is_deleted && self.is_needed_by_backup(log, cx) && self.logs.begin_deletion_of_found(&name, log) {
-                self.remote.deleted().keep(log, Some(found.log_dir), false, cx);
+                self.remote.deleted().keep(log, None, false, cx);
             } else if !is_dir_hosted {
                 cx.effects.push(Effect::Disk(DiskJob::MarkStray(log)));
             }

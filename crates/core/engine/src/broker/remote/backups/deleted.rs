@@ -46,19 +46,17 @@ pub(in crate::broker) struct DeletedLogs {
 struct Tracked {
     deleted: DeletedLog,
     local: LocalLog,
-    /// The log directory of a kept log, if it is known.
-    log_dir: Option<Uuid>,
+    /// The log directory of a kept log, if it was full at the deletion.
+    full_dir: Option<Uuid>,
     was_leader: bool,
     first_entry: Option<u64>,
 }
 
 impl DeletedLogs {
     /// Continues with the logs that were kept before a restart.
-    pub(in crate::broker) fn start(&mut self, kept: Vec<(DeletedLog, Uuid)>) {
-        for (deleted, log_dir) in kept {
-            let tracked = self.track(deleted);
-            tracked.local = LocalLog::Kept;
-            tracked.log_dir = Some(log_dir);
+    pub(in crate::broker) fn start(&mut self, kept: Vec<DeletedLog>) {
+        for deleted in kept {
+            self.track(deleted).local = LocalLog::Kept;
         }
     }
 
@@ -79,7 +77,7 @@ impl DeletedLogs {
     fn track(&mut self, deleted: DeletedLog) -> &mut Tracked {
         self.logs.entry(deleted.log).or_insert_with(|| {
             self.held_bytes += memory_bytes(&deleted);
-            Tracked { deleted, local: LocalLog::Absent, log_dir: None, was_leader: false, first_entry: None }
+            Tracked { deleted, local: LocalLog::Absent, full_dir: None, was_leader: false, first_entry: None }
         })
     }
 
@@ -103,14 +101,14 @@ impl DeletedLogs {
     pub(in crate::broker) fn keep(
         &mut self,
         log: LogId,
-        log_dir: Option<Uuid>,
+        full_dir: Option<Uuid>,
         was_leader: bool,
         cx: &mut Context<'_>,
     ) {
         self.on_changed(cx.now.mono);
         let tracked = self.track(DeletedLog { log, partition: None });
         tracked.local = LocalLog::Closing;
-        tracked.log_dir = log_dir;
+        tracked.full_dir = full_dir;
         // A broker that has skipped metadata may have been deposed.
         tracked.was_leader = was_leader && tracked.deleted.partition.is_some();
         cx.effects.push(Effect::Disk(DiskJob::KeepDeleted(Box::new(tracked.deleted.clone()))));
@@ -202,12 +200,12 @@ impl DeletedLogs {
         }
     }
 
-    /// Deletes the logs in the `full` log directories whose topics cannot be uploaded. The deletions are still
-    /// reported, so a restore says what is missing.
+    /// Gives up the logs that were deleted to free one of the `full` log directories, if they cannot be uploaded. The
+    /// deletions are still reported, so a restore says what is missing.
     pub(super) fn give_up_logs(&mut self, full: &[Uuid], can_upload: impl Fn(TopicId) -> bool, cx: &mut Context<'_>) {
         let mut count = 0;
         for tracked in self.logs.values_mut() {
-            if tracked.log_dir.is_none_or(|id| full.contains(&id)) && !can_upload(tracked.deleted.log.topic_id) {
+            if tracked.full_dir.is_some_and(|id| full.contains(&id)) && !can_upload(tracked.deleted.log.topic_id) {
                 count += usize::from(tracked.delete_log(cx));
             }
         }
