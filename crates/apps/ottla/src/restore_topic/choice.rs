@@ -36,7 +36,7 @@ pub(super) struct Search<'a> {
 struct Candidate {
     id: TopicId,
     state: State,
-    /// The number of offsets in the backup, and their size in bytes.
+    /// The number of offsets in the backup, and their size in bytes. `None` while they are being uploaded.
     contents: Option<(u64, u64)>,
 }
 
@@ -156,7 +156,13 @@ impl Search<'_> {
         let mut candidates = Vec::new();
         for topic in point.summary().deleted_topics.iter().filter(|topic| *topic.name == *self.name) {
             let state = State::Deleted(topic.deleted_at.get());
-            candidates.push(Candidate { id: topic.id, state, contents: Some((topic.offsets, topic.size_bytes)) });
+            let contents = match topic.completeness {
+                Completeness::Uploading(_) => None,
+                Completeness::Complete | Completeness::NotKept(_) | Completeness::Incomplete(_) => {
+                    Some((topic.offsets, topic.size_bytes))
+                }
+            };
+            candidates.push(Candidate { id: topic.id, state, contents });
         }
         if let Some((id, offsets, size_bytes)) = point.live_topic(self.name) {
             let state = if self.is_own_backup && current != Some(id) { State::Unreported } else { State::Live };
@@ -240,7 +246,7 @@ fn print_candidates(candidates: &[Candidate]) -> io::Result<()> {
         };
         let (offsets, size) = match contents {
             Some((offsets, size_bytes)) => (offsets.to_string(), format_bytes(*size_bytes)),
-            None => ("-".to_owned(), "-".to_owned()),
+            None => ("uploading".to_owned(), "-".to_owned()),
         };
         writeln!(out, "{id}  {deleted:25}  {offsets:>14}  {size:>10}")?;
     }

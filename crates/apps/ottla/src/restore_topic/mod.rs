@@ -120,6 +120,7 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     let groups = if name == topic || args.with_offsets { Vec::from_iter(plan.groups().await?) } else { Vec::new() };
     report::print_target(&definition, &groups)?;
     report::warn_of_retention(&plan, &definition).await?;
+    report::note_compaction(&definition)?;
     if from.is_dry_run {
         return Ok(writeln!(stdout(), "Dry run: nothing was changed.")?);
     }

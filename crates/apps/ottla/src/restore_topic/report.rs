@@ -117,6 +117,19 @@ pub(super) fn print_skipped(
     writeln!(out, "  ottla group seek {group} --offsets {}", offsets.join(","))
 }
 
+/// The cleaner starts with the publication, and also covers what the source had in its active segments.
+pub(super) fn note_compaction(topic: &Definition<'_>) -> io::Result<()> {
+    let is_compacted = topic.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
+    if is_compacted && topic.effective.get("min.compaction.lag.ms").is_none_or(|lag| lag.trim() == "0") {
+        writeln!(
+            stderr(),
+            "Compaction starts at once, and removes superseded values and records without a key. To keep the recent \
+             ones, pass -c min.compaction.lag.ms=7d."
+        )?;
+    }
+    Ok(())
+}
+
 /// Warns if retention would delete restored records as soon as the topic is published.
 pub(super) async fn warn_of_retention(plan: &TopicRestore, topic: &Definition<'_>) -> anyhow::Result<()> {
     if !topic.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("delete")) {
