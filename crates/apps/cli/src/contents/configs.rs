@@ -1,9 +1,11 @@
 //! Plans the configs of the cluster and of existing topics.
 
+use std::collections::BTreeMap;
+
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_operations::configs::{ConfigChange, overrides, parse_value, required_cluster_config, scope};
-use ottla_protocol::config::{Owner, Scope, cost};
+use ottla_protocol::config::{Owner, Scope, cost, topic};
 
 use super::file::{ClusterFile, Configs};
 use super::plan::{Action, Plan};
@@ -71,11 +73,22 @@ impl Plan<'_> {
         if values.is_empty() {
             return Ok(());
         }
+
         let task = format!("change the configs of {resource}");
         let line = values.iter().find_map(|(name, _)| declared.get(name)?.line);
-        if let Err(error) = admin.validate_configs(&resource, &values).await {
+        let mut validated = BTreeMap::from_iter(values.iter().cloned());
+        if let ConfigResource::Topic(topic) = &resource {
+            for (name, default) in self.new_defaults(topic) {
+                let is_inherited = validated.get(&name).map_or(current(&name).is_none(), Option::is_none);
+                if is_inherited {
+                    validated.insert(name, Some(default));
+                }
+            }
+        }
+        if let Err(error) = admin.validate_configs(&resource, &Vec::from_iter(validated)).await {
             return Err(self.failed(line_of(declared, &error).or(line), &task, error));
         }
+
         let effects = ConfigChange::plan(admin, &resource, entries, &values).await?;
         for (name, value) in &values {
             let entry = entries.iter().find(|it| it.name == *name);
@@ -90,6 +103,28 @@ impl Plan<'_> {
         }
         self.push(line, task, Action::AlterConfigs { resource, values, effects });
         Ok(())
+    }
+
+    /// Returns the defaults that the plan changes, as configs of the topic `name`. The brokers still have the old ones
+    /// while they validate the plan, so a validation has to name them.
+    pub(super) fn new_defaults(&self, name: &str) -> Vec<(String, String)> {
+        let mut defaults = Vec::new();
+        // The cluster's configs come before those of any topic.
+        let first = self.steps.iter().map(|step| &step.action).find(|it| matches!(it, Action::AlterConfigs { .. }));
+        let Some(Action::AlterConfigs { resource: ConfigResource::Cluster, effects, .. }) = first else {
+            return defaults;
+        };
+        // The brokers' own topics ignore some defaults, but reject the same values as configs.
+        if name.starts_with('_') {
+            return defaults;
+        }
+
+        for change in effects {
+            if let (Some(key), Some(value)) = (topic::inheriting(&change.name), &change.after) {
+                defaults.push((key.name.to_owned(), value.clone()));
+            }
+        }
+        defaults
     }
 
     /// Rejects a plan that changes what is retained both for the cluster and for a topic. The two requests are not

@@ -94,8 +94,13 @@ impl<'a> Plan<'a> {
         for (key, value) in &configs {
             request = request.config(key, value);
         }
+
+        let mut with_defaults = request.clone();
+        for (key, value) in self.new_defaults(name).iter().filter(|(key, _)| !topic.configs.contains_key(key)) {
+            with_defaults = with_defaults.config(key, value);
+        }
         let task = format!("create the topic \"{name}\"");
-        let validated = target.admin.validate_topic(request.clone()).await;
+        let validated = target.admin.validate_topic(with_defaults).await;
         if validated.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists)) {
             let problem = format!("the topic \"{name}\" exists, but the brokers do not list it for this user");
             let hint = "this user needs DESCRIBE and DESCRIBE_CONFIGS on it; if it has just been created, try again";

@@ -99,7 +99,7 @@ impl Layers {
 /// For the broker default of a topic config, returns the topic config, which lists the other units and has a default.
 fn definition(scope: Scope, name: &str) -> Option<&'static ConfigKey> {
     if scope == Scope::Broker
-        && let Some(key) = topic::KEYS.iter().find(|key| key.synonyms.first().is_some_and(|first| first.name == name))
+        && let Some(key) = topic::inheriting(name)
     {
         return Some(key);
     }

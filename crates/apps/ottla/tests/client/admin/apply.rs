@@ -168,6 +168,21 @@ fn more_partitions_are_validated_before_the_first_change() {
 }
 
 #[test]
+fn topics_are_validated_against_the_defaults_in_the_file() {
+    let cluster = Cluster::own(1);
+    let file = |lag: &str| {
+        let topic = json!({ "name": "new", "configs": { "max.compaction.lag.ms": "1h" } });
+        json!({ "cluster_configs": { "log.cleaner.min.compaction.lag.ms": lag }, "topics": [topic] }).to_string()
+    };
+
+    cluster.apply("--yes", &file("2h")).failure(exit::USAGE);
+    assert!(!cluster.run("config get --cluster").success().contains("compaction"));
+
+    cluster.apply("", "cluster_configs: {log.cleaner.min.compaction.lag.ms: 2h}").success();
+    cluster.apply("--yes", &file("30m")).success();
+}
+
+#[test]
 fn a_size_of_minus_one_means_the_default_in_every_run() {
     let cluster = Cluster::start();
     let name = unique("default");

@@ -398,6 +398,12 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
     standard.or_else(|| EXTENSIONS.iter().find(|key| key.name == name))
 }
 
+/// Returns the topic config whose default is the dynamic broker property `name`.
+#[must_use]
+pub fn inheriting(name: &str) -> Option<&'static ConfigKey> {
+    KEYS.iter().find(|key| key.synonyms.first().is_some_and(|first| first.name == name))
+}
+
 pub(super) const fn key(
     name: &'static str,
     kind: ConfigType,
