@@ -229,8 +229,12 @@ fn a_cluster_wide_value_is_compared_with_the_properties_of_the_brokers() {
 }
 
 #[test]
-fn the_lowest_connection_limit_that_is_accepted_can_be_undone() {
+fn a_connection_limit_must_leave_room_for_the_operator_next_to_running_clients() {
     let fixture = Fixture::start(&[]);
+    let mut running = Vec::from_iter((0..20).map(|_| Client::connect(fixture.node.kafka)));
+    for client in &mut running {
+        client.metadata().unwrap();
+    }
 
     for (name, prefix) in [
         ("max.connections", ""),
@@ -238,11 +242,11 @@ fn the_lowest_connection_limit_that_is_accepted_can_be_undone() {
         ("max.connections.per.ip", ""),
         ("max.connections.per.ip.overrides", "localhost:"),
     ] {
-        for limit in [0, 4] {
+        for limit in [0, 4, 20] {
             fixture.run(&format!("config set --cluster {name}={prefix}{limit} --force --yes"), exit::USAGE);
         }
-        fixture.run(&format!("config set --cluster {name}={prefix}5 --force"), exit::UNSAFE);
-        fixture.run(&format!("config set --cluster {name}={prefix}5 --force --yes"), exit::SUCCESS);
+        fixture.run(&format!("config set --cluster {name}={prefix}40 --force"), exit::UNSAFE);
+        fixture.run(&format!("config set --cluster {name}={prefix}40 --force --yes"), exit::SUCCESS);
         fixture.run(&format!("config unset --cluster {name} --yes"), exit::SUCCESS);
     }
 }

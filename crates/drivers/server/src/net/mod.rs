@@ -285,8 +285,8 @@ impl SecuritySink for Net {
 
     fn check_configs(&self, overrides: &ConfigMap, origin: &Origin) -> Result<(), String> {
         let peer = self.connections.peer(origin.connection).ok_or("The connection has closed.")?;
-        let node_connections = self.connections.of_nodes_at(origin.address);
-        self.security.check_overrides(overrides, &Requester { origin, login: &peer.login, node_connections })
+        let needed = self.connections.needed_by(origin);
+        self.security.check_overrides(overrides, &Requester { origin, login: &peer.login, needed })
     }
 
     fn before_ready(&self) -> Result<(), String> {

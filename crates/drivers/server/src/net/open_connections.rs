@@ -23,7 +23,7 @@ use tokio::sync::Notify;
 
 use super::peer::{Abort, Peer};
 use crate::fairness::{Holdings, Owner};
-use crate::security::OPERATOR_CONNECTIONS;
+use crate::security::{NeededConnections, OPERATOR_CONNECTIONS};
 
 /// The most connections beyond the clients' limit that may wait for their first request.
 const MAX_SPARE: usize = 256;
@@ -79,6 +79,16 @@ impl Admitted {
     fn with_room_for_operator(&self, max_connections: u32) -> usize {
         let of_nodes = self.count - self.clients.len();
         (max_connections as usize).max(of_nodes + max_connections.min(OPERATOR_CONNECTIONS) as usize)
+    }
+
+    /// Returns the lowest limit that leaves `owner` its connections. It can displace those of an owner that has more.
+    fn needed_by(&self, owner: &Owner) -> usize {
+        let own = self.clients.count_of(owner);
+        let largest = self.clients.oldest_of_largest().map_or(0, |(_, count)| count);
+        let displaceable = largest.saturating_sub(own + 1);
+
+        let operator = OPERATOR_CONNECTIONS as usize;
+        if self.clients.len() - displaceable <= operator { operator } else { self.count - displaceable }
     }
 }
 
@@ -214,11 +224,22 @@ impl OpenConnections {
         self.state.lock().peers.get(&connection.0).cloned()
     }
 
-    /// The number of connections that nodes have opened from this address.
-    pub(super) fn of_nodes_at(&self, address: IpAddr) -> usize {
+    /// Returns the lowest limits under which `requester` could connect again, next to the open connections.
+    pub(super) fn needed_by(&self, requester: &Origin) -> NeededConnections {
+        let operator = OPERATOR_CONNECTIONS as usize;
+        let address = requester.address.to_canonical();
         let state = self.state.lock();
-        let nodes = state.peers.values().filter(|peer| peer.is_node.load(Ordering::Relaxed));
-        nodes.filter(|peer| peer.origin.address.to_canonical() == address.to_canonical()).count()
+
+        let at_address = state.peers.values().filter(|peer| peer.origin.address.to_canonical() == address);
+        let of_nodes = at_address.clone().filter(|peer| peer.is_node.load(Ordering::Relaxed)).count();
+
+        let owner = &Owner::of(&requester.principal, requester.address);
+        let on_listener = state.by_listener.get(&requester.listener);
+        NeededConnections {
+            node: state.admitted.needed_by(owner),
+            listener: on_listener.map_or(operator, |admitted| admitted.needed_by(owner)),
+            address: at_address.count().max(of_nodes + operator),
+        }
     }
 
     pub(super) fn peers(&self) -> Vec<Arc<Peer>> {

@@ -32,8 +32,15 @@ pub(crate) struct LoginMethod {
 pub(crate) struct Requester<'a> {
     pub(crate) origin: &'a Origin,
     pub(crate) login: &'a LoginMethod,
-    /// The connections of nodes at the client's address, which count against the limit for that address.
-    pub(crate) node_connections: usize,
+    pub(crate) needed: NeededConnections,
+}
+
+/// The lowest limits that leave room for a client: of the node, of its listener, and of its address.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NeededConnections {
+    pub(crate) node: usize,
+    pub(crate) listener: usize,
+    pub(crate) address: usize,
 }
 
 impl Requester<'_> {
@@ -56,31 +63,36 @@ impl Requester<'_> {
     }
 
     fn check_limits(&self, old: &Settings, new: &Settings) -> Result<(), String> {
-        let limits = &new.config.connection_limits;
-        if *limits == old.config.connection_limits {
-            return Ok(());
+        let NeededConnections { node, listener, address } = self.needed;
+        let falls_below =
+            |needed: usize, limit: &dyn Fn(&Settings) -> u32| limit(new) < limit(old) && (limit(new) as usize) < needed;
+
+        if falls_below(node, &|settings| settings.config.connection_limits.node.max_connections) {
+            return Err(format!("with the connections that are open, max.connections must be at least {node}"));
         }
 
-        if limits.node.max_connections < OPERATOR_CONNECTIONS {
-            return Err(format!("max.connections must be at least {OPERATOR_CONNECTIONS}"));
+        if falls_below(listener, &|settings| self.listener_limit(settings)) {
+            let name = prefixed(&self.origin.listener, "max.connections");
+            return Err(format!("{name} must be at least {listener}, unless you use another listener"));
         }
 
-        let listener = &*self.origin.listener;
-        if limits.listeners.get(listener).is_some_and(|own| own.max_connections < OPERATOR_CONNECTIONS) {
-            let name = prefixed(listener, "max.connections");
-            return Err(format!("{name} must be at least {OPERATOR_CONNECTIONS}, unless you use another listener"));
-        }
-
-        let address = self.origin.address.to_canonical();
-        let allowed = new.max_per_ip.get(&address).copied().unwrap_or(limits.max_per_ip) as usize;
-        let needed = self.node_connections + OPERATOR_CONNECTIONS as usize;
-        if allowed < needed {
+        if falls_below(address, &|settings| self.address_limit(settings)) {
             return Err(format!(
-                "your address {address} needs at least {needed} connections; allow them in \
-                 max.connections.per.ip.overrides"
+                "your address {} needs at least {address} connections; allow them in max.connections.per.ip.overrides",
+                self.origin.address.to_canonical()
             ));
         }
         Ok(())
+    }
+
+    fn listener_limit(&self, settings: &Settings) -> u32 {
+        let own = settings.config.connection_limits.listeners.get(&*self.origin.listener);
+        own.map_or(u32::MAX, |limits| limits.max_connections)
+    }
+
+    fn address_limit(&self, settings: &Settings) -> u32 {
+        let own = settings.max_per_ip.get(&self.origin.address.to_canonical());
+        own.copied().unwrap_or(settings.config.connection_limits.max_per_ip)
     }
 
     fn check_certificate(&self, new: &ListenerSecurity, allows: impl Fn(&Action<'_>) -> bool) -> Result<(), String> {

@@ -51,7 +51,7 @@ use reload::Reloader;
 
 pub(crate) use audit::Audit;
 pub(crate) use listener::ListenerSecurity;
-pub(crate) use lockout::{LoginMethod, OPERATOR_CONNECTIONS, Requester};
+pub(crate) use lockout::{LoginMethod, NeededConnections, OPERATOR_CONNECTIONS, Requester};
 pub(crate) use settings::Settings;
 
 const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
