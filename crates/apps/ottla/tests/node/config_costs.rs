@@ -268,3 +268,10 @@ fn harmful_extremes_are_rejected_as_in_apache_kafka() {
         fixture.run(&format!("config set --cluster {name}={accepted} --yes"), exit::SUCCESS);
     }
 }
+
+#[test]
+fn a_tiny_default_for_the_size_of_batches_does_not_stop_commits() {
+    let fixture = Fixture::start(&["--set=offsets.topic.num.partitions=1"]);
+    fixture.run("config set --cluster message.max.bytes=1", exit::SUCCESS);
+    fixture.run("group seek readers --create -t orders --to 1 --yes", exit::SUCCESS);
+}

@@ -24,9 +24,10 @@ pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a>
 /// Returns a topic's effective configuration.
 #[must_use]
 pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
-    let mut effective = layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)));
+    let overrides = image.configs.get(&ConfigResource::topic(&topic.name));
+    let mut effective = layers(image, config).topic_config(overrides);
     if let Some(internal) = InternalTopic::by_name(&topic.name, config) {
-        internal.restrict(Arc::make_mut(&mut effective.log));
+        internal.restrict(Arc::make_mut(&mut effective.log), overrides);
     }
     effective
 }

@@ -22,6 +22,9 @@ const NO_SIZE_LIMIT: Setting = ("retention.bytes", "-1");
 const NO_TIERING: Setting = ("remote.storage.enable", "false");
 const FLUSH: Setting = ("flush.messages", "1");
 
+/// The lowest batch limit that the brokers' own topics inherit, so that a tiny default stops no commit and no upload.
+const MIN_BATCH_LIMIT_BYTES: u32 = 8 << 10;
+
 /// A topic with the cluster's own state. The protocol [marks](super::names::is_internal) only some of them as internal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum InternalTopic {
@@ -39,7 +42,7 @@ impl InternalTopic {
     }
 
     /// Turns off whatever would remove records that the owner needs, whichever config layer has asked for it.
-    pub(super) fn restrict(self, log: &mut LogConfig) {
+    pub(super) fn restrict(self, log: &mut LogConfig, overrides: &ConfigMap) {
         log.retention_ms = None;
         log.retention_bytes = None;
         log.cleanup_policy.compact &= self.required_configs().contains(&COMPACT);
@@ -47,6 +50,10 @@ impl InternalTopic {
         // internal, and ending that would delete its remote records.
         if self != Self::Registry {
             log.tiering = None;
+        }
+
+        if self != Self::Registry && !overrides.contains_key("max.message.bytes") {
+            log.max_message_bytes = log.max_message_bytes.max(MIN_BATCH_LIMIT_BYTES);
         }
     }
 
