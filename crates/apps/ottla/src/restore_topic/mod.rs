@@ -138,7 +138,8 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     if name == topic {
         writeln!(
             stdout(),
-            "Reset any consumer that keeps its offsets outside a group: those after END are used again."
+            "Reset any consumer that keeps its offsets outside a group: those after END are used again. \
+             Restart any application that commits offsets in transactions: it may keep the old topic id."
         )?;
     }
     Ok(writeln!(stdout(), "Restored the topic {name}, with the new id {id}.")?)
