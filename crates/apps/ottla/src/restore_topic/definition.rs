@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 use anyhow::anyhow;
 use ottla_client::admin::{ConfigResource, ConfigSource};
 use ottla_client::{Admin, Error, ErrorCode, Result, Target};
-use ottla_engine::config::topic::restore::RESTORE_ID;
+use ottla_engine::config::topic::restore::{FIRST_EPOCH_TAG, RESTORE_ID};
 use ottla_protocol::messages::CreateTopicsRequest;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_restore::topic::TopicRestore;
+use ottla_restore::{At, RestoreError};
 
-use super::target::{REQUEST_TIMEOUT_MS, only, retry};
+use super::target::{REQUEST_TIMEOUT_MS, describe_if_exists, only, retry};
+
+/// Covers the elections of a replaced topic until its deletion.
+const LEADER_EPOCH_MARGIN: i32 = 10;
 
 type Configs = BTreeMap<String, String>;
 
@@ -18,6 +22,7 @@ type Configs = BTreeMap<String, String>;
 pub(super) struct Definition<'a> {
     pub(super) name: &'a str,
     partitions: i32,
+    first_leader_epoch: i32,
     pub(super) replication_factor: i16,
     /// The topic's own configs.
     pub(super) overrides: Configs,
@@ -34,11 +39,13 @@ impl<'a> Definition<'a> {
         name: &'a str,
         changes: &[(String, String)],
         replication_factor: Option<i16>,
+        first_leader_epoch: i32,
     ) -> anyhow::Result<Self> {
         let replicas = plan.topic.iter().map(|(_, it)| it.replicas.len().saturating_sub(it.removing.len()));
         let mut topic = Self {
             name,
             partitions: plan.topic.partitions.len().try_into()?,
+            first_leader_epoch,
             replication_factor: replication_factor.unwrap_or(replicas.max().unwrap_or(1).try_into()?),
             overrides: plan.overrides().into_iter().chain(changes.iter().cloned()).collect(),
             effective: Configs::new(),
@@ -74,7 +81,14 @@ impl<'a> Definition<'a> {
         overrides.extend(changes.iter().cloned());
         effective.extend(changes.iter().cloned());
         let replication_factor = partitions.first().map_or(0, |it| it.replicas.len()).try_into()?;
-        Ok(Self { name, partitions: partitions.len().try_into()?, replication_factor, overrides, effective })
+        Ok(Self {
+            name,
+            partitions: partitions.len().try_into()?,
+            first_leader_epoch: 0,
+            replication_factor,
+            overrides,
+            effective,
+        })
     }
 
     /// Creates the topic. Returns `false` if a topic has its name. That may be the work of a request whose response was
@@ -94,13 +108,14 @@ impl<'a> Definition<'a> {
 
     fn request(&self) -> CreateTopicsRequest {
         let config = |(name, value)| CreatableTopicConfig { name, value: Some(value), ..Default::default() };
-        let topic = CreatableTopic {
+        let mut topic = CreatableTopic {
             name: self.name.to_owned(),
             num_partitions: self.partitions,
             replication_factor: self.replication_factor,
             configs: self.overrides.clone().into_iter().map(config).collect(),
             ..Default::default()
         };
+        topic.unknown_tagged_fields.push(FIRST_EPOCH_TAG, self.first_leader_epoch.to_be_bytes().to_vec().into());
         CreateTopicsRequest { topics: vec![topic], timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() }
     }
 
@@ -116,6 +131,20 @@ impl<'a> Definition<'a> {
         };
         anyhow!("cannot create the topic {}: {error}{next_step}", self.name)
     }
+}
+
+/// Returns a leader epoch above those of the earlier topics with this name. librdkafka ignores the leader of a lower
+/// epoch than it has seen, even if the topic has a new id.
+pub(super) async fn unused_leader_epoch(admin: &Admin, plan: &TopicRestore, name: &str) -> anyhow::Result<i32> {
+    let latest = plan.restore.backup.load(At::Latest).await.map_err(RestoreError::from)?;
+    let mut highest = latest.used_ids().leader_epoch;
+
+    if let Some(replaced) = describe_if_exists(admin, name).await? {
+        for epoch in replaced.partitions.iter().filter_map(|partition| partition.leader_epoch) {
+            highest = highest.max(epoch.get());
+        }
+    }
+    Ok(highest.saturating_add(LEADER_EPOCH_MARGIN))
 }
 
 /// Returns the topic's effective configs.

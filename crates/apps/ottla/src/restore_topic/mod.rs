@@ -115,7 +115,10 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     let restorer = builder.client_id(plan.id(&cluster_id)).build()?;
     let definition = match unfinished {
         Some(_) => Definition::of_unfinished(&restorer, name, &args.configs).await?,
-        None => Definition::new(&restorer, &plan, name, &args.configs, args.replication_factor).await?,
+        None => {
+            let leader_epoch = definition::unused_leader_epoch(&admin, &plan, name).await?;
+            Definition::new(&restorer, &plan, name, &args.configs, args.replication_factor, leader_epoch).await?
+        }
     };
     let groups = if name == topic || args.with_offsets { Vec::from_iter(plan.groups().await?) } else { Vec::new() };
     report::print_target(&definition, &groups)?;

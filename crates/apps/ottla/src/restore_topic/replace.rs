@@ -4,7 +4,6 @@ use std::fmt;
 use std::io::{Write as _, stdout};
 
 use anyhow::{anyhow, bail, ensure};
-use ottla_client::admin::TopicDescription;
 use ottla_client::{Admin, Error, ErrorCode, Result, Target};
 use ottla_operations::restores::restore_id;
 use ottla_operations::text::plural;
@@ -15,7 +14,7 @@ use ottla_protocol::messages::DeleteTopicsRequest;
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 
 use super::definition::Definition;
-use super::target::{REQUEST_TIMEOUT_MS, RETRY_BACKOFF, retry};
+use super::target::{REQUEST_TIMEOUT_MS, RETRY_BACKOFF, describe_if_exists, retry};
 
 /// How often a client may re-create the topic between its deletion and the creation of the hidden one.
 const MAX_ATTEMPTS: usize = 20;
@@ -30,7 +29,7 @@ pub(super) struct Existing<'a> {
 
 impl<'a> Existing<'a> {
     pub(super) async fn find(admin: &Admin, name: &'a str) -> Result<Option<Self>> {
-        let Some(topic) = describe(admin, name).await? else { return Ok(None) };
+        let Some(topic) = describe_if_exists(admin, name).await? else { return Ok(None) };
         let id = topic.id.ok_or(ErrorCode::UnknownTopicId)?;
         let offsets = topics::describe(admin, None, topic).await.offsets;
         Ok(Some(Self { name, id, offsets }))
@@ -110,12 +109,5 @@ pub(super) fn name_taken(name: &str) -> anyhow::Error {
 
 /// Returns the id of the visible topic with this name.
 pub(super) async fn topic_id(admin: &Admin, name: &str) -> Result<Option<TopicId>> {
-    Ok(describe(admin, name).await?.and_then(|topic| topic.id))
-}
-
-async fn describe(admin: &Admin, name: &str) -> Result<Option<TopicDescription>> {
-    match admin.describe_topic(name).await {
-        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
-        result => result.map(Some),
-    }
+    Ok(describe_if_exists(admin, name).await?.and_then(|topic| topic.id))
 }

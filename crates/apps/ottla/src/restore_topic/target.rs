@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ottla_client::admin::{ConfigResource, OffsetSpec, Results};
+use ottla_client::admin::{ConfigResource, OffsetSpec, Results, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, Offset, PartitionId, Result, Target, TopicPartition};
 use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_protocol::ids::TopicId;
@@ -147,4 +147,11 @@ pub(super) async fn retry<T>(admin: &Admin, mut attempt: impl AsyncFnMut() -> Re
 /// Returns the result of a call with one item.
 pub(super) fn only<K, V>(results: Results<K, V>) -> Result<V> {
     results.into_values().next().expect("an admin call has a result for each item")
+}
+
+pub(super) async fn describe_if_exists(admin: &Admin, name: &str) -> Result<Option<TopicDescription>> {
+    match admin.describe_topic(name).await {
+        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
+        result => result.map(Some),
+    }
 }

@@ -315,6 +315,7 @@ fn the_only_replica_completes_a_topic_that_was_deleted_while_it_was_down() {
     site.cluster.kill(leader);
     wait_until(|| site.json("topic describe accounts")[0]["partitions"][0].get("leader") == Some(&Value::Null));
 
+    let last_epoch = site.partitions("accounts", "leader_epoch");
     let undo = site.delete("accounts");
     let reason = format!("broker {leader} is down, and uploads them when it returns");
     wait_until(|| site.json("cluster health").to_string().contains(&reason));
@@ -323,6 +324,7 @@ fn the_only_replica_completes_a_topic_that_was_deleted_while_it_was_down() {
     site.cluster.start_node(leader);
     wait_until(|| site.json("backup deleted")[0]["state"] == "complete");
     site.run(&undo);
+    assert!(site.partitions("accounts", "leader_epoch") > last_epoch, "librdkafka would ignore the leader");
 
     // The superseded value does not wait for `segment.ms`.
     wait_until(|| site.run("consume accounts -e -q") == "2\n");

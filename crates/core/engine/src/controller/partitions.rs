@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, TopicId};
 use ottla_protocol::messages::create_partitions_request::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ottla_protocol::messages::create_partitions_response::{CreatePartitionsResponse, CreatePartitionsTopicResult};
 
@@ -88,7 +88,7 @@ impl Controller {
         *budget = remaining;
         if !validate_only {
             let first = i32::try_from(current).expect("a topic's partition count fits in an i32");
-            self.write_partitions(id, first, assignment, load);
+            self.write_partitions(id, first, LeaderEpoch::new(0), assignment, load);
         }
         Ok(())
     }

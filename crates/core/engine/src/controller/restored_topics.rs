@@ -4,12 +4,28 @@ use alloc::format;
 use alloc::string::ToString as _;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::messages::create_topics_request::CreatableTopic;
 
 use super::Controller;
 use crate::api::ApiError;
 use crate::config::ConfigMap;
-use crate::config::topic::restore::{RESTORE_ID, RESTORE_ID_PREFIX};
+use crate::config::topic::restore::{FIRST_EPOCH_TAG, RESTORE_ID, RESTORE_ID_PREFIX};
 use crate::metadata::InternalTopic;
+
+/// Leaves room for the elections and restores that follow.
+const MAX_FIRST_EPOCH: i32 = 1 << 30;
+
+/// Returns the leader epoch with which a new topic's partitions start. Only a restore can choose it.
+pub(super) fn first_leader_epoch(topic: &CreatableTopic, overrides: &ConfigMap) -> Result<LeaderEpoch, ApiError> {
+    let field = topic.unknown_tagged_fields.iter().find(|(tag, _)| *tag == FIRST_EPOCH_TAG);
+    let Some((_, bytes)) = field.filter(|_| overrides.contains_key(RESTORE_ID)) else { return Ok(LeaderEpoch::new(0)) };
+
+    match bytes.first_chunk().copied().map(i32::from_be_bytes) {
+        Some(epoch @ 0..=MAX_FIRST_EPOCH) => Ok(LeaderEpoch::new(epoch)),
+        Some(_) | None => Err(ApiError::new(ErrorCode::InvalidRequest, "The first leader epoch is out of range.")),
+    }
+}
 
 impl Controller {
     /// Checks the restore id of a new topic, if it has one.

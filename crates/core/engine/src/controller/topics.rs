@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
 };
@@ -31,6 +31,7 @@ struct NewTopic {
     id: TopicId,
     assignment: Vec<Vec<NodeId>>,
     overrides: ConfigMap,
+    leader_epoch: LeaderEpoch,
 }
 
 impl Controller {
@@ -92,6 +93,7 @@ impl Controller {
         let mut overrides = self.check_overrides(topic, checked)?;
         super::operation_state::remove_copied(&mut overrides);
         self.check_new_restore(&topic.name, &overrides)?;
+        let leader_epoch = super::restored_topics::first_leader_epoch(topic, &overrides)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
         if let Some(internal) = InternalTopic::by_name(&topic.name, &self.config) {
             internal.prepare_creation(assignment.len(), &mut overrides, &self.layers())?;
@@ -102,7 +104,7 @@ impl Controller {
         self.admit_partitions(&topic.name, &assignment, cause)?;
         *budget = remaining;
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
-        Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides })
+        Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides, leader_epoch })
     }
 
     fn check_name(&self, topic: &CreatableTopic, is_validation: bool) -> Result<(), ApiError> {
@@ -278,7 +280,7 @@ impl Controller {
                 ..Default::default()
             });
         }
-        self.write_partitions(new.id, 0, new.assignment, load);
+        self.write_partitions(new.id, 0, new.leader_epoch, new.assignment, load);
     }
 
     /// Emits the records for a topic's new partitions, starting at index `first`.
@@ -286,11 +288,14 @@ impl Controller {
         &mut self,
         topic: TopicId,
         first: i32,
+        leader_epoch: LeaderEpoch,
         assignment: Vec<Vec<NodeId>>,
         load: &mut LogDirLoad,
     ) {
         for (id, replicas) in (first..).map(PartitionId::new).zip(assignment) {
-            let partition = self.new_partition(replicas, load).expect("a validated assignment has an active replica");
+            let mut partition =
+                self.new_partition(replicas, load).expect("a validated assignment has an active replica");
+            partition.leader_epoch = leader_epoch;
             self.emit(partition.to_record(topic, id));
         }
     }

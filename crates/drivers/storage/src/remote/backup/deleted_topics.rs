@@ -43,6 +43,9 @@ impl Catalog {
 
     /// Applies a broker's description of a deleted topic and of some of its partitions.
     pub(super) fn describe_deleted(&mut self, key: TopicKey, topic: DeletedTopic, sources: BTreeMap<i32, Sources>) {
+        let epochs = sources.values().map(|sources| sources.leader_epoch);
+        self.used_ids.leader_epoch = epochs.fold(self.used_ids.leader_epoch, i32::max);
+
         if !topic.is_restorable {
             self.deleted.remove(&key);
             return;
