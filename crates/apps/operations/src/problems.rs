@@ -183,7 +183,7 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "deleted_topic_incomplete",
         check: "deleted_topics",
         problem: "reports that the backup lacks the last records of a deleted topic",
-        next_step: "If a broker or the store is down, bring it back, and follow the upload with `ottla backup deleted`. \
+        next_step: "If a broker or the store is down, bring it back, and watch the upload with `ottla backup deleted`. \
                     The logs keep their disk space until then, or until backups are turned off. If they are lost, \
                     restore the rest with --accept-loss. This check passes again when the topic expires or is purged.",
     },

@@ -55,7 +55,9 @@ struct NewVersion {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 8, max_shrink_iters: 30, failure_persistence: None, ..Default::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 8, max_shrink_iters: 30, failure_persistence: None, ..Default::default()
+    })]
 
     #[test]
     fn an_export_turns_an_empty_cluster_into_an_equal_one(contents in contents()) {

@@ -83,8 +83,8 @@ impl Tombstone {
 
     /// Returns the marker of the transaction that a producer has open in `epoch`, if it is known.
     pub(super) fn marker_of(&self, producer: i64, epoch: i16) -> Option<Marker> {
-        // The end of a transaction bumps the epoch at most once. A coordinator that is late to learn of the deletion can
-        // report a later transaction.
+        // The end of a transaction bumps the epoch at most once. A coordinator that is late to learn of the deletion
+        // can report a later transaction.
         let epochs = epoch..=epoch.saturating_add(1);
         self.markers.get(&producer).copied().filter(|marker| epochs.contains(&marker.producer_epoch))
     }
