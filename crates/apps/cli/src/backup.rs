@@ -178,8 +178,13 @@ fn report(status: &BackupStatus) -> Report {
         ("Retention", Cell::millis(status.retention_ms)),
         ("Size", Cell::bytes(status.size_bytes)),
     ];
-    let report = Report::new("Backup", [status]).fields(fields);
-    if status.is_failing { report.with_warnings(&status.obstacles) } else { report }
+
+    let incomplete = status.deleted_topics.iter().filter(|topic| topic.state == DeletedTopicState::Incomplete);
+    let mut warnings = describe_missing(incomplete);
+    if status.is_failing {
+        warnings.extend_from_slice(&status.obstacles);
+    }
+    Report::new("Backup", [status]).fields(fields).with_warnings(warnings)
 }
 
 fn deleted_report(topics: &[DeletedTopic]) -> Report {
@@ -202,10 +207,13 @@ fn deleted_report(topics: &[DeletedTopic]) -> Report {
             state,
         ]
     });
-    let missing = topics.iter().filter_map(|topic| Some(format!("the backup lacks {}", topic.missing.as_ref()?)));
 
     report
         .table(Table::new(["TOPIC", "ID", "DELETED", "PARTITIONS", "OFFSETS", "SIZE", "STATE"], rows))
         .text(format!("Restore one as in: {}", undo_command(&latest.name, &latest.id)))
-        .with_warnings(missing)
+        .with_warnings(describe_missing(topics.iter()))
+}
+
+fn describe_missing<'a>(topics: impl Iterator<Item = &'a DeletedTopic>) -> Vec<String> {
+    topics.filter_map(|topic| Some(format!("the backup lacks {}", topic.missing.as_ref()?))).collect()
 }

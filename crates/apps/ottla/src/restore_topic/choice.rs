@@ -104,8 +104,9 @@ impl Search<'_> {
 
         print_candidates(&candidates)?;
         Ok(anyhow!(
-            "the topic {name} was deleted and has been re-created, perhaps by a client. Pass --replace to delete the \
-             new one, or --as to keep both. Choose the topic with --topic-id, or an earlier state with --at or --point"
+            "the topic {name} was deleted and has been re-created, by a client or by an earlier restore. Pass \
+             --replace to delete the new one, or --as to keep both. Choose the topic with --topic-id, or an earlier \
+             state with --at or --point"
         ))
     }
 

@@ -46,7 +46,7 @@ impl<'a> Existing<'a> {
         ensure!(
             is_confirmed || self.offsets == Some(0),
             "--replace would delete {self}. Its records would not be in the restored topic. {} Pass --yes to confirm, \
-             or use --as to keep both topics",
+             or use --as to keep both topics. If you have already restored this topic, do not repeat that",
             undo.describe()
         );
         Ok(())
