@@ -156,6 +156,7 @@ fn only_settings_are_restored() {
 
     run(&format!("restore {point} --data {} --brokers 1", fixture.dir.join("drill")), exit::SUCCESS);
     fixture.run("topic delete orders --yes", exit::SUCCESS);
+    fixture.run("backup now", exit::SUCCESS);
     fixture.run("config unset --cluster log.cleaner.min.compaction.lag.ms --yes", exit::SUCCESS);
     fixture.run(&format!("restore {point} --topic orders"), exit::SUCCESS);
     let of_topic = fixture.run("config get --topic orders", exit::SUCCESS);
