@@ -90,7 +90,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
     logs.append(&LogWrite { log: LOG, batches: written, now }).expect("the disk has no faults");
     logs.update_high_watermark(LOG, segment.offsets.end);
     execute(RemoteJob::Upload(Arc::clone(&segment), None)).expect("the segment matches the log");
-    let record = segment.to_record(SegmentState::CopyStarted, segment.broker, now, Offset::ZERO);
+    let record = segment.to_record(SegmentState::CopyStarted, segment.broker, now, Offset::ZERO, false);
     let [manifest, indexes, log] = store.0.lock().expect("nothing has panicked").clone();
     let plain = String::from_utf8_lossy(&manifest).replace("ottlaChecksums", "ignored");
     [&manifest, plain.as_bytes()].map(|manifest| [&record, manifest, &indexes, &log].join(SEPARATOR)).into()

@@ -38,7 +38,7 @@ pub(crate) fn list_segments(
             records.push(Record {
                 log,
                 key: None,
-                value: Some(segment.to_record(state, node, now, SNAPSHOT.end_offset)),
+                value: Some(segment.to_record(state, node, now, SNAPSHOT.end_offset, false)),
             });
         }
     }

@@ -23,6 +23,8 @@ const ADDED: i16 = 0;
 const UPDATED: i16 = 1;
 /// The tagged field with the `metadata_offset` (`int64`) of [`RemoteRecord::Added`]. Apache Kafka ignores it (KIP-482).
 const METADATA_OFFSET_TAG: u32 = 20_300;
+/// The empty tagged field of a [`RemoteRecord::Updated`] whose topic has been deleted.
+const TOPIC_DELETED_TAG: u32 = 20_300;
 const ENCODABLE: &str = "the only field of unbounded size is a topic name, which has at most 249 bytes";
 
 /// A decoded record.
@@ -35,8 +37,17 @@ pub enum RemoteRecord {
         /// An end offset of the metadata log at which the topic existed. Only Ottla writes it.
         metadata_offset: Option<Offset>,
     },
-    /// The segment of this log with this id has entered a state.
-    Updated(LogId, Uuid, SegmentState),
+    /// A segment has entered a state.
+    Updated {
+        /// Its partition.
+        log: LogId,
+        /// Its id.
+        id: Uuid,
+        /// The new state.
+        state: SegmentState,
+        /// Whether the writer knew that the topic has been deleted. Only Ottla says so.
+        is_topic_deleted: bool,
+    },
 }
 
 impl RemoteRecord {
@@ -53,7 +64,9 @@ impl RemoteRecord {
                 let record = RemoteLogSegmentMetadataUpdateRecord::decode(&mut r, version)?;
                 let updated::RemoteLogSegmentIdEntry { topic_id_partition: at, id, .. } = record.remote_log_segment_id;
                 let log = LogId { topic_id: at.id, partition: PartitionId::new(at.partition) };
-                SegmentState::from_code(record.remote_log_segment_state).map(|state| Self::Updated(log, id, state))
+                let is_topic_deleted = record.unknown_tagged_fields.iter().any(|(tag, _)| tag == TOPIC_DELETED_TAG);
+                let state = SegmentState::from_code(record.remote_log_segment_state);
+                state.map(|state| Self::Updated { log, id, state, is_topic_deleted })
             }
             Ok(_) | Err(_) => None,
         })
@@ -87,9 +100,16 @@ impl RemoteRecord {
 
 impl RemoteSegment {
     /// Encodes the record with which `broker` puts this segment in `state`. The topic must exist in the metadata log at
-    /// `metadata_offset`.
+    /// `metadata_offset`, unless `is_topic_deleted`.
     #[must_use]
-    pub fn to_record(&self, state: SegmentState, broker: NodeId, now: Timestamp, metadata_offset: Offset) -> Bytes {
+    pub fn to_record(
+        &self,
+        state: SegmentState,
+        broker: NodeId,
+        now: Timestamp,
+        metadata_offset: Offset,
+        is_topic_deleted: bool,
+    ) -> Bytes {
         if state == SegmentState::CopyStarted {
             return self.to_added(metadata_offset).into_bytes();
         }
@@ -98,13 +118,17 @@ impl RemoteSegment {
         let partition = self.log.partition.get();
         let topic_id_partition = updated::TopicIdPartitionEntry { name, id, partition, ..Default::default() };
         let id = updated::RemoteLogSegmentIdEntry { topic_id_partition, id: self.id, ..Default::default() };
-        let record = RemoteLogSegmentMetadataUpdateRecord {
+        let mut record = RemoteLogSegmentMetadataUpdateRecord {
             remote_log_segment_id: id,
             broker_id: broker.get(),
             event_timestamp_ms: now.get(),
             remote_log_segment_state: state as i8,
             ..Default::default()
         };
+        if is_topic_deleted {
+            record.unknown_tagged_fields.push(TOPIC_DELETED_TAG, Bytes::new());
+        }
+
         let mut w = write_frame(UPDATED, 0);
         record.encode(&mut w, 0).expect(ENCODABLE);
         w.into_bytes()

@@ -346,6 +346,10 @@ impl Remote {
 
     /// Updates a replica's lineage, and with it what the replica may delete.
     fn update_replica(&mut self, log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        if self.topic.segments.get(log).is_some_and(|segments| segments.is_topic_reported_deleted) {
+            return;
+        }
+
         let replica = replicas.get_mut(log).expect("the caller has looked the replica up");
         if replica.is_leader() {
             self.check_tier(replica, cx);

@@ -97,6 +97,7 @@ impl Remote {
         let mut log_start = replica.log_start_offset();
         if replica.is_leader()
             && let Some(segments) = self.topic.segments.get(log)
+            && !segments.is_topic_reported_deleted
             && let Some(first) = segments.in_state(SegmentState::CopyFinished).next()
         {
             log_start = log_start.max(first.offsets.start).max(segments.deleted_end);

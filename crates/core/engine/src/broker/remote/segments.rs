@@ -28,6 +28,9 @@ pub(super) struct LogSegments {
     deleted_ids: VecDeque<Uuid>,
     /// The highest end offset of any complete segment that has been deleted.
     pub(super) deleted_end: Offset,
+    /// Whether another broker has seen the topic's deletion, perhaps before this one. The segments then disappear
+    /// although their records have not expired. No replica may give those up, because the backup needs them (ADR 0037).
+    pub(super) is_topic_reported_deleted: bool,
     /// An end offset of the metadata log at which the topic existed, if one is known.
     metadata_offset: Option<Offset>,
 }
@@ -84,8 +87,9 @@ impl Segments {
                 }
                 log
             }
-            RemoteRecord::Updated(log, id, state) => {
+            RemoteRecord::Updated { log, id, state, is_topic_deleted } => {
                 if let Some(own) = self.logs.get_mut(&log) {
+                    own.is_topic_reported_deleted |= is_topic_deleted;
                     own.update(id, state);
                 }
                 log

@@ -116,7 +116,8 @@ impl MetadataTopic {
     /// Writes a segment's next state, and retries until the write succeeds.
     pub(super) fn write(&mut self, segment: &RemoteSegment, state: SegmentState, cx: &Context<'_>) {
         if let Some(to) = self.partition_of(segment.log) {
-            let value = segment.to_record(state, cx.config.node_id, cx.now.wall, cx.image.end_offset);
+            let is_deleted = cx.image.topics.by_id(segment.log.topic_id).is_none();
+            let value = segment.to_record(state, cx.config.node_id, cx.now.wall, cx.image.end_offset, is_deleted);
             self.writes.push(Write(to, cx.now.wall, value));
         }
     }

@@ -411,7 +411,7 @@ fn uploads_continue_after_another_broker_has_deleted_one_before_its_start_was_re
     let timestamp = Timestamp::new(sim.wall());
     let mut batch = BatchBuilder::default();
     for state in [SegmentState::DeleteStarted, SegmentState::DeleteFinished] {
-        let value = segment.to_record(state, NodeId::new(9), timestamp, Offset::ZERO);
+        let value = segment.to_record(state, NodeId::new(9), timestamp, Offset::ZERO, false);
         batch.push(&NewRecord { timestamp, key: None, value: Some(&value), headers: &[] });
     }
     sim.commit_batch(log, batch.build());
@@ -419,6 +419,32 @@ fn uploads_continue_after_another_broker_has_deleted_one_before_its_start_was_re
     sim.stop_clients();
     sim.assert_caught_up();
     assert!(!sim.tiering.late_objects.iter().any(|key| key.contains(&segment.id.to_string())), "the upload has run");
+}
+
+#[test]
+fn a_replica_keeps_its_log_start_when_another_broker_is_first_to_see_the_deletion_of_its_topic() {
+    for is_topic_deleted in [false, true] {
+        let mut sim = Simulation::tiered(plan(1, &[]));
+        sim.stop_clients();
+        sim.assert_caught_up();
+
+        let (log, ..) = sim.metadata.partitions().find(|(_, topic, _)| *topic == REMOTE_LOG_METADATA_TOPIC).unwrap();
+        let bytes = sim.dump_both_tiers(&sim.machines[0], log);
+        let first = batches(&bytes).next().unwrap().unwrap();
+        let value = first.records().unwrap().next().unwrap().unwrap().value.map(Bytes::copy_from_slice).unwrap();
+        let Ok(Some(RemoteRecord::Added { segment, .. })) = RemoteRecord::from_value(value) else { panic!() };
+
+        let timestamp = Timestamp::new(sim.wall());
+        let value =
+            segment.to_record(SegmentState::DeleteStarted, NodeId::new(9), timestamp, Offset::ZERO, is_topic_deleted);
+        let mut batch = BatchBuilder::default();
+        batch.push(&NewRecord { timestamp, key: None, value: Some(&value), headers: &[] });
+        sim.commit_batch(log, batch.build());
+        sim.run_for(SECOND_US);
+
+        let expected = if is_topic_deleted { Offset::ZERO } else { segment.offsets.end };
+        assert_eq!(sim.machines[0].start_of(segment.log), Some(expected));
+    }
 }
 
 /// KAFKA-19858 and KAFKA-19425.

@@ -104,7 +104,7 @@ impl Tiering {
                 let listed = ListedSegment { segment, state: SegmentState::CopyStarted, was_finished: false };
                 self.segments.entry(stem).or_insert(listed);
             }
-            RemoteRecord::Updated(_, id, state) => {
+            RemoteRecord::Updated { id, state, .. } => {
                 for listed in self.segments.values_mut().filter(|it| it.segment.id == id && it.state < state) {
                     listed.state = state;
                     listed.was_finished |= state == SegmentState::CopyFinished;
