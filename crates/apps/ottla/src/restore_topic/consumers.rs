@@ -18,7 +18,19 @@ const MIN_WAIT: Duration = Duration::from_secs(15);
 const MAX_WAIT: Duration = Duration::from_secs(60);
 /// How long a classic member may take to notice a rebalance or its removal. Its default heartbeat interval is 3 s.
 const REACTION_TIME: Duration = Duration::from_secs(5);
+/// The time between two removals. It covers that, and the following rebalance.
+const REMOVAL_INTERVAL: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Which members are removed from a group that still assigns the topic.
+#[derive(Debug, Clone, Copy)]
+enum Removal {
+    /// Those that own its partitions, so that they lose their positions.
+    Holders,
+    /// The rest. A group's leader that fetches nothing from the topic has not noticed the deletion, and assigns its
+    /// partitions again. This makes a holder the leader.
+    Others,
+}
 
 /// The consumers of the topics that have had one name.
 pub(super) struct Consumers<'a> {
@@ -35,7 +47,8 @@ impl Consumers<'_> {
     pub(super) async fn await_release(&self) -> anyhow::Result<()> {
         let started = Instant::now();
         let mut is_announced = false;
-        let mut has_removed = false;
+        let mut removal = Removal::Holders;
+        let mut removal_at = started + REACTION_TIME;
         loop {
             let mut groups = active_groups(self.admin).await?;
             groups.retain(|(id, group)| !self.holders(id, group).is_empty() || self.may_await_heartbeat(group));
@@ -52,11 +65,15 @@ impl Consumers<'_> {
                 is_announced = true;
             }
 
-            if !has_removed && started.elapsed() >= REACTION_TIME {
+            if Instant::now() >= removal_at && groups.iter().any(|(id, group)| !self.holders(id, group).is_empty()) {
                 for (id, group) in &groups {
-                    self.remove_holders(id, group).await?;
+                    self.remove(removal, id, group).await?;
                 }
-                has_removed = true;
+                removal = match removal {
+                    Removal::Holders => Removal::Others,
+                    Removal::Others => Removal::Holders,
+                };
+                removal_at = Instant::now() + REMOVAL_INTERVAL;
                 tokio::time::sleep(REACTION_TIME).await;
             } else {
                 tokio::time::sleep(POLL_INTERVAL).await;
@@ -82,10 +99,17 @@ impl Consumers<'_> {
         self.absent_since.elapsed() < MIN_WAIT && group.members.iter().any(may_subscribe)
     }
 
-    async fn remove_holders(&self, id: &str, group: &GroupDescription) -> anyhow::Result<()> {
+    async fn remove(&self, removal: Removal, id: &str, group: &GroupDescription) -> anyhow::Result<()> {
+        let holders = self.holders(id, group);
+        let members = match removal {
+            Removal::Holders => holders,
+            Removal::Others if holders.is_empty() => return Ok(()),
+            Removal::Others => group.members.iter().filter(|member| !holders.contains(member)).collect(),
+        };
+
         let name = id.escape_debug();
         let mut removed = 0_usize;
-        for member in self.holders(id, group) {
+        for member in members {
             match self.admin.remove_group_member(id, group, &member.id).await {
                 Ok(()) => removed += 1,
                 Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => {}
