@@ -18,7 +18,6 @@ QUICK = [
     "AclCommandTest.*",
     "ConsumerProtocolMigrationTest$WithAssignmentBatchingDisabledTest.*",
     "CordonedLogDirsIntegrationTest.*",
-    "PlaintextConsumerCommitTest.*",
     "TransactionsTest.*",
 ]
 # These wait for the heartbeats of their members, which takes many seconds per test.
