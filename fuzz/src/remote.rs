@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt as _, TryStreamExt as _};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
-use ottla_protocol::log::{EpochCache, LogPrefix, LogRead, LogRestart, LogWrite, OffsetQuery, PendingBatch};
+use ottla_protocol::log::{EpochCache, LogPrefix, LogRead, LogRestart, LogSearch, LogWrite, OffsetQuery, PendingBatch};
 use ottla_protocol::records::batches;
 use ottla_protocol::remote::{Lineage, RemoteJob, RemoteOutcome, RemoteRecord, RemoteSegment, SegmentState};
 use ottla_storage::remote::{Bucket, Executor, Outcome, RemoteConfig, RemoteStorage};
@@ -63,7 +63,8 @@ pub fn run(input: &[u8]) {
     let prefix = if let Ok(RemoteOutcome::Prefix(it)) = execute(RemoteJob::LoadPrefix(segment)) { it } else { empty };
     let _ = logs.restart(&LogRestart { log: LOG, log_start_offset: start, prefix });
     for query in [OffsetQuery::AtOrAfter(Timestamp::new(1002)), OffsetQuery::MaxTimestamp] {
-        let _ = execute(RemoteJob::FindOffset { log: LOG, query, upper: end, lineage: lineage.clone() });
+        let search = LogSearch { log: LOG, query, upper: end, skips_damage: false };
+        let _ = execute(RemoteJob::FindOffset(search, lineage.clone()));
     }
 }
 
