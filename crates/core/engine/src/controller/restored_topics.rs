@@ -18,8 +18,12 @@ const MAX_FIRST_EPOCH: i32 = 1 << 30;
 
 /// Returns the leader epoch with which a new topic's partitions start. Only a restore can choose it.
 pub(super) fn first_leader_epoch(topic: &CreatableTopic, overrides: &ConfigMap) -> Result<LeaderEpoch, ApiError> {
+    if !overrides.contains_key(RESTORE_ID) {
+        return Ok(LeaderEpoch::new(0));
+    }
+
     let field = topic.unknown_tagged_fields.iter().find(|(tag, _)| *tag == FIRST_EPOCH_TAG);
-    let Some((_, bytes)) = field.filter(|_| overrides.contains_key(RESTORE_ID)) else { return Ok(LeaderEpoch::new(0)) };
+    let Some((_, bytes)) = field else { return Ok(LeaderEpoch::new(0)) };
 
     match bytes.first_chunk().copied().map(i32::from_be_bytes) {
         Some(epoch @ 0..=MAX_FIRST_EPOCH) => Ok(LeaderEpoch::new(epoch)),
