@@ -6,6 +6,7 @@ mod jaas;
 mod listeners;
 pub(crate) mod overrides;
 mod providers;
+pub(crate) mod security_error;
 mod settings;
 mod sources;
 

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use ottla_engine::config::{ConfigError, ConfigMap, DYNAMIC_SECURITY, NodeConfig, is_connection_property};
 
 use super::providers;
-use crate::security_error::SecurityError;
+use crate::config::security_error::SecurityError;
 
 /// Returns the configuration with `overrides` applied, after it has resolved their placeholders with blocking I/O.
 ///

@@ -5,7 +5,7 @@ use ottla_engine::config::{
 };
 
 use super::{Sources, jaas, nearest, providers};
-use crate::platform;
+use crate::host::platform;
 
 /// A node's validated configuration, with warnings for the operator.
 #[derive(Debug, Clone)]

@@ -10,7 +10,7 @@ use ottla_runtime::disk::{FlushGroup, FlushRequest, Flushes};
 use parking_lot::Mutex;
 
 use super::Driver;
-use crate::histogram::Histogram;
+use crate::driver::histogram::Histogram;
 
 /// Schedules and runs flushes.
 #[derive(Debug, Default)]

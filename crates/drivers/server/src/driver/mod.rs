@@ -13,7 +13,7 @@
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
 //! - Large Metadata responses, metadata snapshots and the balancer's plans are built on a pool ([`pools`]).
-//! - Jobs on remote storage run on threads of their own ([`remote`](crate::remote)).
+//! - Jobs on remote storage run on threads of their own ([`remote`](crate::driver::remote)).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
 
 mod check;
@@ -22,15 +22,18 @@ mod coalescer;
 mod disk_jobs;
 mod execute;
 mod flush;
+pub(crate) mod histogram;
 mod holds;
 mod housekeeping;
 mod job;
 mod machine;
 mod pool;
 mod pools;
+pub(crate) mod remote;
 mod security_sink;
 mod timer;
 mod work;
+pub(crate) mod workers;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -54,10 +57,9 @@ use ottla_storage::LogManager;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 
-use crate::histogram::Histogram;
+use crate::driver::histogram::Histogram;
+use crate::driver::remote::Remote;
 use crate::peers::{PeerError, Peers};
-use crate::remote::Remote;
-use crate::workers;
 use coalescer::Coalescer;
 use flush::Flusher;
 use holds::Holds;

@@ -14,7 +14,7 @@ use std::ops::Deref;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use memmap2::{MmapMut, MmapOptions};
 
-use crate::platform;
+use crate::host::platform;
 
 /// A frame larger than this threshold gets its own mapping. The frame moves there when its heap buffer would grow
 /// beyond half of the threshold.

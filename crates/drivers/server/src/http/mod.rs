@@ -18,17 +18,17 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use tokio::net::TcpListener;
 
-use crate::descriptors::Descriptors;
 use crate::driver::{Driver, NodeState};
-use crate::http_listener::{ConnectionLimits, serve_router};
 use crate::lag::LagMonitor;
+use crate::limits::descriptors::Descriptors;
 use crate::net::Net;
+use crate::net::http_listener::{ConnectionLimits, serve_router};
 use crate::observe::Counters;
 use crate::registry::Registry;
 use crate::security::Security;
 use crate::security::http::HttpPort;
 
-pub use crate::http_listener::AllowedHosts;
+pub use crate::net::http_listener::AllowedHosts;
 pub use crate::security::http::Client;
 pub use access::CONSOLE_API;
 pub use exposition::Format;

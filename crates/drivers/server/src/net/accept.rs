@@ -20,7 +20,7 @@ use super::Net;
 use super::connection::Connection;
 use super::open_connections::{AcceptError, Registration};
 use super::transport::Transport;
-use crate::fairness::accept_batch;
+use crate::limits::fairness::accept_batch;
 use crate::security::Settings;
 
 /// The delay after a persistent accept error, such as running out of file descriptors.

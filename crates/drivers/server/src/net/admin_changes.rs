@@ -12,7 +12,7 @@ use ottla_usage::shorten;
 use parking_lot::Mutex;
 
 use crate::driver::Clock;
-use crate::events::{EventLog, requester};
+use crate::observe::events::{EventLog, requester};
 
 /// A consumer that assigns its own partitions commits like an admin tool, but regularly. So only a connection's first
 /// such commit after this pause is an event.

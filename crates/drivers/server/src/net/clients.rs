@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tracing::{Instrument as _, Span};
 
 use crate::driver::{Clock, Driver};
-use crate::line_limit::LineLimit;
+use crate::limits::line_limit::LineLimit;
 
 /// The clients of this node.
 #[derive(Debug)]

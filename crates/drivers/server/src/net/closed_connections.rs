@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_engine::Mono;
 use parking_lot::Mutex;
 
-use crate::line_limit::LineLimit;
+use crate::limits::line_limit::LineLimit;
 
 const LINES_PER_SECOND: f64 = 2.0;
 /// This many seconds' worth of lines may be logged at once.

@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 
 use super::peer::Peer;
 use crate::driver::{Clock, Driver, Responder};
-use crate::faults::{EXEMPT_CLIENT_ID, Faults, is_exempt};
+use crate::net::faults::{EXEMPT_CLIENT_ID, Faults, is_exempt};
 
 /// The rules of a node that belongs to a [`Cluster`](crate::Cluster).
 #[derive(Debug)]

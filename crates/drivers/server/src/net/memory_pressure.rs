@@ -10,7 +10,7 @@ use ottla_engine::Mono;
 
 use super::Net;
 use super::peer::{Abort, Peer};
-use crate::fairness::Owner;
+use crate::limits::fairness::Owner;
 
 /// Under memory pressure, a client must send more of its request or read more of its responses within this time.
 const STALL_TIMEOUT_MS: i64 = 1000;

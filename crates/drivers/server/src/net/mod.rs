@@ -8,6 +8,8 @@ mod close_reason;
 mod closed_connections;
 mod connection;
 mod diagnostics;
+pub mod faults;
+pub(crate) mod http_listener;
 mod injection;
 mod memory_pressure;
 mod open_connections;
@@ -36,10 +38,10 @@ use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
 use crate::driver::{Clock, Driver, SecuritySink};
-use crate::events::EventLog;
-use crate::fairness::FairSemaphore;
-use crate::faults::Faults;
 use crate::frame::budget::Budget;
+use crate::limits::fairness::FairSemaphore;
+use crate::net::faults::Faults;
+use crate::observe::events::EventLog;
 use crate::security::{Requester, Security};
 use accept::AcceptRate;
 use clients::Clients;
@@ -235,7 +237,7 @@ impl Net {
 
     /// Returns the status of the memory budgets that the engine does not know: those for connections and segments.
     pub(crate) fn budgets(&self) -> [BudgetReport; 2] {
-        [self.connections.budget(), crate::descriptors::segment_budget(self.driver.storage().file_stats())]
+        [self.connections.budget(), crate::limits::descriptors::segment_budget(self.driver.storage().file_stats())]
     }
 
     /// Returns the statistics of requests by API.

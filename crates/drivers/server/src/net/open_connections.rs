@@ -22,7 +22,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::peer::{Abort, Peer};
-use crate::fairness::{Holdings, Owner};
+use crate::limits::fairness::{Holdings, Owner};
 use crate::security::{NeededConnections, OPERATOR_CONNECTIONS};
 
 /// The most connections beyond the clients' limit that may wait for their first request.

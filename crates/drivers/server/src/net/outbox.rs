@@ -22,8 +22,8 @@ use ottla_runtime::connection::{Outcome, Pipeline, RequestHead};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::net::tcp::OwnedWriteHalf;
 
-use crate::fairness::FairPermit;
 use crate::frame::budget::Charge;
+use crate::limits::fairness::FairPermit;
 
 /// What a request holds until it completes: the memory charge for its frame, and the permit of an expensive request
 /// that was split into parts.

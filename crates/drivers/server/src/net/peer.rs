@@ -11,7 +11,7 @@ use ottla_runtime::connection::Throttle;
 
 use super::admin_changes::LastCommit;
 use super::outbox::Outbox;
-use crate::fairness::Owner;
+use crate::limits::fairness::Owner;
 use crate::security::LoginMethod;
 
 /// One connection.

@@ -23,8 +23,8 @@ use super::request_stats::RequestTimer;
 use super::split_request::{self, SplitRequest};
 use super::{Net, diagnostics};
 use crate::driver::{Clock, Responder};
-use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::frame::Frame;
+use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::peers::is_node_client_id;
 
 /// A decoded frame.

@@ -12,7 +12,7 @@ use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 
-use crate::histogram::Histogram;
+use crate::driver::histogram::Histogram;
 use crate::observe::targets::REQUEST;
 
 /// Extra indexes after those of [`ApiKey::ALL`]. As in Kafka, Fetch requests from other nodes are counted separately

@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio_rustls::server::TlsStream;
 
-use crate::platform;
+use crate::host::platform;
 
 /// Fits the largest TLS record.
 const MIN_TLS_READ_BYTES: usize = 20 * 1024;

@@ -1,5 +1,6 @@
 //! Converts the node's events into metric counters, log lines and the event history.
 
+pub(crate) mod events;
 mod log_levels;
 pub(crate) mod targets;
 mod traffic;
@@ -14,8 +15,8 @@ use ottla_engine::{Event, EventKind, Observer};
 use ottla_protocol::records::TransactionResult;
 use tracing::Span;
 
-use crate::events::EventLog;
-use crate::histogram::Histogram;
+use crate::driver::histogram::Histogram;
+use crate::observe::events::EventLog;
 pub use log_levels::LogLevels;
 use targets::Component;
 pub(crate) use traffic::{Traffic, TrafficCounters};

@@ -10,8 +10,8 @@ use ottla_protocol::ids::NodeId;
 use ottla_registry::MAX_BODY_BYTES;
 use ottla_runtime::faults::{Interruption, When};
 
-use crate::faults::Faults;
-use crate::http_listener::Disconnect;
+use crate::net::faults::Faults;
+use crate::net::http_listener::Disconnect;
 
 pub(super) async fn inject(State((faults, node)): State<(Faults, NodeId)>, request: Request, next: Next) -> Response {
     match faults.change(|rules| rules.intercept_registry(node, request.uri().path())) {

@@ -19,9 +19,9 @@ use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout_at};
 
 use super::{OWN_ADDRESS, REQUEST_TIMEOUT, Registry, access};
-use crate::fairness::{FairPermit, FairSemaphore, Owner};
-use crate::faults::Faults;
-use crate::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
+use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
+use crate::net::faults::Faults;
+use crate::net::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
 use crate::security::http::{Client, HttpPort, Peer};
 
 /// Bodies up to this size need no permit, because the connection limit already bounds their total memory.

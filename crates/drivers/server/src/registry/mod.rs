@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout_at};
 use tracing::Instrument as _;
 
 use crate::driver::{Clock, Driver, SchemaValidator};
-use crate::fairness::{FairSemaphore, Owner};
+use crate::limits::fairness::{FairSemaphore, Owner};
 use crate::peers::Endpoints;
 use crate::security::http::Client;
 

@@ -19,8 +19,8 @@ use tokio::time::{Instant, sleep_until};
 
 use super::Registry;
 use crate::driver::{Clock, Driver};
+use crate::host::random;
 use crate::peers::{Endpoints, Reconnecting};
-use crate::random;
 
 /// Bounds the time until the service is polled, and until the task yields.
 const MESSAGES_PER_POLL: usize = 256;

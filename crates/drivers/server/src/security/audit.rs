@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::denials::{RecentDenials, truncated};
 use crate::driver::{Clock, wall};
-use crate::line_limit::LineLimit;
+use crate::limits::line_limit::LineLimit;
 use crate::observe::targets::AUDIT;
 
 const LINES_PER_SECOND: f64 = 10.0;

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::driver::Clock;
-use crate::fairness::Owner;
+use crate::limits::fairness::Owner;
 
 const FAILURES_PER_SECOND: f64 = 1.0;
 /// The burst allowance: the first `FAILURES_PER_SECOND * BURST_SECONDS` failures cause no delay.

@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use super::login::{Attempt, Logins};
 use super::{ListenerSecurity, Settings, Shared};
 use crate::driver::{NodeState, wall};
-use crate::fairness::Owner;
+use crate::limits::fairness::Owner;
 
 /// How long a connection caches an accepted `Authorization` header, to avoid verifying it on every request.
 const LOGIN_REUSE_MS: i64 = 5_000;

@@ -14,7 +14,7 @@ use super::Shared;
 use super::jwks::Jwks;
 use super::login::{Attempt, Logins, OwnLogin};
 use super::tls::ListenerTls;
-use crate::security_error::SecurityError;
+use crate::config::security_error::SecurityError;
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use super::Shared;
 use super::jwks::Jwks;
 use crate::driver::wall;
-use crate::fairness::{FairPermit, Owner};
+use crate::limits::fairness::{FairPermit, Owner};
 
 /// The lifetime of a session whose password was checked against a bootstrap or possibly stale credential.
 const PROVISIONAL_SESSION_MS: i64 = 5_000;

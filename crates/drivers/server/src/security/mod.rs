@@ -40,10 +40,10 @@ use tokio::task::JoinSet;
 use tracing::{Instrument as _, Span};
 
 use crate::config::overrides;
+use crate::config::security_error::SecurityError;
 use crate::driver::{Clock, Driver};
-use crate::fairness::FairSemaphore;
+use crate::limits::fairness::FairSemaphore;
 use crate::peers::Connectors;
-use crate::security_error::SecurityError;
 use failures::Failures;
 use http::HttpPort;
 use reconfigure::DynamicSettings;

@@ -9,8 +9,8 @@ use tokio::sync::{Notify, watch};
 use super::Shared;
 use super::settings::Settings;
 use crate::config::overrides;
+use crate::config::security_error::SecurityError;
 use crate::peers::Connectors;
-use crate::security_error::SecurityError;
 
 /// The settings in effect, and the overrides that they must follow.
 #[derive(Debug)]

@@ -11,8 +11,8 @@ use ottla_tls::NODE_PRINCIPALS;
 
 use super::Shared;
 use super::listener::{ListenerSecurity, ListenerSpec};
+use crate::config::security_error::SecurityError;
 use crate::peers::Connectors;
-use crate::security_error::SecurityError;
 
 /// The settings in effect. A dynamic config replaces them as a whole.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::Shared;
-use crate::fairness::Owner;
+use crate::limits::fairness::Owner;
 
 /// The TLS settings of one listener.
 #[derive(Debug)]

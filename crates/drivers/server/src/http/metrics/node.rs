@@ -7,8 +7,8 @@ use rustix::process::{Resource, getrlimit};
 use super::definition::{Metric, counter, gauge};
 use super::page::Page;
 use super::scrape::Scrape;
+use crate::host::platform;
 use crate::observe::DROPPED_LOG_LINES;
-use crate::platform;
 
 pub(super) const METRICS: &[Metric] = &[
     gauge("ottla_node_info", "Always 1; the labels describe the node", node_info)

@@ -10,7 +10,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _, MetricEn
 use prometheus_client::metrics::MetricType as FamilyType;
 use prometheus_client::registry::Registry;
 
-use crate::histogram::Histogram;
+use crate::driver::histogram::Histogram;
 use crate::http::exposition::{Format, to_prometheus_text};
 
 /// The type of a metric.

@@ -15,13 +15,13 @@ use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::GroupLag;
 use ottla_protocol::log::{LogDirUsage, LogId};
 
-use crate::descriptors::Descriptors;
 use crate::driver::Driver;
+use crate::host::platform::{self, Memory};
 use crate::lag::Coordinated;
 use crate::lag::LagMonitor;
+use crate::limits::descriptors::Descriptors;
 use crate::net::{Net, NetStats};
 use crate::observe::{Counters, Traffic};
-use crate::platform::{self, Memory};
 use crate::registry::Registry;
 use crate::security::Security;
 

@@ -14,8 +14,8 @@ use ottla_sasl::server::Step;
 
 use super::Connection;
 use super::wait::sleep_until;
-use crate::fairness::Owner;
 use crate::frame::Frame;
+use crate::limits::fairness::Owner;
 use crate::net::Net;
 use crate::net::close_reason::CloseReason;
 

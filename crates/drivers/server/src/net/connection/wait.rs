@@ -10,8 +10,8 @@ use ottla_engine::Mono;
 use tokio::time::Sleep;
 
 use super::Connection;
-use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::frame::Frame;
+use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::net::close_reason::CloseReason;
 use crate::net::{Net, request};
 

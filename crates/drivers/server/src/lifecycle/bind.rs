@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use rustix::io::Errno;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::retry::Retry;
+use crate::lifecycle::retry::Retry;
 
 /// The number of ephemeral ports to try. A port that is free on one address may be in use on another.
 const MAX_EPHEMERAL_PORT_ATTEMPTS: usize = 32;

@@ -7,8 +7,8 @@ use ottla_engine::check_takeover;
 use ottla_engine::config::NodeConfig;
 use ottla_storage::{Disk, JournalConfig, LogManager, LogManagerConfig, StartError, inspect_takeover};
 
-use crate::descriptors::{Descriptors, RetryingDisk};
-use crate::random;
+use crate::host::random;
+use crate::limits::descriptors::{Descriptors, RetryingDisk};
 
 /// The space that each log directory reserves for metadata. It is enough to restart a node with tens of thousands of
 /// partitions.

@@ -11,13 +11,13 @@ use ottla_protocol::ids::NodeId;
 use ottla_restore::{Backup, Host, PartitionPlan, Restore, RestoreError, RestoreOptions, RestoredLog};
 use ottla_storage::remote::Bucket;
 
-use crate::descriptors::Descriptors;
+use crate::driver::remote::{self, Remote};
 use crate::driver::wall;
-use crate::join::log_dir_owner;
-pub use crate::log_dirs::check_restored;
-use crate::log_dirs::{access_marker, open_log_dirs, restore_marker, restored_marker};
-use crate::node::cores;
-use crate::remote::{self, Remote};
+pub use crate::host::log_dirs::check_restored;
+use crate::host::log_dirs::{access_marker, open_log_dirs, restore_marker, restored_marker};
+use crate::lifecycle::join::log_dir_owner;
+use crate::lifecycle::node::cores;
+use crate::limits::descriptors::Descriptors;
 
 /// Returns the backups in the store of `config`.
 ///

@@ -24,7 +24,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument as _;
 
 use self::connections::{Connections, Handle, Socket};
-use crate::fairness::{Owner, accept_batch};
+use crate::limits::fairness::{Owner, accept_batch};
 use crate::security::http::{HttpPort, Peer};
 
 pub use allowed_hosts::AllowedHosts;

@@ -12,8 +12,8 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::{JoinError, QUERY_TIMEOUT, QueryError};
+use crate::lifecycle::retry::Retry;
 use crate::peers::{Connection, Connectors, PeerError};
-use crate::retry::Retry;
 
 /// Like [`try_describe_defaults`], but retries as long as that may help.
 ///

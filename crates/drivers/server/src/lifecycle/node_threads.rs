@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use tracing::Instrument as _;
 
 use crate::driver::Driver;
-use crate::workers;
+use crate::driver::workers;
 
 /// How long [`NodeThreads::stop`] waits for disk jobs that are still running. A stalled disk could block them forever.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);

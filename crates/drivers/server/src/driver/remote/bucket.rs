@@ -279,7 +279,7 @@ mod tests {
     use futures_util::{StreamExt as _, stream};
 
     use super::*;
-    use crate::temp_dir::TempDir;
+    use crate::host::temp_dir::TempDir;
 
     #[test]
     fn an_error_omits_the_credentials_that_the_store_quotes() {

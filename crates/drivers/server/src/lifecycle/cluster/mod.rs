@@ -16,13 +16,13 @@ use tokio::net::TcpSocket;
 use tracing::Instrument as _;
 
 pub use self::configs::cluster_configs;
-use crate::bind;
 use crate::config::{NodeConfig, Origin, Sources, resolve};
-use crate::faults::Faults;
+use crate::host::ready::{Addresses, bootstrap_servers};
+use crate::host::temp_dir::TempDir;
 use crate::http::NodeView;
-use crate::node::{NodeError, PreparedNode, RunningNode};
-use crate::ready::{Addresses, bootstrap_servers};
-use crate::temp_dir::TempDir;
+use crate::lifecycle::bind;
+use crate::lifecycle::node::{NodeError, PreparedNode, RunningNode};
+use crate::net::faults::Faults;
 
 /// The properties that [`cluster_configs`] replaces, whatever their values.
 const ASSIGNED: [&str; 5] =

@@ -15,7 +15,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use ottla_engine::config::NodeConfig;
 
-use crate::own_address::host_name;
+use crate::host::own_address::host_name;
 
 /// Domains that cannot be registered in the public DNS: RFC 6761, ICANN's private-use domain, and Kubernetes services.
 const PRIVATE_DOMAINS: [&str; 4] = [".localhost", ".internal", ".svc", ".cluster.local"];

@@ -5,7 +5,7 @@ use std::path::Path;
 use ottla_storage::StartError;
 
 use crate::config::{NodeConfig, Origin, Sources, advertised, controller_listener, host_with_port, resolve};
-use crate::join::{log_dir_owner, new_cluster_id};
+use crate::lifecycle::join::{log_dir_owner, new_cluster_id};
 
 const FLAG: Origin = Origin::Flag("--nodes");
 

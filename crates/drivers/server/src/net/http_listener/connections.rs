@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, Sleep, sleep};
 
-use crate::fairness::{Holdings, Owner};
+use crate::limits::fairness::{Holdings, Owner};
 use crate::security::http::Admissions;
 
 /// The limits of one HTTP port.

@@ -11,7 +11,7 @@ use ottla_protocol::records::crc32c;
 use ottla_timeline::{Category, History, Record};
 
 use crate::driver::wall;
-use crate::log_dirs::RESERVE_BYTES;
+use crate::host::log_dirs::RESERVE_BYTES;
 
 /// The CRC, the space and the line break.
 const FRAMING_BYTES: usize = 10;

@@ -7,12 +7,12 @@ use ottla_engine::api::ListenerType;
 use ottla_engine::config::NodeConfig;
 use tokio::net::TcpListener;
 
-use crate::bind;
-use crate::bind::ListenError;
-use crate::join::log_dir_owner;
-use crate::own_address::{canonical_host_name, own_address, reaches_any};
-use crate::ready::BoundListener;
-use crate::retry::Retry;
+use crate::host::own_address::{canonical_host_name, own_address, reaches_any};
+use crate::host::ready::BoundListener;
+use crate::lifecycle::bind;
+use crate::lifecycle::bind::ListenError;
+use crate::lifecycle::join::log_dir_owner;
+use crate::lifecycle::retry::Retry;
 
 /// Bound sockets, each with its listener's name.
 pub(crate) type Sockets = Vec<(Arc<str>, TcpListener)>;

@@ -161,7 +161,7 @@ mod tests {
     use memmap2::MmapMut;
 
     use super::portable;
-    use crate::platform;
+    use crate::host::platform;
 
     #[test]
     fn memory_limit_is_the_lowest_of_the_cgroup_and_its_ancestors() {

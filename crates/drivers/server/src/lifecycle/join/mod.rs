@@ -17,8 +17,8 @@ pub use ottla_storage::LogDirOwner;
 use ottla_storage::{RealDisk, StartError};
 use tokio::time::timeout;
 
+use crate::lifecycle::retry::Retry;
 use crate::peers::{Connection, Connectors, PeerError};
-use crate::retry::Retry;
 
 pub use defaults::{describe_defaults, try_describe_defaults};
 
@@ -103,7 +103,7 @@ pub async fn try_find_cluster(
 /// Generates a random id for a new cluster.
 #[must_use]
 pub fn new_cluster_id() -> String {
-    crate::random::id().to_string()
+    crate::host::random::id().to_string()
 }
 
 /// Returns the cluster and node that own the configured log directories, or `None` if all of them are new.

@@ -1,0 +1,10 @@
+//! Starts and stops nodes and clusters. It assembles the other modules, none of which imports it.
+
+pub(crate) mod bind;
+pub(crate) mod cluster;
+pub mod join;
+mod listeners;
+pub(crate) mod node;
+mod node_threads;
+pub mod restore;
+mod retry;

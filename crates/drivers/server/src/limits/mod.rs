@@ -1,0 +1,5 @@
+//! Divides bounded resources, so that no client can exhaust them.
+
+pub mod descriptors;
+pub(crate) mod fairness;
+pub(crate) mod line_limit;
