@@ -28,7 +28,7 @@ pub use coordinators::group;
 pub use interface::effect::{self, Effect, Effects};
 pub use interface::event::{self, Event, EventKind, Observer};
 pub use interface::input::{self, Input};
-pub use interface::{memory, peer, problem};
+pub use interface::{memory, peer};
 pub use node::{Node, NodeSetup};
 pub use partitions::share;
 pub use primitives::coverage;

@@ -4,11 +4,14 @@
 //! `None`.
 
 use std::fmt;
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::alphabet::URL_SAFE;
 use base64::display::Base64Display;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::ErrorCode;
 
@@ -16,6 +19,8 @@ macro_rules! number {
     ($(#[$doc:meta])* $name:ident($repr:ty)) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+        #[derive(Serialize, Deserialize, JsonSchema)]
+        #[serde(transparent)]
         #[repr(transparent)]
         pub struct $name($repr);
 
@@ -88,6 +93,21 @@ number! {
 number! {
     /// Milliseconds since the Unix epoch.
     Timestamp(i64)
+}
+
+/// A partition, identified by topic name.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct PartitionName {
+    /// The topic name.
+    pub topic: Arc<str>,
+    /// The partition index.
+    pub partition: PartitionId,
+}
+
+impl fmt::Display for PartitionName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.topic, self.partition)
+    }
 }
 
 /// One incarnation of a producer. It is fenced by any incarnation with the same id and a higher epoch.

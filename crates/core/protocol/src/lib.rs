@@ -12,6 +12,7 @@ pub mod config;
 pub mod coverage;
 mod downgrade;
 pub mod error_code;
+pub mod extension;
 pub mod fetch;
 pub mod frame;
 pub mod group;

@@ -3,6 +3,8 @@
 use alloc::string::String;
 use core::fmt;
 
+use ottla_protocol::extension::problem::{BudgetProblem, NodeProblem};
+
 use crate::config::{MemoryConfig, StateKind};
 
 /// The memory of one kind of state on one node.
@@ -52,6 +54,25 @@ pub struct BudgetReport {
     pub rejections: u64,
     /// The client that has added the most through this node since half of the budget was in use.
     pub top_client: Option<String>,
+}
+
+impl BudgetReport {
+    /// Returns the problem to report if the usage is high.
+    #[must_use]
+    pub fn into_problem(self) -> Option<NodeProblem> {
+        if !self.usage.is_high() {
+            return None;
+        }
+
+        let Usage { kind, used_bytes, max_bytes } = self.usage;
+        Some(NodeProblem::MemoryBudget(BudgetProblem {
+            state: kind.name().into(),
+            property: kind.property().into(),
+            used_bytes,
+            max_bytes,
+            top_client: self.top_client,
+        }))
+    }
 }
 
 impl fmt::Display for BudgetReport {

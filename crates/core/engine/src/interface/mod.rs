@@ -5,4 +5,3 @@ pub mod event;
 pub mod input;
 pub mod memory;
 pub mod peer;
-pub mod problem;

@@ -1,12 +1,12 @@
 //! The health of a node and of its cluster, for probes and metrics.
 
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
 
 use super::Node;
 use crate::budget::{PartitionFootprint, config_usage};
 use crate::interface::event::PartitionName;
 use crate::interface::memory::BudgetReport;
-use crate::interface::problem::Problem;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
 use crate::quorum::raft::QuorumStatus;
 
@@ -48,14 +48,14 @@ impl Node {
 
     /// Lists this node's current problems, with at most 1,000 replicas for each kind. Healthy replicas cost nothing.
     /// The problems of the quorum come first.
-    pub fn problems(&self) -> impl Iterator<Item = Problem> {
-        let no_controller = self.leaderless.is_overdue().then_some(Problem::NoController);
-        let recovering = self.raft.is_recovering().then_some(Problem::VoterRecovering);
-        let damaged = self.metadata_status().quorum.is_damaged.then_some(Problem::MetadataDamaged);
+    pub fn problems(&self) -> impl Iterator<Item = NodeProblem> {
+        let no_controller = self.leaderless.is_overdue().then_some(NodeProblem::NoController);
+        let recovering = self.raft.is_recovering().then_some(NodeProblem::VoterRecovering);
+        let damaged = self.metadata_status().quorum.is_damaged.then_some(NodeProblem::MetadataDamaged);
         let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
-        let budgets = self.budgets().filter(|it| it.usage.is_high()).map(Problem::MemoryBudget);
+        let budgets = self.budgets().filter_map(BudgetReport::into_problem);
         let quorum = no_controller.into_iter().chain(recovering).chain(damaged);
-        quorum.chain(self.broker.problems()).chain(restores).chain(budgets)
+        quorum.chain(self.broker.problems(&self.config)).chain(restores).chain(budgets)
     }
 
     /// Returns the status of the memory budgets, except those of schemas and connections, which the driver has.
@@ -68,11 +68,11 @@ impl Node {
     }
 
     /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.
-    fn unfinished_restore(&self, name: &str) -> Option<Problem> {
+    fn unfinished_restore(&self, name: &str) -> Option<NodeProblem> {
         let topic = self.image().topics.by_name(name)?;
         let (partition, state) = topic.iter().next()?;
         let is_leader = state.leader == Some(self.config.node_id);
-        is_leader.then(|| Problem::RestoreUnfinished(PartitionName { topic: topic.name.clone(), partition }))
+        is_leader.then(|| NodeProblem::RestoreUnfinished(PartitionName { topic: topic.name.clone(), partition }))
     }
 
     /// Returns the cluster's health, or `None` if this node is not the active controller. Only one node reports these

@@ -4,10 +4,10 @@ use ottla_engine::group::{GroupReport, MonitoredGroups};
 use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, RemoteStatus, ReplicaReport, TransactionReport};
-use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
 use ottla_protocol::activity::Fetching;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::LogId;
 
 /// A state machine that turns inputs into effects: the engine's node in production, a script in tests.
@@ -60,7 +60,7 @@ pub trait StateMachine: Send {
     }
 
     /// Lists at most `max` of the node's problems, starting with those of the quorum.
-    fn problems(&self, _max: usize) -> Vec<Problem> {
+    fn problems(&self, _max: usize) -> Vec<NodeProblem> {
         Vec::new()
     }
 
@@ -133,7 +133,7 @@ impl StateMachine for Node {
         Self::is_inactive_broker(self)
     }
 
-    fn problems(&self, max: usize) -> Vec<Problem> {
+    fn problems(&self, max: usize) -> Vec<NodeProblem> {
         Self::problems(self).take(max).collect()
     }
 

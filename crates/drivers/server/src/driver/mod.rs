@@ -46,10 +46,10 @@ use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, TransactionReport};
-use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
 use ottla_protocol::activity::Fetching;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::LogId;
 use ottla_runtime::Inbox;
 use ottla_runtime::disk::{LogQueues, Queued};
@@ -337,9 +337,9 @@ impl Driver {
     }
 
     /// Lists at most `max` of the node's problems, starting with those of the quorum.
-    pub(crate) fn problems(self: &Arc<Self>, max: usize) -> Vec<Problem> {
+    pub(crate) fn problems(self: &Arc<Self>, max: usize) -> Vec<NodeProblem> {
         let mut problems = self.inspect(|core| core.machine.problems(max));
-        problems.extend(self.schema_budget().filter(|it| it.usage.is_high()).map(Problem::MemoryBudget));
+        problems.extend(self.schema_budget().and_then(BudgetReport::into_problem));
         problems.truncate(max);
         problems
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_engine::event::StallKind;
 use ottla_engine::node::{CatchUp, CatchUpStatus};
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::NodeId;
 use parking_lot::Mutex;
 
@@ -37,11 +37,11 @@ impl Readiness {
             return Err("fenced or shutting down");
         }
         for problem in driver.problems(MAX_NODE_PROBLEMS) {
-            if problem == Problem::NoController {
+            if problem == NodeProblem::NoController {
                 return Err("no active controller");
-            } else if problem == Problem::VoterRecovering {
+            } else if problem == NodeProblem::VoterRecovering {
                 return Err("recovering the metadata log");
-            } else if matches!(problem, Problem::Stall(it) if it.kind == StallKind::HungLogDir && it.is_current) {
+            } else if matches!(problem, NodeProblem::Stall(it) if it.kind == StallKind::HungLogDir && it.is_current) {
                 return Err("a disk hangs");
             }
         }

@@ -8,10 +8,10 @@ use ottla_engine::effect::Response;
 use ottla_engine::group::Rebalance;
 use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_engine::node::TieredPartition;
-use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem, ShareProblem};
 use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use ottla_protocol::remote::RestorableTopic;
@@ -124,18 +124,15 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<String, Er
             Value::from_iter(backup_to_json(net, &|topic| may_describe(ResourceType::Topic, topic)))
         }
         Diagnostic::Problems => {
-            let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
-            let mut problems = net.driver.problems(usize::MAX);
-            problems.extend(net.budgets().into_iter().filter(|it| it.usage.is_high()).map(Problem::MemoryBudget));
-            let visible = problems.iter().map(|problem| problem_to_json(problem, net)).filter_map(|mut problem| {
-                if sees_cluster {
-                    return Some(problem);
-                }
-                // The detail can name paths, which DescribeLogDirs reveals only with DESCRIBE on the cluster.
-                problem["detail"] = Value::Null;
-                may_describe(ResourceType::Topic, problem["topic"].as_str()?).then_some(problem)
-            });
-            visible.collect()
+            let mut problems = net.problems();
+            if !may_describe(ResourceType::Cluster, CLUSTER_NAME) {
+                problems.retain(|problem| {
+                    problem.topic().is_some_and(|topic| may_describe(ResourceType::Topic, topic))
+                        && problem.group().is_none_or(|group| may_describe(ResourceType::Group, group))
+                });
+                problems.iter_mut().for_each(NodeProblem::redact);
+            }
+            json!(problems)
         }
     };
     Ok(entries.to_string())
@@ -143,7 +140,7 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<String, Er
 
 fn backup_to_json(net: &Net, may_describe_topic: &dyn Fn(&str) -> bool) -> Option<Value> {
     let status = net.driver.remote_status().backup?;
-    let is_failing = net.driver.problems(usize::MAX).iter().any(|it| matches!(it, Problem::BackupOverdue(_)));
+    let is_failing = net.driver.problems(usize::MAX).iter().any(|it| matches!(it, NodeProblem::BackupOverdue(_)));
     let deleted_topics = status.deleted_topics.iter().filter(|topic| may_describe_topic(&topic.name));
     Some(json!({
         "restore_point": status.restore_point,
@@ -200,51 +197,6 @@ fn share_partition_report(status: SharePartitionStatus) -> SharePartitionReport 
         dead_letter_error: status.dead_letter_error,
     };
     SharePartitionReport { group, topic: partition.topic, partition: partition.partition.get(), delivery }
-}
-
-fn problem_to_json(problem: &Problem, net: &Net) -> Value {
-    let of_replica = |kind, it: &ReplicaProblem| (kind, Some(it.name.clone()), Some(it.reason.to_string()));
-    let of_share_partition =
-        |kind, it: &ShareProblem| (kind, Some(it.name.clone()), Some(format!("group {}: {}", it.group, it.reason)));
-    let (kind, name, detail) = match problem {
-        Problem::NoController => ("no_controller", None, None),
-        Problem::VoterRecovering => ("voter_recovering", None, None),
-        Problem::MetadataDamaged => ("metadata_damaged", None, None),
-        Problem::Stall(stall) => {
-            let recovery = if stall.is_current { "" } else { "; it has recovered, and returns to service soon" };
-            (stall.kind.name(), None, Some(format!("{}{recovery}", stall.detail)))
-        }
-        Problem::LogDirFull(id) => {
-            ("log_dir_full", None, net.driver.storage().log_dir_path(*id).map(|path| path.display().to_string()))
-        }
-        Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
-        Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
-        Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
-        Problem::RestoreUnfinished(name) => ("restore_unfinished", Some(name.clone()), None),
-        Problem::DeadLettersFailing(it) => of_share_partition("dead_letters_failing", it),
-        Problem::ShareStateMissing(it) => of_share_partition("share_state_missing", it),
-        Problem::RemoteStorageFailing(reason) => ("remote_storage_failing", None, Some(reason.to_string())),
-        Problem::RemoteStorageReadOnly => ("remote_storage_read_only", None, None),
-        Problem::Tiering(it) => of_replica("tiering_failing", it),
-        Problem::BackupOverdue(reason) => ("backup_overdue", None, Some(reason.to_string())),
-        Problem::DeletedTopicIncomplete(missing) => ("deleted_topic_incomplete", None, Some(missing.to_string())),
-        Problem::MemoryBudget(report) => ("memory_budget", None, Some(report.to_string())),
-        Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
-            let kind = match outlook {
-                Outlook::Repairing => "damaged_records",
-                Outlook::Unrepairable => "unrepairable_records",
-                Outlook::Lost => "lost_records",
-            };
-            (kind, Some(name.clone()), Some(format!("offsets {} to {}", offsets.start, offsets.end.get() - 1)))
-        }
-    };
-    json!({
-        "kind": kind,
-        "topic": name.as_ref().map(|name| &*name.topic),
-        "partition": name.as_ref().map(|name| name.partition.get()),
-        "detail": detail,
-        "fails_requests": problem.fails_requests(),
-    })
 }
 
 #[derive(Debug)]

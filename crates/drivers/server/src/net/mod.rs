@@ -15,6 +15,7 @@ mod memory_pressure;
 mod open_connections;
 mod outbox;
 mod peer;
+mod problems;
 mod request;
 mod request_stats;
 mod split_request;

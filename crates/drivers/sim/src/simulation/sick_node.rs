@@ -10,8 +10,8 @@
 //!   its own, and a node whose disk hangs still follows the metadata.
 
 use ottla_engine::event::StallKind;
-use ottla_engine::problem::Problem;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{CreateTopicsRequest, RequestBody, ResponseBody};
@@ -247,7 +247,7 @@ impl Simulation {
         let anomaly = |detail| Some(Anomaly { name: "wrong-stall", detail });
         let own_stalls = |machine: usize| -> Vec<StallKind> {
             let problems = self.machines[machine].node().into_iter().flat_map(|node| node.problems());
-            let kinds = problems.filter_map(|it| if let Problem::Stall(it) = it { Some(it.kind) } else { None });
+            let kinds = problems.filter_map(|it| if let NodeProblem::Stall(it) = it { Some(it.kind) } else { None });
             let mut kinds: Vec<_> = kinds.filter(|kind| *kind != StallKind::Follower).collect();
             kinds.dedup();
             kinds

@@ -105,6 +105,10 @@ impl Cleaner {
         self.running.remove(&log);
     }
 
+    pub(super) fn uncleanable(&self) -> impl Iterator<Item = LogId> {
+        self.uncleanable.iter().copied()
+    }
+
     /// Stops cleaning a log after a permanent error.
     fn mark_uncleanable(&mut self, log: LogId, timers: &mut Timers) {
         self.forget(log, timers);

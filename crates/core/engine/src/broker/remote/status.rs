@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 
@@ -14,7 +15,6 @@ use super::{Remote, start, warn};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::{Context, RemoteTimer};
 use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
-use crate::interface::problem::Problem;
 use crate::replica::{Replica, Replicas};
 
 /// A broker's use of remote storage.
@@ -266,16 +266,16 @@ impl Health {
 
 impl Remote {
     /// Lists the problems that concern no single partition.
-    pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = Problem> {
-        let failing = self.health.store_error.clone().map(Problem::RemoteStorageFailing);
+    pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = NodeProblem> {
+        let failing = self.health.store_error.clone().map(NodeProblem::RemoteStorageFailing);
         let reason = if self.lacks_store {
             Some(format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into())
         } else {
             self.backups.health.problem()
         };
-        let overdue = reason.map(Problem::BackupOverdue);
-        let undo = self.backups.health.undo_problem().map(Problem::DeletedTopicIncomplete);
-        [failing, overdue, undo, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
+        let overdue = reason.map(NodeProblem::BackupOverdue);
+        let undo = self.backups.health.undo_problem().map(NodeProblem::DeletedTopicIncomplete);
+        [failing, overdue, undo, self.is_read_only.then_some(NodeProblem::RemoteStorageReadOnly)].into_iter().flatten()
     }
 
     /// Lists the partitions for which something fails, with the reason.

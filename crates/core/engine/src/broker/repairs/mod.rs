@@ -10,18 +10,19 @@
 mod attempt;
 
 use alloc::collections::VecDeque;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::extension::problem::{DamageProblem, Outlook};
+use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::log::{LogDamage, LogId};
 
 use self::attempt::Attempt;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
 use crate::interface::event::{Cause, DamageChange, EventKind};
-use crate::interface::problem::{DamageProblem, Outlook};
 use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas};
 
@@ -101,7 +102,7 @@ impl Repairs {
 
     /// Lists the records that this broker's replicas cannot serve. While the transaction indexes are being rebuilt,
     /// that applies only to `read_committed` consumers.
-    pub(super) fn problems(&self, replicas: &Replicas) -> Vec<DamageProblem> {
+    pub(super) fn problems(&self, replicas: &Replicas, path_of: impl Fn(Uuid) -> Arc<str>) -> Vec<DamageProblem> {
         let mut problems = Vec::new();
         let mut report = |log: &LogId, offsets: &Range<Offset>, outlook| {
             let Some(replica) = replicas.get(*log).filter(|replica| replica.is_online()) else { return };
@@ -109,7 +110,10 @@ impl Repairs {
             let offsets = offsets.start.max(replica.log_start_offset())..end;
             let name = replica.name.clone();
             let is_leader = replica.is_leader();
-            problems.extend((!offsets.is_empty()).then_some(DamageProblem { name, is_leader, offsets, outlook }));
+            let log_dir = replica.log_dir().map(&path_of);
+            if !offsets.is_empty() {
+                problems.push(DamageProblem { name, is_leader, offsets, outlook, log_dir });
+            }
         };
         for (log, DamagedLog { damage, unrepairable, .. }) in &self.logs {
             for range in &damage.ranges {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::iter;
 
 use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_protocol::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
 use ottla_protocol::log::LogId;
 
 use super::Broker;
@@ -15,7 +16,6 @@ use crate::config::{MemoryConfig, NodeConfig};
 use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::coordinators::transaction::TransactionReport;
 use crate::interface::memory::Usage;
-use crate::interface::problem::{Outlook, Problem, ReplicaProblem};
 use crate::metadata::Image;
 use crate::partitions::fetch::View;
 use crate::partitions::share::SharePartitionStatus;
@@ -106,31 +106,34 @@ impl Broker {
     }
 
     /// Lists the broker's problems without visiting its healthy replicas.
-    pub(crate) fn problems(&self) -> impl Iterator<Item = Problem> {
+    pub(crate) fn problems(&self, config: &NodeConfig) -> impl Iterator<Item = NodeProblem> {
         let offline =
             self.logs.offline().filter_map(|log| Some((log, self.shared.replicas.get(log)?.offline_reason()?)));
+        let uncleanable = self.cleaner.uncleanable().take(MAX_PER_KIND).filter_map(|log| self.shared.replicas.get(log));
+
         self.stalls
             .findings()
             .cloned()
-            .map(Problem::Stall)
-            .chain(self.log_dirs.full().map(Problem::LogDirFull))
-            .chain(self.describe(self.coordinators.failed_shards()).map(Problem::CoordinatorFailed))
-            .chain(self.describe(offline).map(Problem::ReplicaOffline))
-            .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))
-            .chain(iter::once_with(|| self.worst_damage()).flatten())
+            .map(NodeProblem::Stall)
+            .chain(self.log_dirs.full().map(|id| NodeProblem::LogDirFull(self.log_dirs.path(id, config).into())))
+            .chain(self.describe(self.coordinators.failed_shards()).map(NodeProblem::CoordinatorFailed))
+            .chain(self.describe(offline).map(NodeProblem::ReplicaOffline))
+            .chain(self.describe(self.withdrawals.reasons()).map(NodeProblem::ReplicaWithdrawn))
+            .chain(iter::once_with(|| self.worst_damage(config)).flatten())
+            .chain(uncleanable.map(|replica| NodeProblem::LogUncleanable(replica.name.clone())))
             .chain(self.shares.problems(MAX_PER_KIND))
             .chain(self.remote.problems())
-            .chain(self.describe(self.remote.failures()).map(Problem::Tiering))
+            .chain(self.describe(self.remote.failures()).map(NodeProblem::Tiering))
     }
 
     pub(crate) fn remote_status(&self) -> RemoteStatus {
         self.remote.status(&self.shared.replicas)
     }
 
-    fn worst_damage(&self) -> impl Iterator<Item = Problem> {
-        let (repairing, others): (Vec<_>, Vec<_>) =
-            self.repairs.problems(&self.shared.replicas).into_iter().partition(|it| it.outlook == Outlook::Repairing);
-        [others, repairing].into_iter().flat_map(|found| found.into_iter().take(MAX_PER_KIND)).map(Problem::Damage)
+    fn worst_damage(&self, config: &NodeConfig) -> impl Iterator<Item = NodeProblem> {
+        let damage = self.repairs.problems(&self.shared.replicas, |id| self.log_dirs.path(id, config).into());
+        let (repairing, others): (Vec<_>, Vec<_>) = damage.into_iter().partition(|it| it.outlook == Outlook::Repairing);
+        [others, repairing].into_iter().flat_map(|found| found.into_iter().take(MAX_PER_KIND)).map(NodeProblem::Damage)
     }
 
     fn describe<'a>(&self, logs: impl Iterator<Item = (LogId, &'a str)>) -> impl Iterator<Item = ReplicaProblem> {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState};
@@ -17,7 +18,6 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
 use crate::controller::tests::elections::{PREFERRED, elect};
 use crate::interface::input::Input;
-use crate::interface::problem::Problem;
 use crate::metadata::OFFSETS_TOPIC;
 use crate::metadata::tests::driver::Disk;
 
@@ -149,7 +149,7 @@ fn coordinator_that_cannot_load_is_a_problem_until_another_broker_leads() {
     cluster.node.step(Input::Disk(DiskReport::RecordsLoaded(log, Ok(Bytes::copy_from_slice(&builder.build())))));
     let problems: Vec<_> = cluster.node.node.problems().collect();
     assert!(
-        matches!(&problems[..], [Problem::CoordinatorFailed(it)] if &*it.name.topic == OFFSETS_TOPIC),
+        matches!(&problems[..], [NodeProblem::CoordinatorFailed(it)] if &*it.name.topic == OFFSETS_TOPIC),
         "{problems:?}"
     );
     assert_eq!(cluster.reassign(OFFSETS_TOPIC, Some(vec![2, 1, 3])), 0);

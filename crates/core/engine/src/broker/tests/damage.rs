@@ -3,12 +3,12 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::problem::{NodeProblem, Outlook};
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDamage};
 
 use super::*;
 use crate::interface::peer::Link;
-use crate::interface::problem::{Outlook, Problem};
 
 const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
 
@@ -40,7 +40,7 @@ impl Fixture {
     }
 
     fn reports(&self) -> Vec<(Range<Offset>, bool)> {
-        let damage = |problem| if let Problem::Damage(it) = problem { Some(it) } else { None };
+        let damage = |problem| if let NodeProblem::Damage(it) = problem { Some(it) } else { None };
         let reports = self.cluster.node.node.problems().filter_map(damage);
         reports.map(|it| (it.offsets, it.outlook == Outlook::Unrepairable)).collect()
     }

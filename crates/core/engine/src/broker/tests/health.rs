@@ -3,13 +3,13 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::DeleteTopicsRequest;
 
 use crate::controller::tests::cluster::Cluster;
 use crate::interface::input::Input;
-use crate::interface::problem::Problem;
 use crate::metadata::{PartitionChanges, PartitionCounts};
 use crate::node::ClusterHealth;
 
@@ -88,7 +88,7 @@ fn offline_replica_is_a_problem_until_it_is_deleted() {
     let topic_id = cluster.node.image().topics.by_name("orders").unwrap().id;
     let error = StorageError { kind: StorageErrorKind::Missing, log_dir: None, detail: "no such file".into() };
     cluster.node.step(Input::Disk(DiskReport::Flushed(LogId { topic_id, partition: PartitionId::new(1) }, Err(error))));
-    let Some(Problem::ReplicaOffline(replica)) = cluster.node.node.problems().next() else { panic!() };
+    let Some(NodeProblem::ReplicaOffline(replica)) = cluster.node.node.problems().next() else { panic!() };
     assert_eq!((replica.name.partition.get(), &*replica.reason), (1, "no such file"));
     assert_eq!(cluster.node.node.replication().offline, 1);
     cluster.node.request(5, DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() });

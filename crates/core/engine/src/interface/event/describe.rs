@@ -360,7 +360,7 @@ impl EventKind {
             Self::StallBegan { stall, has_failover, .. } => {
                 visit("type", Text(stall.kind.name()));
                 visit("reason", Text(&stall.detail));
-                visit("action", Text(stall.kind.action(*has_failover)));
+                visit("action", Text(super::stall::action(stall.kind, *has_failover)));
                 if let Some(follower) = stall.follower {
                     visit("follower", Integer(follower.get().into()));
                 }

@@ -3,10 +3,10 @@
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
-use core::fmt;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, ProducerId, Uuid};
+use ottla_protocol::extension::problem::Stall;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, ProducerId, Uuid};
 use ottla_protocol::log::RemovalReason;
 
 use super::damage::DamageChange;
@@ -14,26 +14,10 @@ use super::metadata::MetadataEventKind;
 use super::moves::MoveChange;
 use super::poll_timeout::PollTimeout;
 use super::remote::RemoteChange;
-use super::stall::Stall;
 use super::transaction::TransactionChange;
 use super::{classic_group, modern_group};
 use crate::config::StateKind;
 use crate::interface::memory::BudgetReport;
-
-/// A partition, identified by topic name.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PartitionName {
-    /// The topic name.
-    pub topic: Arc<str>,
-    /// The partition index.
-    pub partition: PartitionId,
-}
-
-impl fmt::Display for PartitionName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.topic, self.partition)
-    }
-}
 
 /// A change in a group.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -38,15 +38,16 @@ use metadata::{MetadataCause, MetadataEvent};
 pub use damage::DamageChange;
 pub use field::FieldValue;
 pub(crate) use group::{epoch_trigger, trigger_name};
-pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
+pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation};
 pub use level::Level;
 pub use loggers::{LogLevel, Logger, Loggers};
 pub use moves::MoveChange;
 pub use operation::ControllerOperation;
+pub use ottla_protocol::extension::problem::{Stall, StallKind};
+pub use ottla_protocol::ids::PartitionName;
 pub use poll_timeout::PollTimeout;
 pub use remote::RemoteChange;
 pub use share::ShareChange;
-pub use stall::{Stall, StallKind};
 pub use transaction::TransactionChange;
 
 /// One state change.

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_protocol::messages::alter_user_scram_credentials_request::{
@@ -27,7 +28,6 @@ use super::groups::{code, code_of, commit_of, committed, delete};
 use super::share_groups::first_error;
 use super::{fetch, fetched, partitions, produce, produced};
 use crate::config::{STANDARD_AUTHORIZER, StateKind};
-use crate::interface::problem::Problem;
 use crate::metadata::tests::driver::alter_config_request;
 
 /// Starts a node that has 1 MiB for `kind`.
@@ -57,7 +57,8 @@ fn flood(m: &mut TestNode, kind: StateKind, is_rejected: impl Fn(&mut TestNode, 
     assert_eq!(m.node.problems().count(), 0);
     assert!((0..3000).any(|number| is_rejected(m, number)));
     let problems: Vec<_> = m.node.problems().collect();
-    let [Problem::MemoryBudget(report)] = &problems[..] else { panic!("{problems:?}") };
+    let [NodeProblem::MemoryBudget(problem)] = &problems[..] else { panic!("{problems:?}") };
+    let report = m.node.budgets().find(|report| report.usage.kind.name() == problem.state).unwrap();
     assert_eq!((report.usage.kind, report.rejections), (kind, 1));
     assert!(report.usage.used_bytes <= 768 * 1024, "{report}");
     assert!(report.to_string().ends_with("client leaky of User:ANONYMOUS at 127.0.0.1"), "{report}");

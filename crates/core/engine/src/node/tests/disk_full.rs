@@ -4,6 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
 use ottla_protocol::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
@@ -17,7 +18,6 @@ use super::{bytes, fetch, fetched, partitions, produce, produced};
 use crate::interface::effect::Effect;
 use crate::interface::event::Cause;
 use crate::interface::input::Input;
-use crate::interface::problem::Problem;
 use crate::quorum::raft::tests::disk::LOG_DIR;
 
 const STORAGE_ERROR: i16 = ErrorCode::KafkaStorageError as i16;
@@ -80,7 +80,7 @@ fn full_disk_rejects_appends_serves_reads_and_recovers() {
         }
         let first = Cause::Request(in_flight[0]);
         assert_eq!(space_events(&mut m), [("logdir.full", first)], "reported once");
-        assert!(m.node.problems().eq([Problem::LogDirFull(LOG_DIR)]));
+        assert!(matches!(Vec::from_iter(m.node.problems())[..], [NodeProblem::LogDirFull(_)]));
         let found = fetched(m.request(12, fetch(0, 1, "orders", &[(0, 0)])));
         assert_eq!(values(bytes(partitions(&found)[0])), [(0, "a".into())]);
         m.disk.is_full = false;
@@ -210,10 +210,10 @@ fn log_creation_is_retried_after_disk_full() {
     let produce = || produce(-1, "late", vec![(0, batch(&["a"], None))]);
     assert_eq!(produced(m.request(9, produce()))[0].error_code, STORAGE_ERROR);
     m.advance(20_000);
-    assert!(m.node.problems().any(|it| matches!(it, Problem::ReplicaOffline(_))));
+    assert!(m.node.problems().any(|it| matches!(it, NodeProblem::ReplicaOffline(_))));
     m.disk.is_full = false;
     m.advance(5_000);
     assert_eq!(produced(m.request(9, produce()))[0].error_code, 0);
-    assert!(!m.node.problems().any(|it| matches!(it, Problem::ReplicaOffline(_))));
+    assert!(!m.node.problems().any(|it| matches!(it, NodeProblem::ReplicaOffline(_))));
     assert!(m.fatal.is_none());
 }

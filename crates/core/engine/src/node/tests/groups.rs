@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::activity::Fetching;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
@@ -25,7 +26,6 @@ use super::driver::{TestNode, batch};
 use super::{fetch, produce};
 use crate::interface::effect::Effect;
 use crate::interface::input::{Input, RequestId};
-use crate::interface::problem::Problem;
 
 const PROPERTIES: [(&str, &str); 2] =
     [("offsets.topic.num.partitions", "3"), ("group.initial.rebalance.delay.ms", "0")];
@@ -251,7 +251,7 @@ fn a_read_that_hangs_during_loading_is_reported() {
     m.restart_holding(
         |effect| matches!(effect, Effect::Disk(DiskJob::LoadRecords { log, .. }) if *log != LogId::METADATA),
     );
-    let is_hung = |m: &TestNode| m.node.problems().any(|it| matches!(it, Problem::Stall(it) if it.is_current));
+    let is_hung = |m: &TestNode| m.node.problems().any(|it| matches!(it, NodeProblem::Stall(it) if it.is_current));
     m.advance(4000);
     assert!(!is_hung(&m));
     m.advance(2000);

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -28,7 +29,6 @@ use super::{bytes, fetch, partitions, produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
 use crate::config::topic::restore::{PREVIOUS_END_TAG, RESTORE_ID};
 use crate::interface::effect::Effect;
-use crate::interface::problem::Problem;
 use crate::metadata::tests::driver::{alter_config_request, config};
 use crate::metadata::topic_config;
 
@@ -114,7 +114,7 @@ fn assert_client_sees(m: &mut TestNode, is_visible: bool) {
     assert_eq!(listed.iter().any(|it| it.name.as_deref() == Some("orders")), is_visible);
     let listed = m.call(0, DescribeTopicPartitionsRequest::default()).topics;
     assert_eq!(listed.iter().any(|it| it.name.as_deref() == Some("orders")), is_visible);
-    assert_eq!(m.node.problems().any(|it| matches!(it, Problem::RestoreUnfinished(_))), !is_visible);
+    assert_eq!(m.node.problems().any(|it| matches!(it, NodeProblem::RestoreUnfinished(_))), !is_visible);
 }
 
 #[test]

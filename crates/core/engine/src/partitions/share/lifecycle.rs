@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::mem::take;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::ShareProblem;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{LogId, OffsetQuery, StorageError, Ticket, TimestampAndOffset};
 
@@ -21,7 +22,6 @@ use crate::context::Context;
 use crate::coordinators::persister::{Persister, SharePartitionKey, ShareState, StateOperation, StateRequester};
 use crate::interface::event::{Cause, EventKind, PartitionName, ShareChange};
 use crate::interface::input::RequestId;
-use crate::interface::problem::ShareProblem;
 use crate::primitives::random::Random;
 use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas};
@@ -147,7 +147,7 @@ impl Shares {
                     let group = key.group.clone();
                     let name = replica.name.clone();
                     let reason = "the share coordinator has no state".into();
-                    self.missing_state.insert(key.clone(), ShareProblem { group, name, reason });
+                    self.missing_state.insert(key.clone(), ShareProblem { group, name, reason, missing_topic: None });
                 }
             }
         }

@@ -26,6 +26,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::extension::problem::{NodeProblem, ShareProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, Ticket};
 
@@ -35,7 +36,6 @@ use crate::context::Context;
 use crate::coordinators::persister::{Persister, SharePartitionKey};
 use crate::interface::input::RequestId;
 use crate::interface::memory::Usage;
-use crate::interface::problem::{Problem, ShareProblem};
 use crate::metadata::{ConfigResource, Image, ResourceType};
 use crate::primitives::deadlines::Deadlines;
 use crate::primitives::id_map::IdMap;
@@ -171,9 +171,10 @@ impl Shares {
     }
 
     /// Lists the problems of the share-partitions, up to `max_per_kind` of each kind.
-    pub(crate) fn problems(&self, max_per_kind: usize) -> impl Iterator<Item = Problem> {
-        let failing = self.dead_letters.problems.values().take(max_per_kind).cloned().map(Problem::DeadLettersFailing);
-        failing.chain(self.missing_state.values().take(max_per_kind).cloned().map(Problem::ShareStateMissing))
+    pub(crate) fn problems(&self, max_per_kind: usize) -> impl Iterator<Item = NodeProblem> {
+        let failing =
+            self.dead_letters.problems.values().take(max_per_kind).cloned().map(NodeProblem::DeadLettersFailing);
+        failing.chain(self.missing_state.values().take(max_per_kind).cloned().map(NodeProblem::ShareStateMissing))
     }
 
     /// Notes that the state of a share-partition's records has changed.

@@ -1,6 +1,6 @@
 //! The metrics of the controller and the metadata quorum.
 
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::NodeId;
 
 use super::definition::{Metric, counter, gauge};
@@ -13,12 +13,12 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_controller_missing",
         "1 if this node has not seen an active controller for 5 seconds, otherwise 0",
-        |s, out| out.value(s.count(|it| *it == Problem::NoController)),
+        |s, out| out.value(s.count(|it| *it == NodeProblem::NoController)),
     ),
     gauge(
         "ottla_voter_recovering",
         "1 if this node is a voter that may not vote until it has recovered its metadata log, otherwise 0",
-        |s, out| out.value(s.count(|it| *it == Problem::VoterRecovering)),
+        |s, out| out.value(s.count(|it| *it == NodeProblem::VoterRecovering)),
     ),
     gauge(
         "ottla_brokers_active",

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ottla_engine::node::{RemoteCounters, RemoteStatus, TieredPartition};
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 
 use super::definition::{Metric, counter, gauge};
 use super::page::{Page, Sample};
@@ -13,12 +13,12 @@ const PARTITION: &[&str] = &["topic", "partition"];
 
 pub(super) const METRICS: &[Metric] = &[
     gauge("ottla_remote_storage_failing", "1 if the node's check of the object store fails, otherwise 0", |s, out| {
-        out.value(s.count(|it| matches!(it, Problem::RemoteStorageFailing(_))))
+        out.value(s.count(|it| matches!(it, NodeProblem::RemoteStorageFailing(_))))
     }),
     gauge(
         "ottla_remote_partitions_failing",
         "Uploads, reads and deletions of remote segments that keep failing, at most one of each per partition",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::Tiering(_)))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::Tiering(_)))),
     ),
     counter("ottla_remote_jobs_total", "Jobs on remote storage that have ended", |s, out| {
         each_operation(s, out, |it| it.jobs)
@@ -77,12 +77,12 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_backup_overdue",
         "1 if that exceeds ottla.backup.interval.ms or the backup fails, otherwise 0",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::BackupOverdue(_)))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::BackupOverdue(_)))),
     ),
     gauge(
         "ottla_backup_deleted_topic_incomplete",
         "1 if the last records of a deleted topic cannot be uploaded, otherwise 0",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::DeletedTopicIncomplete(_)))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::DeletedTopicIncomplete(_)))),
     ),
 ];
 

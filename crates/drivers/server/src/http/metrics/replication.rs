@@ -1,7 +1,7 @@
 //! The metrics of the replicas on this node, without labels.
 
 use ottla_engine::event::StallKind;
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 
 use super::definition::{Metric, counter, gauge};
 
@@ -66,7 +66,10 @@ pub(super) const METRICS: &[Metric] = &[
          kinds are hung_disk, slow_broker, unreachable_broker, broken_link and stalled_follower",
         |s, out| {
             for kind in StallKind::ALL {
-                out.labeled(&[&kind.name()], s.count(|it| matches!(it, Problem::Stall(stall) if stall.kind == kind)));
+                out.labeled(
+                    &[&kind.name()],
+                    s.count(|it| matches!(it, NodeProblem::Stall(stall) if stall.kind == kind)),
+                );
             }
         },
     )
@@ -74,7 +77,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_coordinator_partitions_failed",
         "Partitions of the coordinators' topics that this node leads but cannot load",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::CoordinatorFailed(_)))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::CoordinatorFailed(_)))),
     ),
     counter("ottla_partitions_online_total", "Times a partition replica on this node came online", |s, out| {
         out.value(&s.node.counters.partitions_online)

@@ -10,9 +10,9 @@ use ottla_engine::memory::BudgetReport;
 use ottla_engine::node::{
     ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, ReplicationReport, TransactionReport,
 };
-use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::GroupLag;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::{LogDirUsage, LogId};
 
 use crate::driver::Driver;
@@ -50,7 +50,7 @@ pub(super) struct Scrape {
     /// `None` unless this node is the active controller.
     pub(super) cluster: Option<ClusterHealth>,
     pub(super) metadata: MetadataStatus,
-    problems: Vec<Problem>,
+    problems: Vec<NodeProblem>,
     pub(super) replication: ReplicationReport,
     /// The online replicas, sorted by topic name and partition.
     pub(super) replicas: Vec<ReplicaReport>,
@@ -111,7 +111,7 @@ impl Scrape {
     }
 
     /// Counts the node's problems of one kind.
-    pub(super) fn count(&self, is_of_kind: impl Fn(&Problem) -> bool) -> usize {
+    pub(super) fn count(&self, is_of_kind: impl Fn(&NodeProblem) -> bool) -> usize {
         self.problems.iter().filter(|problem| is_of_kind(problem)).count()
     }
 

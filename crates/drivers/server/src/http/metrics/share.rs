@@ -3,8 +3,8 @@
 //! A leader unloads an idle share-partition together with its counters. The series are therefore per partition, because
 //! a sum per group would decrease without being reset.
 
-use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
+use ottla_protocol::extension::problem::NodeProblem;
 
 use super::definition::{Metric, counter, gauge};
 use super::page::{Page, Sample};
@@ -21,7 +21,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_share_partitions_dead_letters_failing",
         "Share-partitions whose dead letters this node cannot write, and keeps retrying",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::DeadLettersFailing(_)))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::DeadLettersFailing(_)))),
     ),
     gauge("ottla_share_in_flight_records", "Records that members of a share group have acquired", |s, out| {
         each(s, out, |it| it.in_flight)

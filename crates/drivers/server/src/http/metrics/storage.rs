@@ -1,6 +1,6 @@
 //! The metrics of log directories, disk jobs and open files.
 
-use ottla_engine::problem::{DamageProblem, Outlook, Problem};
+use ottla_protocol::extension::problem::{DamageProblem, NodeProblem, Outlook};
 use ottla_protocol::log::LogDirUsage;
 
 use super::definition::{Metric, counter, gauge};
@@ -28,7 +28,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_log_dirs_full",
         "Log directories on this node without enough free space to accept writes",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::LogDirFull(_)))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::LogDirFull(_)))),
     ),
     gauge("ottla_jobs_waiting", "Disk jobs queued behind earlier jobs for the same log", |s, out| {
         out.value(s.node.driver.backlog().0)
@@ -86,7 +86,8 @@ pub(super) const METRICS: &[Metric] = &[
             out.value(s.count(|it| {
                 matches!(
                     it,
-                    Problem::MetadataDamaged | Problem::Damage(DamageProblem { outlook: Outlook::Repairing, .. })
+                    NodeProblem::MetadataDamaged
+                        | NodeProblem::Damage(DamageProblem { outlook: Outlook::Repairing, .. })
                 )
             }))
         },
@@ -94,7 +95,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_log_unrepairable_ranges",
         "Ranges of damaged or lost records on this node of which no running replica has an intact copy",
-        |s, out| out.value(s.count(|it| matches!(it, Problem::Damage(it) if it.outlook != Outlook::Repairing))),
+        |s, out| out.value(s.count(|it| matches!(it, NodeProblem::Damage(it) if it.outlook != Outlook::Repairing))),
     ),
     gauge("ottla_log_files_cached", "Segment and index files currently held open in the file cache", |s, out| {
         out.value(s.node.descriptors.file_stats().cached)

@@ -1,6 +1,6 @@
 //! The steps of a disaster, which the seed selects.
 
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::messages::incremental_alter_configs_request::AlterableConfig;
 use ottla_storage::remote::Backup;
 
@@ -108,7 +108,7 @@ impl Disaster {
         self.calmly(|disaster| {
             disaster.wait_for(at, |cluster| {
                 let mut problems = cluster.sim.machines.iter().filter_map(Machine::node).flat_map(|it| it.problems());
-                let is_reported = problems.any(|problem| matches!(problem, Problem::BackupOverdue(_)));
+                let is_reported = problems.any(|problem| matches!(problem, NodeProblem::BackupOverdue(_)));
                 (!is_reported).then(|| "no node reports that the backup is another cluster's".to_owned())
             })
         })?;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ottla_engine::event::{DamageChange, PartitionName};
-use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
+use ottla_protocol::extension::problem::{DamageProblem, NodeProblem, Outlook, ReplicaProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use ottla_storage::{Disk as _, MemDisk};
@@ -44,8 +44,10 @@ impl Machine {
         let Some(node) = self.node() else { return false };
         let topic = node.image().topics.by_id(log.topic_id).map(|topic| &topic.name);
         node.problems().any(|problem| match problem {
-            Problem::Damage(DamageProblem { name, outlook: Outlook::Repairing | Outlook::Unrepairable, .. })
-            | Problem::ReplicaOffline(ReplicaProblem { name, .. }) => {
+            NodeProblem::Damage(DamageProblem {
+                name, outlook: Outlook::Repairing | Outlook::Unrepairable, ..
+            })
+            | NodeProblem::ReplicaOffline(ReplicaProblem { name, .. }) => {
                 (Some(&name.topic), name.partition) == (topic, log.partition)
             }
             _ => false,
@@ -55,7 +57,7 @@ impl Machine {
     /// Returns the number of offsets that the node reports as damaged beyond repair.
     pub(crate) fn unrepairable_offsets(&self) -> u64 {
         let offsets = |problem| match problem {
-            Problem::Damage(DamageProblem { offsets, outlook: Outlook::Unrepairable, .. }) => {
+            NodeProblem::Damage(DamageProblem { offsets, outlook: Outlook::Unrepairable, .. }) => {
                 offsets.end.distance_from(offsets.start)
             }
             _ => 0,

@@ -1,7 +1,7 @@
 //! Scripted reads and lookups of records in remote storage. Most reproduce a bug that another implementation has had.
 
-use ottla_engine::problem::Problem;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -178,7 +178,7 @@ fn a_damaged_download_is_no_longer_reported_once_the_object_can_be_read() {
     sim.drain();
     sim.break_store(StoreFault::Corrupt, None, FOREVER_US);
     let is_reported =
-        |sim: &Simulation| sim.machines[0].node().unwrap().problems().any(|it| matches!(it, Problem::Tiering(_)));
+        |sim: &Simulation| sim.machines[0].node().unwrap().problems().any(|it| matches!(it, NodeProblem::Tiering(_)));
     sim.run_until("a read fails", is_reported);
     sim.heal_store();
     // No client repeats the read.

@@ -2,8 +2,8 @@
 
 use ottla_engine::event::StallKind;
 use ottla_engine::metadata::{ConfigResource, OFFSETS_TOPIC};
-use ottla_engine::problem::Problem;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::health::HUNG_DISK_TAG;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -48,7 +48,7 @@ impl Simulation {
     }
 
     fn reports(&self, at: usize, kind: StallKind) -> bool {
-        self.machines[at].node().unwrap().problems().any(|it| matches!(it, Problem::Stall(it) if it.kind == kind))
+        self.machines[at].node().unwrap().problems().any(|it| matches!(it, NodeProblem::Stall(it) if it.kind == kind))
     }
 
     /// Writes with `acks=all`, and returns the error code.
@@ -232,7 +232,7 @@ fn a_broker_keeps_leading_on_its_other_disk() {
     assert_eq!(led(&sim).len(), 1);
     let symptom = format!(" in {} hangs", sim.plan.log_dirs[1]);
     let mut problems = sim.machines[at].node().unwrap().problems();
-    assert!(problems.any(|it| matches!(it, Problem::Stall(stall) if stall.detail.ends_with(&symptom))));
+    assert!(problems.any(|it| matches!(it, NodeProblem::Stall(stall) if stall.detail.ends_with(&symptom))));
 }
 
 #[test]

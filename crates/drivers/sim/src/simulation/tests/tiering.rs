@@ -1,7 +1,7 @@
 //! Scripted scenarios with tiered storage and backups. Most reproduce a bug that another implementation has had.
 
 use bytes::Bytes;
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
@@ -143,7 +143,7 @@ fn a_hung_store_delays_no_write_or_election_and_is_reported_as_lag() {
     sim.await_progress();
     sim.run_until("the leader reports the failure and the lag", |sim| {
         let node = sim.machines[sim.leader().unwrap()].node().unwrap();
-        node.problems().any(|it| matches!(it, Problem::RemoteStorageFailing(_)))
+        node.problems().any(|it| matches!(it, NodeProblem::RemoteStorageFailing(_)))
             && node.remote_storage().partitions.iter().any(|it| it.lag_segments > 1)
     });
     sim.drain_and_verify();
@@ -460,7 +460,7 @@ fn uploads_wait_for_two_replicas_of_the_metadata_topic_and_then_resume() {
     (1..MACHINES).for_each(|at| sim.isolate(at, 30 * SECOND_US));
     sim.run_for(20 * SECOND_US);
     assert_eq!(sim.local_start(), Some(base));
-    assert!(sim.machines[0].node().unwrap().problems().any(|it| matches!(it, Problem::Tiering(_))));
+    assert!(sim.machines[0].node().unwrap().problems().any(|it| matches!(it, NodeProblem::Tiering(_))));
     sim.run_for(10 * SECOND_US);
     sim.assert_caught_up();
     assert!(sim.local_start() > Some(base));

@@ -1,7 +1,7 @@
 //! Checks that remote storage catches up once the faults have ended (`tiering-behind`).
 
 use ottla_collections::OrdSet;
-use ottla_engine::problem::Problem;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::batches;
@@ -103,8 +103,11 @@ impl Simulation {
     fn find_reported_work(&self) -> Option<String> {
         self.machines.iter().find_map(|machine| {
             let node = machine.node()?;
-            let is_remote = |it: &Problem| {
-                matches!(it, Problem::RemoteStorageFailing(_) | Problem::Tiering(_) | Problem::BackupOverdue(_))
+            let is_remote = |it: &NodeProblem| {
+                matches!(
+                    it,
+                    NodeProblem::RemoteStorageFailing(_) | NodeProblem::Tiering(_) | NodeProblem::BackupOverdue(_)
+                )
             };
             let lag = node.remote_storage().partitions.into_iter().find(|it| it.lag_segments > 0);
             let report = node.problems().find(is_remote).map(|it| format!("{it:?}"));

@@ -43,7 +43,7 @@ fn letter(offset: i64, value: Option<&str>, delivery_count: i16, message: &str) 
 fn problem(m: &TestNode) -> Option<String> {
     m.node
         .problems()
-        .find_map(|it| if let Problem::DeadLettersFailing(it) = it { Some(it.reason.to_string()) } else { None })
+        .find_map(|it| if let NodeProblem::DeadLettersFailing(it) = it { Some(it.reason.to_string()) } else { None })
 }
 
 #[test]

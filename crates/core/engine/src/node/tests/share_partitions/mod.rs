@@ -12,6 +12,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -27,7 +28,6 @@ use super::{produce, produced, share_state};
 use crate::coordinators::share_state::StateOperation;
 use crate::interface::effect::Effect;
 use crate::interface::input::{ConnectionId, Input, RequestId};
-use crate::interface::problem::Problem;
 use crate::metadata::tests::driver::alter_config_request;
 use crate::partitions::share::SharePartitionStatus;
 
@@ -203,7 +203,7 @@ fn acquired(m: &mut TestNode, id: RequestId) -> Vec<Acquired> {
 #[test]
 fn missing_state_is_a_problem_until_it_is_created_or_its_members_leave() {
     let (mut m, log) = start(&[], &[]);
-    let is_reported = |m: &TestNode| m.node.problems().any(|it| matches!(it, Problem::ShareStateMissing(_)));
+    let is_reported = |m: &TestNode| m.node.problems().any(|it| matches!(it, NodeProblem::ShareStateMissing(_)));
     share_state::run(&mut m, log, StateOperation::Delete).unwrap();
     for leaves in [true, false] {
         let mut member = Member::new(1, log);

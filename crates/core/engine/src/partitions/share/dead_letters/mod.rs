@@ -12,6 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::extension::problem::ShareProblem;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::ResponseBody;
@@ -24,7 +25,6 @@ use crate::coordinators::leader_calls::LeaderCalls;
 use crate::coordinators::persister::SharePartitionKey;
 use crate::interface::event::ShareChange;
 use crate::interface::peer::CallId;
-use crate::interface::problem::ShareProblem;
 use crate::primitives::id_map::IdMap;
 use crate::replica::Replicas;
 
@@ -228,9 +228,11 @@ impl Shares {
             partition.writer.confirm_since(cx.now.mono);
             let group = key.group.clone();
             let name = partition.name.clone();
+            let topic = settings(&group, cx.config, cx.image).dead_letter_topic;
+            let missing_topic = topic.filter(|topic| Target::is_missing(topic, cx)).map(Into::into);
             self.dead_letters
                 .problems
-                .insert(key.clone(), ShareProblem { group, name, reason: reason.as_str().into() });
+                .insert(key.clone(), ShareProblem { group, name, reason: reason.as_str().into(), missing_topic });
             if failures == DEAD_LETTER_ALARM_FAILURES || reason != earlier_reason {
                 partition.changes.push(ShareChange::DeadLettersFailed { reason });
             }

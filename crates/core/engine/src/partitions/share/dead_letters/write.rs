@@ -51,10 +51,19 @@ pub(super) struct Write {
 }
 
 impl Target {
+    /// Returns whether the topic only needs to be created.
+    pub(super) fn is_missing(name: &str, cx: &Context<'_>) -> bool {
+        Self::has_allowed_name(name, cx) && cx.image.topics.by_name(name).is_none()
+    }
+
+    fn has_allowed_name(name: &str, cx: &Context<'_>) -> bool {
+        !name.starts_with("__") && name.starts_with(&cx.config.share_partitions.dead_letter_prefix)
+    }
+
     /// Returns `Ok(None)` if the topic must be created first. An error says what the operator has to change.
     pub(super) fn find(name: &str, source: PartitionId, cx: &Context<'_>) -> Result<Option<Self>, String> {
         let config = &cx.config.share_partitions;
-        if name.starts_with("__") || !name.starts_with(&config.dead_letter_prefix) {
+        if !Self::has_allowed_name(name, cx) {
             let prefix = &config.dead_letter_prefix;
             return Err(format!(
                 "the name {name} is reserved, or does not start with '{prefix}' ({DEAD_LETTER_PREFIX})"

@@ -1,0 +1,3 @@
+//! Ottla's extensions of the Kafka protocol.
+
+pub mod problem;

@@ -1,0 +1,249 @@
+//! The problems that only a node itself knows of. These are facts: `ottla-health` decides what they mean.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{NodeId, Offset, PartitionName, Timestamp};
+
+/// A condition of a node that needs attention, or that the node is recovering from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", content = "facts", rename_all = "snake_case")]
+pub enum NodeProblem {
+    /// The node has had no contact with an active controller for longer than an election takes.
+    NoController,
+    /// The node is a voter, and may not vote until it has recovered its metadata log.
+    VoterRecovering,
+    /// A file of the node's metadata log is damaged, and has not been replaced yet.
+    MetadataDamaged,
+    /// A disk, a link or a follower is alive, but holds writes back (ADR 0032).
+    Stall(Stall),
+    /// The log directory with this path rejects writes for lack of space.
+    LogDirFull(Arc<str>),
+    /// The node leads this partition of an internal topic, but cannot load its groups or transactions.
+    CoordinatorFailed(ReplicaProblem),
+    /// The replica's log cannot be used.
+    ReplicaOffline(ReplicaProblem),
+    /// The replica has left the ISR on its own, and cannot be elected.
+    ReplicaWithdrawn(ReplicaProblem),
+    /// The replica cannot serve these records (ADR 0019).
+    Damage(DamageProblem),
+    /// Compaction has found records in this replica that it cannot read, and no longer cleans it.
+    LogUncleanable(PartitionName),
+    /// The node leads this first partition of a topic that is hidden until its restore is complete (ADR 0028).
+    RestoreUnfinished(PartitionName),
+    /// A share group's dead letters cannot be written, so its window in this partition cannot advance.
+    DeadLettersFailing(ShareProblem),
+    /// Members of a share group fetch from a partition for which the share coordinator has no state.
+    ShareStateMissing(ShareProblem),
+    /// Requests to remote storage fail for this reason.
+    RemoteStorageFailing(Arc<str>),
+    /// The broker neither uploads nor backs up, because `ottla.remote.storage.read.only` is set.
+    RemoteStorageReadOnly,
+    /// The replica's segments cannot be uploaded, read or deleted, or some of its records are in neither tier.
+    Tiering(ReplicaProblem),
+    /// A restore would lose more than `ottla.backup.interval.ms` of the cluster's writes, or the backup fails in
+    /// another way, for this reason.
+    BackupOverdue(Arc<str>),
+    /// The backup lacks these records of a deleted topic, so an undo would lose them (ADR 0037).
+    DeletedTopicIncomplete(Arc<str>),
+    /// One kind of client state is near its memory budget (ADR 0033).
+    MemoryBudget(BudgetProblem),
+    /// The node has almost as many connections as it accepts.
+    ConnectionsNearLimit {
+        /// The number of open connections.
+        open: usize,
+        /// The number at which new clients are not served.
+        max: usize,
+    },
+    /// A certificate in a listener's chain expires soon, or has expired.
+    CertificateExpiring {
+        /// The name of the listener.
+        listener: Arc<str>,
+        /// The end of the certificate's validity.
+        expires_at: Timestamp,
+        /// Whether that time has passed, by the node's clock.
+        has_expired: bool,
+    },
+    /// A problem that a node of another release has reported, and that this release cannot read.
+    #[serde(untagged)]
+    Unknown {
+        /// The name that the node gave it.
+        kind: String,
+    },
+}
+
+/// A share-partition that has a problem.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ShareProblem {
+    /// The share group.
+    pub group: Arc<str>,
+    /// The partition that the group consumes.
+    pub name: PartitionName,
+    /// The cause, in words.
+    pub reason: Arc<str>,
+    /// The dead-letter topic, if the cause is that it does not exist.
+    pub missing_topic: Option<Arc<str>>,
+}
+
+/// Records that a replica cannot serve.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DamageProblem {
+    /// The partition.
+    pub name: PartitionName,
+    /// Whether the replica is the leader.
+    pub is_leader: bool,
+    /// The offsets of the records.
+    pub offsets: Range<Offset>,
+    /// Whether the records can come back.
+    pub outlook: Outlook,
+    /// The path of the log directory that holds the replica.
+    pub log_dir: Option<Arc<str>>,
+}
+
+/// Whether damaged records can come back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Outlook {
+    /// The repair is in progress.
+    Repairing,
+    /// No running replica has an intact copy.
+    Unrepairable,
+    /// The records were missing from the end of the log, and their offsets are in use again.
+    Lost,
+}
+
+/// A replica that has a problem.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReplicaProblem {
+    /// The partition.
+    pub name: PartitionName,
+    /// Whether the replica is the leader.
+    pub is_leader: bool,
+    /// The cause, in words.
+    pub reason: Arc<str>,
+}
+
+/// What makes no progress, or too little.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum StallKind {
+    /// Disk jobs in one of the node's log directories do not complete.
+    HungLogDir,
+    /// Other leaders have removed the node's replicas from their ISRs.
+    Slow,
+    /// Several followers are alive, but send no requests to the node.
+    Unreachable,
+    /// The node cannot reach a broker that the others can.
+    BrokenLink,
+    /// Another broker's replicas hold back the partitions that the node leads.
+    Follower,
+}
+
+impl StallKind {
+    /// All kinds.
+    pub const ALL: [Self; 5] = [Self::HungLogDir, Self::Slow, Self::Unreachable, Self::BrokenLink, Self::Follower];
+
+    /// Returns the name that logs and metrics use.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::HungLogDir => "hung_disk",
+            Self::Slow => "slow_broker",
+            Self::Unreachable => "unreachable_broker",
+            Self::BrokenLink => "broken_link",
+            Self::Follower => "stalled_follower",
+        }
+    }
+}
+
+/// A part of the cluster that is alive, but holds writes back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Stall {
+    /// The kind of part.
+    pub kind: StallKind,
+    /// The other broker, if the kind is [`StallKind::Follower`].
+    pub follower: Option<NodeId>,
+    /// Names the log directory or the brokers, and the symptom.
+    pub detail: Arc<str>,
+    /// False if the symptom has gone, and the node only waits to see whether it returns.
+    pub is_current: bool,
+}
+
+/// A memory budget that is more than two thirds full.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BudgetProblem {
+    /// The kind of state, such as `producer_ids`.
+    pub state: String,
+    /// The property that sets the budget.
+    pub property: String,
+    /// The estimated memory in use.
+    pub used_bytes: u64,
+    /// The budget, without the part that a coordinator keeps free for a failover.
+    pub max_bytes: u64,
+    /// The client that has added the most since half of the budget was in use.
+    pub top_client: Option<String>,
+}
+
+impl NodeProblem {
+    /// Returns the partition, if the problem concerns a replica or a share-partition.
+    #[must_use]
+    pub const fn partition(&self) -> Option<&PartitionName> {
+        match self {
+            Self::CoordinatorFailed(replica)
+            | Self::ReplicaOffline(replica)
+            | Self::ReplicaWithdrawn(replica)
+            | Self::Tiering(replica) => Some(&replica.name),
+            Self::Damage(damage) => Some(&damage.name),
+            Self::LogUncleanable(name) | Self::RestoreUnfinished(name) => Some(name),
+            Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => Some(&share.name),
+            Self::NoController
+            | Self::VoterRecovering
+            | Self::MetadataDamaged
+            | Self::Stall(_)
+            | Self::LogDirFull(_)
+            | Self::RemoteStorageFailing(_)
+            | Self::RemoteStorageReadOnly
+            | Self::BackupOverdue(_)
+            | Self::DeletedTopicIncomplete(_)
+            | Self::MemoryBudget(_)
+            | Self::ConnectionsNearLimit { .. }
+            | Self::CertificateExpiring { .. }
+            | Self::Unknown { .. } => None,
+        }
+    }
+
+    /// Returns the topic of [`Self::partition`].
+    #[must_use]
+    pub fn topic(&self) -> Option<&str> {
+        self.partition().map(|name| &*name.topic)
+    }
+
+    /// Returns the share group, if the problem concerns one.
+    #[must_use]
+    pub fn group(&self) -> Option<&str> {
+        let (Self::DeadLettersFailing(share) | Self::ShareStateMissing(share)) = self else { return None };
+        Some(&share.group)
+    }
+
+    /// Removes paths, and the causes that can name paths or other topics, from the problem of a partition.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other problems have no partition, or only its name")]
+    pub fn redact(&mut self) {
+        const HIDDEN: &str = "the cause needs DESCRIBE on the cluster";
+
+        match self {
+            Self::CoordinatorFailed(replica)
+            | Self::ReplicaOffline(replica)
+            | Self::ReplicaWithdrawn(replica)
+            | Self::Tiering(replica) => replica.reason = HIDDEN.into(),
+            Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => {
+                share.reason = HIDDEN.into();
+                share.missing_topic = None;
+            }
+            Self::Damage(damage) => damage.log_dir = None,
+            _ => {}
+        }
+    }
+}

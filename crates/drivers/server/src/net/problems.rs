@@ -1,0 +1,47 @@
+//! Adds what only the server knows to the engine's problems.
+
+use std::sync::Arc;
+
+use ottla_engine::memory::BudgetReport;
+use ottla_protocol::extension::problem::{DamageProblem, NodeProblem};
+use ottla_protocol::ids::Timestamp;
+
+use super::Net;
+
+/// How long before its expiry a certificate is reported.
+const CERTIFICATE_NOTICE_MS: i64 = 30 * 24 * 3_600_000;
+/// The share of the connection limit above which the connections are reported.
+const HIGH_CONNECTIONS_PERCENT: usize = 90;
+
+impl Net {
+    /// Returns all problems of this node.
+    pub(crate) fn problems(&self) -> Vec<NodeProblem> {
+        let mut problems = self.driver.problems(usize::MAX);
+        problems.iter_mut().for_each(resolve_path);
+        problems.extend(self.budgets().into_iter().filter_map(BudgetReport::into_problem));
+
+        let open = self.connections.open();
+        let max = self.max_connections();
+        if open * 100 > max.saturating_mul(HIGH_CONNECTIONS_PERCENT) {
+            problems.push(NodeProblem::ConnectionsNearLimit { open, max });
+        }
+
+        let now = self.driver.now().wall;
+        for (listener, expires_at_seconds) in self.security.stats().expires_at_seconds {
+            let expires_at = Timestamp::new(expires_at_seconds.saturating_mul(1000));
+            if expires_at.get().saturating_sub(now.get()) < CERTIFICATE_NOTICE_MS {
+                problems.push(NodeProblem::CertificateExpiring { listener, expires_at, has_expired: expires_at < now });
+            }
+        }
+        problems
+    }
+}
+
+/// `log.dirs` may be relative to the node's working directory, which the reader of a report does not know.
+fn resolve_path(problem: &mut NodeProblem) {
+    if let NodeProblem::LogDirFull(path) | NodeProblem::Damage(DamageProblem { log_dir: Some(path), .. }) = problem
+        && let Ok(absolute) = std::path::absolute(&**path)
+    {
+        *path = Arc::from(absolute.to_string_lossy());
+    }
+}
