@@ -42,9 +42,7 @@ pub mod responsive;
 pub mod rest;
 pub mod restores;
 pub mod seek;
-pub mod shell;
 pub mod skew;
-pub mod text;
 pub mod throughput;
 pub mod topics;
 pub mod transactions;
@@ -58,6 +56,7 @@ use std::time::{Duration, SystemTime};
 
 use ottla_client::admin::{Metadata, Results};
 use ottla_client::{Error, ErrorCode, NodeId, Result, Timestamp, TopicPartition};
+pub use ottla_text::{self as text, shell};
 
 /// How long a report waits for optional details, so that one failed broker does not stall the report.
 pub const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);

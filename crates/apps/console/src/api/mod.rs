@@ -5,7 +5,6 @@
 
 mod backend;
 mod change;
-mod command;
 mod delegation;
 mod error;
 mod json;
@@ -40,12 +39,12 @@ mod users;
 use std::sync::Arc;
 
 use axum::Router;
+use ottla_operations::shell::Command;
 use ottla_server::FairSemaphore;
 
 pub(crate) use self::backend::Backend;
 pub use self::backend::{Clients, Remote, Settings};
 use self::change::{Change, Mode};
-use self::command::Command;
 use self::error::{ApiError, Code, Needs, Result, all_succeeded};
 use self::json::{Int64, List, Named, NoQuery};
 pub use self::policy::AnonymousAccess;

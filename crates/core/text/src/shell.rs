@@ -1,12 +1,10 @@
-//! Writes the `ottla` command that is equivalent to a change.
+//! Writes suggested commands for a POSIX shell.
 
 use std::fmt::Display;
 
-use ottla_operations::shell::shell_word;
-
 /// One or more calls of `ottla`, for a POSIX shell.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Command {
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Command {
     verb: String,
     args: Vec<String>,
     /// Already quoted.
@@ -17,45 +15,55 @@ pub(super) struct Command {
 
 impl Command {
     /// `verb` follows `ottla` without further quoting, as in `topic create`.
-    pub(super) fn new(verb: &str) -> Self {
+    #[must_use]
+    pub fn new(verb: &str) -> Self {
         Self { verb: verb.to_owned(), ..Self::default() }
     }
 
-    pub(super) fn arg(mut self, value: impl Display) -> Self {
+    /// Adds a positional argument.
+    #[must_use]
+    pub fn arg(mut self, value: impl Display) -> Self {
         self.args.push(value.to_string());
         self
     }
 
-    pub(super) fn flag(mut self, name: &str) -> Self {
+    /// Adds an option without a value. `name` includes its hyphens.
+    #[must_use]
+    pub fn flag(mut self, name: &str) -> Self {
         self.options.push(name.to_owned());
         self
     }
 
     /// `name` includes its hyphens.
-    pub(super) fn option(self, name: &str, value: impl Display) -> Self {
+    #[must_use]
+    pub fn option(self, name: &str, value: impl Display) -> Self {
         let value = value.to_string();
         self.flag(&format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(&value)))
     }
 
     /// Repeats an option for each value.
-    pub(super) fn options(self, name: &str, values: impl IntoIterator<Item: Display>) -> Self {
+    #[must_use]
+    pub fn options(self, name: &str, values: impl IntoIterator<Item: Display>) -> Self {
         values.into_iter().fold(self, |command, value| command.option(name, value))
     }
 
     /// Appends a command that runs if this one succeeds.
-    pub(super) fn then(mut self, next: Self) -> Self {
+    #[must_use]
+    pub fn then(mut self, next: Self) -> Self {
         self.following.push(("&&", next));
         self
     }
 
     /// Appends a command that reads this one's output.
-    pub(super) fn pipe(mut self, next: Self) -> Self {
+    #[must_use]
+    pub fn pipe(mut self, next: Self) -> Self {
         self.following.push(("|", next));
         self
     }
 
     /// `connection` holds the flags that select the cluster, already quoted.
-    pub(super) fn render(&self, connection: &str) -> String {
+    #[must_use]
+    pub fn render(&self, connection: &str) -> String {
         let mut words = vec![format!("ottla {}", self.verb)];
         let args = self.args.iter().map(|arg| shell_word(arg));
         let options = self.options.iter().cloned().chain((!connection.is_empty()).then(|| connection.to_owned()));
@@ -67,6 +75,18 @@ impl Command {
         words.extend(self.following.iter().map(|(operator, next)| format!("{operator} {}", next.render(connection))));
         words.join(" ")
     }
+}
+
+/// Quotes a word of a suggested command, if a shell would otherwise split or expand it.
+pub fn shell_word(word: &str) -> String {
+    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.,:=/@".contains(c));
+    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}
+
+/// Formats an option of a suggested command. A value that starts with a hyphen is written as `--name=value`, so that it
+/// is not mistaken for another option.
+pub fn shell_flag(name: &str, value: &str) -> String {
+    format!("--{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(value))
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
-//! Counts and lists in messages.
+//! Counts, lists and shell commands in messages.
+#![warn(missing_docs)]
+
+pub mod shell;
 
 use std::fmt::Display;
 
