@@ -1,0 +1,95 @@
+//! The problems of log directories.
+
+use ottla_protocol::ids::NodeId;
+
+use crate::component::Component;
+use crate::finding::Finding;
+use crate::remedy::Remedy;
+use crate::severity::Severity;
+use crate::subject::Subject;
+
+pub(crate) struct FailedLogDirs {
+    pub(crate) node: NodeId,
+    pub(crate) path: String,
+}
+
+impl Finding for FailedLogDirs {
+    const TITLE: &str = "Log directory failed";
+    const SEVERITY: Severity = Severity::Degraded;
+    const DOCS: &str = "An I/O error has taken a log directory offline until the broker restarts. Its other \
+        directories keep serving. See [A log directory has failed](../operating.md#a-log-directory-has-failed).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&[self.node])
+    }
+
+    fn sentence(&self) -> String {
+        format!("The log directory {} of broker {} has failed.", self.path, self.node)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(format!("Repair the device or its file system, and restart broker {}.", self.node))
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![Component::Replication(self.node)]
+    }
+}
+
+pub(crate) struct FullDisks {
+    pub(crate) node: NodeId,
+    pub(crate) path: String,
+}
+
+impl Finding for FullDisks {
+    const TITLE: &str = "Disk full";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A log directory rejects writes with KAFKA_STORAGE_ERROR for lack of space. Reads continue. \
+        `ottla topic trim` and `ottla topic delete` work on a full disk, if you can do without the records. See [A \
+        disk is full](../operating.md#a-disk-is-full).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&[self.node])
+    }
+
+    fn sentence(&self) -> String {
+        format!("The log directory {} of broker {} is full, and rejects writes.", self.path, self.node)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(
+            "Enlarge the volume, or delete other programs' files from it. Do not delete files in the log \
+             directory by hand. The broker needs no restart.",
+        )
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![Component::Replication(self.node)]
+    }
+}
+
+pub(crate) struct LowDiskSpace {
+    pub(crate) node: NodeId,
+    pub(crate) path: String,
+}
+
+impl Finding for LowDiskSpace {
+    const TITLE: &str = "Disk nearly full";
+    const SEVERITY: Severity = Severity::Warning;
+    const DOCS: &str = "Less than a tenth of a log directory's volume is free, and less than 10 GiB. With several \
+        brokers, [self-healing](../self-healing.md) can move replicas away.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&[self.node])
+    }
+
+    fn sentence(&self) -> String {
+        format!("The volume of {} on broker {} is more than 90% full.", self.path, self.node)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(
+            "Enlarge the volume, delete other programs' files from it, or shorten the retention of large topics.",
+        )
+    }
+}

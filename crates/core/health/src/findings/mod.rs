@@ -1,0 +1,14 @@
+//! The definition of each kind of problem.
+
+pub(crate) mod backup;
+pub(crate) mod disks;
+pub(crate) mod limits;
+pub(crate) mod names;
+pub(crate) mod nodes;
+pub(crate) mod operations;
+pub(crate) mod partitions;
+pub(crate) mod quorum;
+pub(crate) mod redundancy;
+pub(crate) mod replicas;
+pub(crate) mod share;
+pub(crate) mod stalls;

@@ -1,0 +1,290 @@
+//! The problems of one replica's log.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use ottla_protocol::ids::{NodeId, Offset};
+use ottla_text::shell::Command;
+
+use super::names::{Replica, name_nodes};
+use crate::component::Component;
+use crate::finding::Finding;
+use crate::remedy::Remedy;
+use crate::severity::Severity;
+use crate::subject::Subject;
+
+pub(crate) struct UnrepairableRecords {
+    pub(crate) replica: Replica,
+    pub(crate) offsets: Range<Offset>,
+    /// `None` if the reader may not see paths.
+    pub(crate) log_dir: Option<Arc<str>>,
+    /// The other replicas that are not running.
+    pub(crate) stopped: Vec<NodeId>,
+}
+
+impl Finding for UnrepairableRecords {
+    const TITLE: &str = "Records unrepairable";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "Some records are damaged, and no running replica has an intact copy. Consumers cannot read \
+        past them. Giving them up on one broker is enough, because the other replicas follow. See [No replica has an \
+        intact copy](../operating.md#no-replica-has-an-intact-copy).";
+    const LESSON: Option<&str> = Some("explore/run/self-repair");
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!(
+            "{} of {} are damaged, and no running replica has an intact copy.",
+            name_offsets(&self.offsets),
+            self.replica
+        )
+    }
+
+    fn remedy(&self) -> Remedy {
+        // Never advise giving up records that may still exist.
+        if !self.stopped.is_empty() {
+            return Remedy::advise(format!(
+                "Start {}, which may have an intact copy.",
+                name_nodes("broker", &self.stopped)
+            ));
+        }
+        let Some(log_dir) = &self.log_dir else {
+            return Remedy::advise(
+                "Check again as a user with DESCRIBE on the cluster, to get the command for the repair.",
+            );
+        };
+
+        let Replica { name, node } = &self.replica;
+        let repair = Command::new("log repair").arg(format!("{log_dir}/{name}")).option("--offset", self.offsets.start);
+        Remedy::advise(format!("To give these records up, stop broker {node}."))
+            .then_run_on_host("On its host, as the node's user, remove them:", &repair)
+            .then("Start the broker again.")
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![self.replica.component(), Component::Partition(self.replica.name.clone())]
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        // Each replica reports the same damage.
+        vec![Component::Partition(self.replica.name.clone())]
+    }
+}
+
+pub(crate) struct DamagedRecords {
+    pub(crate) replica: Replica,
+    pub(crate) offsets: Range<Offset>,
+    pub(crate) is_leader: bool,
+}
+
+impl Finding for DamagedRecords {
+    const TITLE: &str = "Records damaged";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A replica cannot serve some records until it has fetched them from another replica, or \
+        indexed them again. That usually takes seconds. On a follower, the problem is only degraded. See \
+        [Durability](../durability.md).";
+    const LESSON: Option<&str> = Some("explore/run/self-repair");
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!(
+            "{} of {} are being repaired, or indexed again after damage.",
+            name_offsets(&self.offsets),
+            self.replica
+        )
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(
+            "Keep the partition's other replicas running until the repair is complete. Replace the disk if damage \
+             keeps coming back.",
+        )
+    }
+
+    fn severity(&self) -> Severity {
+        Severity::failing_if(self.is_leader)
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+}
+
+pub(crate) struct LostRecords {
+    pub(crate) replica: Replica,
+    pub(crate) offsets: Range<Offset>,
+}
+
+impl Finding for LostRecords {
+    const TITLE: &str = "Records lost";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "Flushed records were missing from the end of the log of a replica that then became leader. \
+        New records get their offsets, so a group that had read the lost ones skips as many new ones.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!(
+            "{} of {} were lost from the end of the log, and are in use again.",
+            name_offsets(&self.offsets),
+            self.replica
+        )
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(format!(
+            "Move each group that had read these records back to offset {}, and have the producers send them \
+             again. Then restart broker {} to clear this report.",
+            self.offsets.start, self.replica.node
+        ))
+    }
+}
+
+pub(crate) struct WithdrawnReplicas {
+    pub(crate) replica: Replica,
+    pub(crate) reason: Arc<str>,
+}
+
+impl Finding for WithdrawnReplicas {
+    const TITLE: &str = "Replica withdrawn";
+    const SEVERITY: Severity = Severity::Degraded;
+    const DOCS: &str = "A replica has taken itself out of the ISR, because its disk is full or hangs, or its log is \
+        corrupt. See [A log is corrupt](../operating.md#a-log-is-corrupt).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!("The replica {} has left the ISR: {}.", self.replica, self.reason)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise("Fix that cause. The replica then rejoins by itself.")
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+}
+
+pub(crate) struct OfflineReplicas {
+    pub(crate) replica: Replica,
+    pub(crate) reason: Arc<str>,
+    pub(crate) is_withdrawn: bool,
+    pub(crate) is_leader: bool,
+}
+
+impl Finding for OfflineReplicas {
+    const TITLE: &str = "Replica offline";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A broker cannot use a replica's log. On a follower, the problem is only degraded.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!("The replica {} is offline: {}.", self.replica, self.reason)
+    }
+
+    fn remedy(&self) -> Remedy {
+        if self.is_withdrawn {
+            Remedy::advise("Fix that cause. The replica then recovers by itself.")
+        } else {
+            Remedy::advise(format!(
+                "Fix that cause, and restart broker {} if the replica stays offline.",
+                self.replica.node
+            ))
+        }
+    }
+
+    fn severity(&self) -> Severity {
+        Severity::failing_if(self.is_leader)
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+}
+
+pub(crate) struct UncleanableLogs {
+    pub(crate) replica: Replica,
+}
+
+impl Finding for UncleanableLogs {
+    const TITLE: &str = "Compaction stopped";
+    const SEVERITY: Severity = Severity::Warning;
+    const DOCS: &str = "Compaction has found records that it cannot read, so the replica keeps growing. The broker's \
+        log has the cause, in the event `log.uncleanable`.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!("The replica {} is no longer compacted, because it has corrupt records.", self.replica)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(
+            "Keep the partition's other replicas running. Compaction continues once the records are repaired.",
+        )
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+}
+
+pub(crate) struct FailedCoordinators {
+    pub(crate) replica: Replica,
+    pub(crate) reason: Arc<str>,
+}
+
+impl Finding for FailedCoordinators {
+    const TITLE: &str = "Coordinator failed";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A broker leads a partition of `__consumer_offsets`, `__transaction_state` or \
+        `__share_group_state`, but cannot load it. If its records are damaged, the broker loads it again after their \
+        repair.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!("The groups or transactions in {} are unavailable: {}.", self.replica, self.reason)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(format!(
+            "If its records are damaged, follow the remedy for them. Otherwise restart broker {}, so that another \
+             replica leads.",
+            self.replica.node
+        ))
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+}
+
+fn name_offsets(offsets: &Range<Offset>) -> String {
+    format!("Offsets {} to {}", offsets.start, offsets.end.get().saturating_sub(1))
+}

@@ -1,0 +1,24 @@
+//! Decides what is wrong with a cluster and its applications, and what to do about it (ADR 0039).
+//!
+//! Every display shows the same [`Problem`]s: the commands, the console, the metrics and the alerts. They differ only
+//! in where they get the facts. This crate has no I/O.
+//!
+//! - `findings` defines each kind of problem: its severity, subjects, sentence, remedy and documentation.
+//! - [`Kind`] lists them.
+#![warn(missing_docs)]
+
+mod component;
+mod finding;
+mod findings;
+mod kind;
+mod problem;
+mod remedy;
+mod severity;
+mod subject;
+
+pub use finding::Definition;
+pub use kind::{Area, Kind};
+pub use problem::Problem;
+pub use remedy::{Remedy, Step};
+pub use severity::Severity;
+pub use subject::Subject;
