@@ -5,18 +5,24 @@
 //!
 //! - `findings` defines each kind of problem: its severity, subjects, sentence, remedy and documentation.
 //! - [`Kind`] lists them.
+//! - [`rules`] turns facts into problems.
+//! - [`Health`] groups the problems by their cause, and gives the overall status.
 #![warn(missing_docs)]
 
 mod component;
 mod finding;
 mod findings;
+mod health;
 mod kind;
 mod problem;
 mod remedy;
+pub mod rules;
 mod severity;
+pub mod snapshot;
 mod subject;
 
 pub use finding::Definition;
+pub use health::{Health, Status};
 pub use kind::{Area, Kind};
 pub use problem::Problem;
 pub use remedy::{Remedy, Step};

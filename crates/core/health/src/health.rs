@@ -1,0 +1,130 @@
+//! The list of problems, grouped by cause, and the status that follows from it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_text::plural;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::component::Component;
+use crate::problem::Problem;
+use crate::severity::Severity;
+
+/// Everything that is wrong with a cluster and its applications.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Health {
+    /// The state of the cluster itself. Groups and applications do not affect it.
+    pub status: Status,
+    /// The status in words, with the number of groups and applications that need attention.
+    pub summary: String,
+    /// One entry per cause, most urgent first.
+    pub problems: Vec<Problem>,
+    /// Why problems may be missing.
+    pub warnings: Vec<String>,
+}
+
+/// The state of a cluster, from the best to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// Nothing has failed.
+    Healthy,
+    /// No failure was found, but some facts could not be read.
+    PartlyChecked,
+    /// Clients are served, but the cluster tolerates fewer failures than it should.
+    Degraded,
+    /// Some requests fail.
+    Failing,
+}
+
+impl Health {
+    /// Combines the results of the [rules](crate::rules). `warnings` name the facts that could not be read.
+    #[must_use]
+    pub fn new(mut problems: Vec<Problem>, warnings: Vec<String>) -> Self {
+        // The risky settings of applications would bury the rest, and each application's own display has them.
+        problems.retain(|problem| problem.area.is_cluster() || problem.severity > Severity::Notice);
+
+        let of_cluster = problems.iter().filter(|problem| problem.area.is_cluster());
+        let status = match of_cluster.map(|problem| problem.severity).max() {
+            Some(Severity::Failing) => Status::Failing,
+            Some(Severity::Degraded) => Status::Degraded,
+            Some(Severity::Warning | Severity::Notice) | None if warnings.is_empty() => Status::Healthy,
+            Some(Severity::Warning | Severity::Notice) | None => Status::PartlyChecked,
+        };
+
+        let mut problems = group_by_cause(problems);
+        problems.sort_by_key(|problem| Reverse((problem.is_cluster_failure(), problem.severity)));
+        Self { status, summary: summarize(status, &problems), problems, warnings }
+    }
+
+    /// Iterates over all problems, including those that are effects.
+    pub fn all(&self) -> impl Iterator<Item = &Problem> {
+        self.problems.iter().flat_map(Problem::with_effects)
+    }
+
+    /// See [`Problem::select_cluster`].
+    pub fn select_cluster(&mut self, flags: &str) {
+        for problem in &mut self.problems {
+            problem.select_cluster(flags);
+        }
+    }
+}
+
+/// Makes each problem that others explain an effect of their root cause.
+///
+/// The kinds are listed from causes to effects, so one pass in that order suffices, and there can be no cycle.
+fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
+    problems.sort_by_key(|problem| problem.kind);
+
+    let mut roots = Vec::<Problem>::new();
+    let mut root_by_component = BTreeMap::new();
+    for mut problem in problems {
+        let cause = find_root(&problem, &root_by_component);
+        for component in std::mem::take(&mut problem.disrupts) {
+            root_by_component.entry(component).or_insert(cause.unwrap_or(roots.len()));
+        }
+
+        match cause {
+            Some(index) => add_effect(&mut roots[index], problem),
+            None => roots.push(problem),
+        }
+    }
+    roots
+}
+
+/// Returns the index of the first root cause, if everything that would explain `problem` is disrupted.
+fn find_root(problem: &Problem, root_by_component: &BTreeMap<Component, usize>) -> Option<usize> {
+    let mut roots = Vec::new();
+    for component in &problem.explained_by {
+        let mut enclosing = std::iter::successors(Some(component.clone()), Component::parent);
+        roots.push(*enclosing.find_map(|component| root_by_component.get(&component))?);
+    }
+    roots.into_iter().min()
+}
+
+fn add_effect(root: &mut Problem, effect: Problem) {
+    if root.area.is_cluster() == effect.area.is_cluster() {
+        root.severity = root.severity.max(effect.severity);
+    }
+    root.effects.push(effect);
+}
+
+fn summarize(status: Status, roots: &[Problem]) -> String {
+    let cluster = match status {
+        Status::Healthy => "The cluster is healthy",
+        Status::PartlyChecked => "The cluster could be checked only in part",
+        Status::Degraded => "The cluster is degraded",
+        Status::Failing => "The cluster is failing",
+    };
+
+    let of_applications = roots.iter().filter(|problem| !problem.area.is_cluster());
+    let count = BTreeSet::from_iter(of_applications.filter_map(|problem| problem.subjects.first())).len();
+    if count == 0 {
+        return format!("{cluster}.");
+    }
+
+    let conjunction = if status == Status::Healthy { "but" } else { "and" };
+    let verb = if count == 1 { "needs" } else { "need" };
+    format!("{cluster}, {conjunction} {} {verb} attention.", plural(count, "application"))
+}

@@ -1,0 +1,119 @@
+//! The rules for brokers, their log directories, the quorum and pending operations.
+
+use ottla_planner::Disk;
+use ottla_protocol::extension::problem::{NodeProblem, Stall, StallKind};
+use ottla_protocol::ids::NodeId;
+
+use crate::findings::disks::{FailedLogDirs, LowDiskSpace};
+use crate::findings::nodes::{DifferentSettings, FencedBrokers, UnresponsiveBrokers};
+use crate::findings::operations::{HealingBlocked, HealingPaused, HealingPlanned, Maintenance, Removals};
+use crate::findings::quorum::{LaggingVoters, NoController, TooFewVoters};
+use crate::findings::stalls::HungDisks;
+use crate::problem::Problem;
+use crate::snapshot::{Healing, Liveness, LogDir, Quorum, Snapshot, Voter};
+
+/// The smallest quorum that survives the loss of a voter.
+const MIN_VOTERS: usize = 3;
+
+pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
+    for (&node, broker) in &snapshot.brokers {
+        match broker.liveness {
+            Liveness::Up => {}
+            Liveness::Unresponsive => problems.push(Problem::new(UnresponsiveBrokers { node })),
+            Liveness::Fenced | Liveness::Down => problems.push(fenced_broker(snapshot, node, broker.liveness)),
+        }
+        problems.extend(broker.log_dirs.iter().filter_map(|log_dir| check_log_dir(snapshot, node, log_dir)));
+    }
+
+    problems.extend(check_controller(snapshot));
+    if let Quorum::Active(voters) = &snapshot.quorum {
+        check_voters(snapshot, voters, problems);
+    }
+
+    if !snapshot.setting_differences.is_empty() {
+        problems.push(Problem::new(DifferentSettings { differences: snapshot.setting_differences.clone() }));
+    }
+    check_operations(snapshot, problems);
+}
+
+fn fenced_broker(snapshot: &Snapshot, node: NodeId, liveness: Liveness) -> Problem {
+    let live = snapshot.brokers_with(Liveness::Up);
+
+    let mut has_replicas = false;
+    let mut is_replaceable = true;
+    for partition in snapshot.partitions.iter().filter(|partition| partition.replicas.contains(&node)) {
+        has_replicas = true;
+        is_replaceable &= partition.leader.is_some() && live.iter().any(|other| !partition.replicas.contains(other));
+    }
+
+    Problem::new(FencedBrokers { node, is_running: liveness == Liveness::Fenced, has_replicas, is_replaceable })
+}
+
+fn check_log_dir(snapshot: &Snapshot, node: NodeId, log_dir: &LogDir) -> Option<Problem> {
+    let path = log_dir.path.clone();
+    if !log_dir.is_online {
+        return Some(Problem::new(FailedLogDirs { node, path }));
+    }
+
+    let disk = Disk { total_bytes: log_dir.total_bytes?, usable_bytes: log_dir.usable_bytes?, ..Disk::default() };
+    let is_reported_as_full = snapshot.reports.contains(&(node, NodeProblem::LogDirFull(path.as_str().into())));
+    if !disk.is_nearly_full() || is_reported_as_full {
+        return None;
+    }
+    Some(Problem::new(LowDiskSpace { node, path }))
+}
+
+fn check_controller(snapshot: &Snapshot) -> Option<Problem> {
+    let silent = snapshot.brokers_with(Liveness::Unresponsive);
+    if snapshot.quorum == Quorum::Leaderless {
+        return Some(Problem::new(NoController { isolated: Vec::new(), silent }));
+    }
+
+    let reports = snapshot.reports.iter().filter(|(_, report)| *report == NodeProblem::NoController);
+    let isolated = Vec::from_iter(reports.map(|(node, _)| *node));
+    if isolated.is_empty() {
+        return None;
+    }
+    Some(Problem::new(NoController { isolated, silent }))
+}
+
+fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Problem>) {
+    for &Voter { node, is_behind, has_hung_disk } in voters {
+        if is_behind {
+            problems.push(Problem::new(LaggingVoters { node }));
+        }
+
+        // Clients cannot request the report of a dedicated controller.
+        if has_hung_disk && !reports_hung_disk(snapshot, node) {
+            let detail = "its metadata log hangs".into();
+            let stall = Stall { kind: StallKind::HungLogDir, follower: None, detail, is_current: true };
+            problems.push(Problem::new(HungDisks { node, stall, is_broker: snapshot.brokers.contains_key(&node) }));
+        }
+    }
+
+    if (1..MIN_VOTERS).contains(&voters.len()) && snapshot.brokers.len() > 1 {
+        problems.push(Problem::new(TooFewVoters { nodes: voters.iter().map(|voter| voter.node).collect() }));
+    }
+}
+
+fn reports_hung_disk(snapshot: &Snapshot, node: NodeId) -> bool {
+    snapshot.reports.iter().any(|(reporter, report)| {
+        *reporter == node && matches!(report, NodeProblem::Stall(Stall { kind: StallKind::HungLogDir, .. }))
+    })
+}
+
+fn check_operations(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
+    problems.extend(snapshot.maintenance.iter().map(|&node| Problem::new(Maintenance { node })));
+    problems.extend(snapshot.removals.iter().map(|&node| Problem::new(Removals { node })));
+
+    let Healing { is_automatic, changes, obstacles, pause } = snapshot.healing.clone();
+    if !changes.is_empty() {
+        problems.push(Problem::new(HealingPlanned { changes, is_automatic }));
+    }
+    if !obstacles.is_empty() {
+        problems.push(Problem::new(HealingBlocked { obstacles }));
+    }
+    if is_automatic && let Some(reason) = pause {
+        problems.push(Problem::new(HealingPaused { reason }));
+    }
+}

@@ -1,0 +1,120 @@
+//! The rules for leaders, ISRs and replication factors.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ids::NodeId;
+
+use crate::findings::partitions::{
+    AtMinIsr, MisplacedLeaders, OfflinePartitions, Reassignments, UnderMinIsr, UnderReplicated,
+};
+use crate::findings::redundancy::{MinIsrTooHigh, TooFewReplicas, USUAL_REPLICATION_FACTOR};
+use crate::problem::Problem;
+use crate::snapshot::{Partition, Snapshot};
+
+/// What is wrong with a partition. The partitions with equal conditions form one problem.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Condition {
+    Offline { missing: Vec<NodeId> },
+    UnderMinIsr { missing: Vec<NodeId> },
+    UnderReplicated { missing: Vec<NodeId> },
+    AtMinIsr { missing: Vec<NodeId> },
+    MisplacedLeader,
+    Moving,
+}
+
+pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
+    // A sentence names only the first few topics, which should be the user's own.
+    let mut partitions = Vec::from_iter(&snapshot.partitions);
+    partitions.sort_by_key(|partition| (partition.name.topic.starts_with('_'), &partition.name));
+
+    let mut by_condition = BTreeMap::<Condition, Vec<TopicPartition>>::new();
+    for partition in &partitions {
+        for condition in conditions(snapshot, partition) {
+            by_condition.entry(condition).or_default().push(partition.name.clone());
+        }
+    }
+
+    for (condition, partitions) in by_condition {
+        problems.push(match condition {
+            Condition::Offline { missing } => Problem::new(OfflinePartitions { partitions, missing }),
+            Condition::UnderMinIsr { missing } => Problem::new(UnderMinIsr { partitions, missing }),
+            Condition::UnderReplicated { missing } => Problem::new(UnderReplicated { partitions, missing }),
+            Condition::AtMinIsr { missing } => Problem::new(AtMinIsr { partitions, missing }),
+            Condition::MisplacedLeader => Problem::new(MisplacedLeaders { partitions }),
+            Condition::Moving => Problem::new(Reassignments { partitions }),
+        });
+    }
+
+    if snapshot.brokers.len() > 1 {
+        check_redundancy(&partitions, snapshot.brokers.len(), problems);
+    }
+}
+
+fn conditions(snapshot: &Snapshot, partition: &Partition) -> Vec<Condition> {
+    let mut found = Vec::new();
+    let replication = partition.replication();
+
+    if partition.leader.is_none() {
+        found.push(Condition::Offline { missing: awaited_replicas(snapshot, partition) });
+    }
+    if replication.is_under_replicated() {
+        found.push(Condition::UnderReplicated { missing: partition.missing_replicas() });
+    }
+
+    if let Some(min_isr) = partition.min_isr {
+        if replication.is_under_min_isr(min_isr) {
+            found.push(Condition::UnderMinIsr { missing: partition.missing_replicas() });
+        } else if replication.is_under_replicated() && replication.in_sync == min_isr {
+            found.push(Condition::AtMinIsr { missing: partition.missing_replicas() });
+        }
+    }
+
+    if partition.is_moving {
+        found.push(Condition::Moving);
+    } else if has_misplaced_leader(snapshot, partition) {
+        found.push(Condition::MisplacedLeader);
+    }
+    found
+}
+
+/// Returns the replicas of an offline partition whose brokers are down, or all replicas if none is.
+fn awaited_replicas(snapshot: &Snapshot, partition: &Partition) -> Vec<NodeId> {
+    let mut awaited = partition.replicas.clone();
+    if awaited.iter().any(|node| !snapshot.is_up(*node)) {
+        awaited.retain(|node| !snapshot.is_up(*node));
+    }
+    awaited.sort();
+    awaited
+}
+
+/// A broker in maintenance has given up its leaderships on purpose, and an election would not return them.
+fn has_misplaced_leader(snapshot: &Snapshot, partition: &Partition) -> bool {
+    let (Some(leader), Some(preferred)) = (partition.leader, partition.replicas.first()) else { return false };
+    leader != *preferred && partition.isr.contains(preferred) && !snapshot.maintenance.contains(preferred)
+}
+
+/// Finds the topics that need every replica of one of their partitions. `partitions` are sorted by topic.
+fn check_redundancy(partitions: &[&Partition], brokers: usize, problems: &mut Vec<Problem>) {
+    let mut by_remedy = BTreeMap::<(usize, bool), Vec<Arc<str>>>::new();
+    for of_topic in partitions.chunk_by(|a, b| a.name.topic == b.name.topic) {
+        let topic = Arc::clone(&of_topic[0].name.topic);
+        let min_isr = of_topic[0].min_isr.unwrap_or(1);
+        let counts = of_topic.iter().map(|partition| partition.replicas.len().saturating_sub(partition.adding.len()));
+        let replicas = counts.min().expect("a chunk is not empty");
+
+        if replicas > min_isr {
+            continue;
+        }
+        if replicas >= USUAL_REPLICATION_FACTOR {
+            problems.push(Problem::new(MinIsrTooHigh { topic, replicas }));
+        } else {
+            by_remedy.entry((min_isr.saturating_add(1), replicas < min_isr)).or_default().push(topic);
+        }
+    }
+
+    for ((needed, blocks_writes), topics) in by_remedy {
+        problems.push(Problem::new(TooFewReplicas { topics, needed, brokers, blocks_writes }));
+    }
+}

@@ -1,0 +1,177 @@
+//! The rules for what nodes report about themselves.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
+use std::sync::Arc;
+
+use ottla_client_core::TopicPartition;
+use ottla_protocol::extension::problem::{
+    DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
+};
+use ottla_protocol::ids::{NodeId, PartitionName};
+
+use crate::findings::backup::{
+    BackupOverdue, IncompleteDeletedTopics, RemoteStorageFailing, RemoteStorageReadOnly, TieringFailing,
+    UnfinishedRestores,
+};
+use crate::findings::disks::FullDisks;
+use crate::findings::limits::{ConnectionLimits, ExpiringCertificates, MemoryBudgets};
+use crate::findings::names::Replica;
+use crate::findings::nodes::UnknownProblems;
+use crate::findings::quorum::{DamagedMetadata, RecoveringVoters};
+use crate::findings::replicas::{
+    DamagedRecords, FailedCoordinators, LostRecords, OfflineReplicas, UncleanableLogs, UnrepairableRecords,
+    WithdrawnReplicas,
+};
+use crate::findings::share::{DeadLettersFailing, LostShareState};
+use crate::findings::stalls::{BrokenLinks, HungDisks, SlowBrokers, StalledFollowers, UnreachableBrokers};
+use crate::problem::Problem;
+use crate::snapshot::Snapshot;
+
+/// Returns only the problems that follow from [`Snapshot::reports`] and [`Snapshot::missing_reports`]. Their remedies
+/// also depend on the brokers, and on the partitions that the reports name.
+#[must_use]
+pub fn of_reports(snapshot: &Snapshot) -> Vec<Problem> {
+    let reports = Reports::new(snapshot);
+    let mut problems =
+        Vec::from_iter(snapshot.reports.iter().filter_map(|(node, report)| reports.judge(*node, report)));
+
+    for (node, error) in &snapshot.missing_reports {
+        problems
+            .push(Problem::new(UnknownProblems { node: *node, reason: format!("its report is missing ({error})") }));
+    }
+    problems
+}
+
+/// A snapshot, with indexes on the facts that a report is judged with.
+struct Reports<'a> {
+    snapshot: &'a Snapshot,
+    withdrawn: BTreeSet<(NodeId, &'a PartitionName)>,
+    /// The replicas whose brokers are not up.
+    stopped: BTreeMap<&'a TopicPartition, Vec<NodeId>>,
+}
+
+impl<'a> Reports<'a> {
+    fn new(snapshot: &'a Snapshot) -> Self {
+        let mut withdrawn = BTreeSet::new();
+        for (node, report) in &snapshot.reports {
+            if let NodeProblem::ReplicaWithdrawn(replica) = report {
+                withdrawn.insert((*node, &replica.name));
+            }
+        }
+
+        let mut stopped = BTreeMap::<_, Vec<_>>::new();
+        for partition in &snapshot.partitions {
+            for node in partition.replicas.iter().filter(|node| !snapshot.is_up(**node)) {
+                stopped.entry(&partition.name).or_default().push(*node);
+            }
+        }
+        Self { snapshot, withdrawn, stopped }
+    }
+
+    /// Returns `None` if another report or rule gives the same problem.
+    fn judge(&self, node: NodeId, report: &NodeProblem) -> Option<Problem> {
+        Some(match report.clone() {
+            // The rules for nodes compare this with the quorum.
+            NodeProblem::NoController => return None,
+            NodeProblem::VoterRecovering => Problem::new(RecoveringVoters { node }),
+            NodeProblem::MetadataDamaged => Problem::new(DamagedMetadata { node }),
+            NodeProblem::Stall(stall) => self.judge_stall(node, stall),
+            NodeProblem::LogDirFull(path) => Problem::new(FullDisks { node, path: path.to_string() }),
+            NodeProblem::MemoryBudget(budget) => Problem::new(MemoryBudgets { node, budget }),
+            NodeProblem::ConnectionsNearLimit { open, max } => Problem::new(ConnectionLimits { node, open, max }),
+            NodeProblem::CertificateExpiring { listener, has_expired, .. } => {
+                Problem::new(ExpiringCertificates { node, listener, has_expired })
+            }
+            NodeProblem::Unknown { kind } => {
+                Problem::new(UnknownProblems { node, reason: format!("this release cannot read its report of {kind}") })
+            }
+
+            NodeProblem::Damage(damage) => self.judge_damage(node, damage),
+            NodeProblem::CoordinatorFailed(failed) => {
+                Problem::new(FailedCoordinators { replica: replica(node, &failed), reason: failed.reason })
+            }
+            NodeProblem::ReplicaWithdrawn(withdrawn) => {
+                Problem::new(WithdrawnReplicas { replica: replica(node, &withdrawn), reason: withdrawn.reason })
+            }
+            NodeProblem::ReplicaOffline(offline) => {
+                let is_withdrawn = self.withdrawn.contains(&(node, &offline.name));
+                Problem::new(OfflineReplicas {
+                    replica: replica(node, &offline),
+                    reason: offline.reason,
+                    is_leader: offline.is_leader,
+                    is_withdrawn,
+                })
+            }
+            NodeProblem::LogUncleanable(name) => {
+                Problem::new(UncleanableLogs { replica: Replica { name: partition(&name), node } })
+            }
+
+            NodeProblem::DeadLettersFailing(ShareProblem { group, name, reason, missing_topic }) => {
+                Problem::new(DeadLettersFailing { group, partition: partition(&name), reason, missing_topic })
+            }
+            NodeProblem::ShareStateMissing(ShareProblem { group, name, .. }) => {
+                Problem::new(LostShareState { group, partition: partition(&name) })
+            }
+
+            NodeProblem::RestoreUnfinished(name) => Problem::new(UnfinishedRestores { topic: name.topic }),
+            NodeProblem::Tiering(failed) => {
+                Problem::new(TieringFailing { replica: replica(node, &failed), reason: failed.reason })
+            }
+            NodeProblem::RemoteStorageFailing(reason) => {
+                Problem::new(RemoteStorageFailing { nodes: self.all_reporters_if_first(node, report)?, reason })
+            }
+            NodeProblem::RemoteStorageReadOnly => {
+                Problem::new(RemoteStorageReadOnly { nodes: self.all_reporters_if_first(node, report)? })
+            }
+            NodeProblem::BackupOverdue(reason) => Problem::new(BackupOverdue { node, reason }),
+            NodeProblem::DeletedTopicIncomplete(missing) => {
+                self.all_reporters_if_first(node, report)?;
+                Problem::new(IncompleteDeletedTopics { missing })
+            }
+        })
+    }
+
+    /// The brokers share the object store, so the first report of one of its problems stands for all of them.
+    fn all_reporters_if_first(&self, node: NodeId, report: &NodeProblem) -> Option<Vec<NodeId>> {
+        let similar = self.snapshot.reports.iter().filter(|(_, other)| discriminant(other) == discriminant(report));
+        let reporters = Vec::from_iter(similar.map(|(reporter, _)| *reporter));
+        if reporters.first() == Some(&node) { Some(reporters) } else { None }
+    }
+
+    fn judge_stall(&self, node: NodeId, stall: Stall) -> Problem {
+        match stall.kind {
+            StallKind::HungLogDir => {
+                Problem::new(HungDisks { node, stall, is_broker: self.snapshot.brokers.contains_key(&node) })
+            }
+            StallKind::Slow => Problem::new(SlowBrokers { node, stall }),
+            StallKind::Unreachable => Problem::new(UnreachableBrokers { node, stall }),
+            StallKind::BrokenLink => Problem::new(BrokenLinks { node, stall }),
+            StallKind::Follower => {
+                Problem::new(StalledFollowers { node: stall.follower.unwrap_or(node), leader: node, stall })
+            }
+        }
+    }
+
+    fn judge_damage(&self, node: NodeId, damage: DamageProblem) -> Problem {
+        let DamageProblem { name, is_leader, offsets, outlook, log_dir } = damage;
+        let replica = Replica { name: partition(&name), node };
+
+        match outlook {
+            Outlook::Repairing => Problem::new(DamagedRecords { replica, offsets, is_leader }),
+            Outlook::Lost => Problem::new(LostRecords { replica, offsets }),
+            Outlook::Unrepairable => {
+                let stopped = self.stopped.get(&replica.name).cloned().unwrap_or_default();
+                Problem::new(UnrepairableRecords { replica, offsets, log_dir, stopped })
+            }
+        }
+    }
+}
+
+fn replica(node: NodeId, problem: &ReplicaProblem) -> Replica {
+    Replica { name: partition(&problem.name), node }
+}
+
+fn partition(name: &PartitionName) -> TopicPartition {
+    TopicPartition { topic: Arc::clone(&name.topic), partition: name.partition }
+}

@@ -1,0 +1,150 @@
+//! The facts about a cluster. A client collects them with requests, and a node reads what it knows from its own state.
+
+use std::collections::BTreeMap;
+
+use ottla_client_core::TopicPartition;
+use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::health::Replication;
+use ottla_protocol::ids::NodeId;
+
+/// The facts about a cluster. What is unknown is left empty, and causes no problem.
+#[derive(Debug, Clone, Default)]
+pub struct Snapshot {
+    /// The brokers that are registered or have replicas.
+    pub brokers: BTreeMap<NodeId, Broker>,
+    /// The metadata quorum.
+    pub quorum: Quorum,
+    /// The partitions. Those whose replicas are all in sync matter only for notices.
+    pub partitions: Vec<Partition>,
+    /// What the nodes report about themselves.
+    pub reports: Vec<(NodeId, NodeProblem)>,
+    /// The brokers that respond, but have not sent their report, each with the error.
+    pub missing_reports: Vec<(NodeId, String)>,
+    /// Each setting on which the brokers disagree, with its values.
+    pub setting_differences: Vec<String>,
+    /// The brokers in maintenance.
+    pub maintenance: Vec<NodeId>,
+    /// The brokers whose removal has begun.
+    pub removals: Vec<NodeId>,
+    /// What self-healing would do.
+    pub healing: Healing,
+}
+
+/// A broker.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Broker {
+    /// Whether it serves clients.
+    pub liveness: Liveness,
+    /// Its log directories, if they are known.
+    pub log_dirs: Vec<LogDir>,
+}
+
+/// Whether a broker serves clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Liveness {
+    /// It is unfenced, and not known to be silent.
+    Up,
+    /// It is unfenced, but does not respond to the observer.
+    Unresponsive,
+    /// It is fenced, although it responds.
+    Fenced,
+    /// It is fenced, and not known to be running.
+    Down,
+}
+
+/// A log directory.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogDir {
+    /// The absolute path.
+    pub path: String,
+    /// False once the directory has failed.
+    pub is_online: bool,
+    /// The size of the volume, if known.
+    pub total_bytes: Option<u64>,
+    /// The free space on the volume, if known.
+    pub usable_bytes: Option<u64>,
+}
+
+/// The state of the metadata quorum.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Quorum {
+    /// The observer cannot or may not describe it.
+    #[default]
+    Unknown,
+    /// No active controller responds.
+    Leaderless,
+    /// The active controller has described these voters.
+    Active(Vec<Voter>),
+}
+
+/// A voter of the metadata quorum.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Voter {
+    /// The node id.
+    pub node: NodeId,
+    /// Whether it has stopped catching up with the leader.
+    pub is_behind: bool,
+    /// Whether its metadata log hangs.
+    pub has_hung_disk: bool,
+}
+
+/// A partition and its replicas.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Partition {
+    /// The topic and the index.
+    pub name: TopicPartition,
+    /// `None` if the partition is offline.
+    pub leader: Option<NodeId>,
+    /// All replicas, with the preferred leader first.
+    pub replicas: Vec<NodeId>,
+    /// The in-sync replicas.
+    pub isr: Vec<NodeId>,
+    /// The replicas that a reassignment is adding.
+    pub adding: Vec<NodeId>,
+    /// Whether a reassignment is in progress.
+    pub is_moving: bool,
+    /// `min.insync.replicas`, if it is known.
+    pub min_isr: Option<usize>,
+}
+
+/// The plan of self-healing (ADR 0034).
+#[derive(Debug, Clone, Default)]
+pub struct Healing {
+    /// Whether the controller applies the plan by itself.
+    pub is_automatic: bool,
+    /// The planned changes, as phrases such as `remove voter 3`.
+    pub changes: Vec<String>,
+    /// What cannot be healed, and why.
+    pub obstacles: Vec<String>,
+    /// Why nothing may move now.
+    pub pause: Option<String>,
+}
+
+impl Snapshot {
+    pub(crate) fn brokers_with(&self, liveness: Liveness) -> Vec<NodeId> {
+        self.brokers.iter().filter(|(_, broker)| broker.liveness == liveness).map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn is_up(&self, node: NodeId) -> bool {
+        self.brokers.get(&node).is_some_and(|broker| broker.liveness == Liveness::Up)
+    }
+}
+
+impl Partition {
+    pub(crate) const fn replication(&self) -> Replication {
+        Replication {
+            has_leader: self.leader.is_some(),
+            replicas: self.replicas.len(),
+            adding: self.adding.len(),
+            in_sync: self.isr.len(),
+        }
+    }
+
+    /// Returns the replicas that should be in sync, but are not, sorted by id.
+    pub(crate) fn missing_replicas(&self) -> Vec<NodeId> {
+        let mut missing = self.replicas.clone();
+        missing.retain(|node| !self.isr.contains(node) && !self.adding.contains(node));
+        missing.sort();
+        missing
+    }
+}
