@@ -10,6 +10,7 @@ mod memory;
 mod network;
 mod node;
 mod page;
+mod problems;
 mod registry;
 mod remote;
 mod replication;
@@ -38,6 +39,7 @@ pub(super) use scrape::Sources;
 
 /// All metrics by subject, in the order in which `/metrics` lists them.
 pub const METRICS: &[(&str, &[Metric])] = &[
+    ("Problems", problems::METRICS),
     ("Node and process", node::METRICS),
     ("Memory budgets", memory::METRICS),
     ("Core lock and threads", threads::METRICS),

@@ -1,5 +1,6 @@
 //! Reads the state that the metrics describe, once per scrape.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -11,6 +12,7 @@ use ottla_engine::node::{
     ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, ReplicationReport, TransactionReport,
 };
 use ottla_engine::share::SharePartitionStatus;
+use ottla_health::Health;
 use ottla_lag::GroupLag;
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::{LogDirUsage, LogId};
@@ -50,7 +52,9 @@ pub(super) struct Scrape {
     /// `None` unless this node is the active controller.
     pub(super) cluster: Option<ClusterHealth>,
     pub(super) metadata: MetadataStatus,
-    problems: Vec<NodeProblem>,
+    pub(super) problems: Vec<NodeProblem>,
+    /// The judgement of all other fields, made when a metric first needs it.
+    pub(super) health: OnceCell<Health>,
     pub(super) replication: ReplicationReport,
     /// The online replicas, sorted by topic name and partition.
     pub(super) replicas: Vec<ReplicaReport>,
@@ -94,7 +98,8 @@ impl Scrape {
             budgets: node.driver.budgets().into_iter().chain(node.net.budgets()).collect(),
             cluster: node.driver.cluster_health(),
             metadata: node.driver.metadata_status(),
-            problems: node.driver.problems(usize::MAX),
+            problems: node.net.problems(),
+            health: OnceCell::new(),
             replication,
             replicas,
             log_dirs,

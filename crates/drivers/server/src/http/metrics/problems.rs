@@ -1,0 +1,149 @@
+//! Counts the problems that a node can see, for the alerts. The node sends no request for them, so they are also
+//! available while the rest of the cluster is not.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_client::TopicPartition;
+use ottla_engine::config::{Layers, NodeConfig};
+use ottla_engine::metadata::{ConfigResource, Image, Topic};
+use ottla_health::snapshot::{Broker, Liveness, LogDir, Partition, Snapshot};
+use ottla_health::{Area, Health, Problem, Severity, Subject, rules};
+use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::log::LogDirUsage;
+
+use super::definition::{Metric, gauge};
+use super::page::Page;
+use super::scrape::Scrape;
+
+/// The number of topics that are read each time that the core lock is taken.
+const TOPICS_PER_LOCK: usize = 100;
+
+pub(super) const METRICS: &[Metric] = &[
+    gauge(
+        "ottla_problems",
+        "Problems that this node sees, without notices; cause is the kind of the problem that explains them, or their \
+         own kind",
+        count_by_kind,
+    )
+    .labels(&["area", "kind", "severity", "cause"]),
+    gauge(
+        "ottla_group_problems",
+        "Problems of each group that no other problem explains, without notices",
+        count_by_group,
+    )
+    .labels(&["group", "kind"]),
+];
+
+fn count_by_kind(scrape: &Scrape, out: &mut Page) {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for root in &health(scrape).problems {
+        for problem in root.with_effects().filter(|problem| causes_alert(problem)) {
+            *counts.entry((problem.kind, problem.severity, root.kind)).or_default() += 1;
+        }
+    }
+
+    for ((kind, severity, cause), count) in counts {
+        out.labeled(&[&kind.area().name(), &kind.name(), &severity.name(), &cause.name()], count);
+    }
+}
+
+fn count_by_group(scrape: &Scrape, out: &mut Page) {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for problem in health(scrape).problems.iter().filter(|problem| problem.area == Area::Groups) {
+        if let Some(Subject::Group { group }) = problem.subjects.first() {
+            *counts.entry((group, problem.kind)).or_default() += 1;
+        }
+    }
+
+    for ((group, kind), count) in counts {
+        out.labeled(&[group, &kind.name()], count);
+    }
+}
+
+fn causes_alert(problem: &Problem) -> bool {
+    problem.severity > Severity::Notice && problem.kind.definition().has_alert
+}
+
+fn health(scrape: &Scrape) -> &Health {
+    scrape.health.get_or_init(|| Health::new(problems(scrape), Vec::new()))
+}
+
+fn problems(scrape: &Scrape) -> Vec<Problem> {
+    rules::of_cluster(&snapshot(scrape))
+}
+
+fn snapshot(scrape: &Scrape) -> Snapshot {
+    let config = &scrape.node.config;
+    let reports = scrape.problems.iter().map(|problem| (config.node_id, problem.clone())).collect();
+    let mut snapshot = Snapshot { reports, ..Snapshot::default() };
+
+    // Without a controller, the image may describe failures that ended long ago.
+    if !scrape.problems.contains(&NodeProblem::NoController) {
+        scrape.node.driver.with_image(|image| add_brokers(&mut snapshot, image));
+        add_unhealthy_partitions(&mut snapshot, scrape);
+    }
+
+    if config.is_broker {
+        let unregistered = Broker { liveness: Liveness::Up, log_dirs: Vec::new() };
+        let own = snapshot.brokers.entry(config.node_id).or_insert(unregistered);
+        own.log_dirs = scrape.log_dirs.iter().map(log_dir).collect();
+    }
+    snapshot
+}
+
+fn add_brokers(snapshot: &mut Snapshot, image: &Image) {
+    for (id, broker) in &image.brokers {
+        let liveness = if broker.is_fenced { Liveness::Down } else { Liveness::Up };
+        snapshot.brokers.insert(*id, Broker { liveness, log_dirs: Vec::new() });
+    }
+}
+
+fn log_dir(usage: &LogDirUsage) -> LogDir {
+    let LogDirUsage { is_online, total_bytes, usable_bytes, .. } = *usage;
+    LogDir { path: usage.path.clone(), is_online, total_bytes, usable_bytes }
+}
+
+/// Leaves out the partitions that have a leader and a full ISR, which could only cause notices.
+fn add_unhealthy_partitions(snapshot: &mut Snapshot, scrape: &Scrape) {
+    let mut topics = Vec::new();
+    let mut next = Some(Arc::from(""));
+    while let Some(from) = next {
+        next = scrape.node.driver.with_image(|image| {
+            let mut rest = image.topics.iter_from(&from);
+            topics.extend(rest.by_ref().take(TOPICS_PER_LOCK).cloned());
+            rest.next().map(|topic| Arc::clone(&topic.name))
+        });
+    }
+
+    for topic in topics {
+        let mut min_isr = None;
+        for (index, partition) in topic.iter() {
+            if partition.leader.is_some() && partition.isr.len() == partition.replicas.len() {
+                continue;
+            }
+            if min_isr.is_none() {
+                min_isr = Some(scrape.node.driver.with_image(|image| min_isr_of(&topic, image, &scrape.node.config)));
+            }
+
+            snapshot.partitions.push(Partition {
+                name: TopicPartition { topic: Arc::clone(&topic.name), partition: index },
+                leader: partition.leader,
+                replicas: partition.replicas.to_vec(),
+                isr: partition.isr.to_vec(),
+                adding: partition.adding.to_vec(),
+                is_moving: !partition.adding.is_empty() || !partition.removing.is_empty(),
+                min_isr,
+            });
+        }
+    }
+}
+
+fn min_isr_of(topic: &Topic, image: &Image, config: &NodeConfig) -> usize {
+    let layers = Layers {
+        broker: image.configs.get(&ConfigResource::broker(config.node_id)),
+        cluster: image.configs.get(&ConfigResource::cluster()),
+        properties: &config.properties,
+    };
+    layers.election_config(image.configs.get(&ConfigResource::topic(&topic.name))).min_insync_replicas as usize
+}
