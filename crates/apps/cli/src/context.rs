@@ -262,10 +262,15 @@ impl Context {
         }
     }
 
+    /// Returns the flags that make a suggested command act on the same cluster.
+    pub(crate) fn cluster_flags(&self) -> Result<String> {
+        Ok(self.args.connection.flags(self.connection()?))
+    }
+
     /// Prints the command that reverses a change, with the flags that select the same cluster.
     pub(crate) fn note_undo(&self, command: &str) {
-        if let Ok(connection) = self.connection() {
-            self.note(format!("To undo: {command} {}", self.args.connection.flags(connection)).trim_end());
+        if let Ok(flags) = self.cluster_flags() {
+            self.note(format!("To undo: {command} {flags}").trim_end());
         }
     }
 

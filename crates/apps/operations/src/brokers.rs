@@ -6,10 +6,11 @@ use std::time::Duration;
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_health::snapshot;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::reassign::{BalancerStatus, disk_of};
+use crate::reassign::BalancerStatus;
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
 const RESTRICTIONS_TIMEOUT: Duration = Duration::from_millis(300);
@@ -37,9 +38,9 @@ pub struct BrokerSummary {
     pub free_bytes: Option<u64>,
     /// The paths of its log directories that have failed.
     pub offline_log_dirs: Vec<String>,
-    /// The paths of its log directories whose volume has less than a tenth free, and less than 10 GiB.
+    /// Its log directories, for the health check.
     #[serde(skip)]
-    pub nearly_full_log_dirs: Vec<String>,
+    pub log_dirs: Vec<snapshot::LogDir>,
 }
 
 /// Whether a broker is up.
@@ -95,7 +96,7 @@ pub fn from_metadata(admin: &Admin, metadata: &Metadata) -> Vec<BrokerSummary> {
 
 /// Like [`list`], but measures the sizes of only the given partitions. Measuring every partition is slow on a large
 /// cluster.
-pub(crate) async fn survey(
+pub async fn survey(
     admin: &Admin,
     metadata: &Metadata,
     partitions: Option<&[TopicPartition]>,
@@ -153,8 +154,7 @@ fn summarize(
                 broker.size_bytes = total(dirs.iter().flat_map(|dir| dir.replica_bytes.values().copied().map(Some)));
                 broker.free_bytes = dirs.iter().filter_map(|dir| dir.usable_bytes).min();
                 broker.offline_log_dirs = dirs.iter().filter(|it| !it.is_online).map(|it| it.path.clone()).collect();
-                let nearly_full = dirs.iter().filter(|it| disk_of(it).is_nearly_full());
-                broker.nearly_full_log_dirs = nearly_full.map(|it| it.path.clone()).collect();
+                broker.log_dirs = dirs.iter().map(log_dir_facts).collect();
                 let is_closed =
                     dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online);
                 broker.restriction = is_closed.then_some(Restriction::Cordoned);
@@ -168,4 +168,9 @@ fn summarize(
         };
     }
     brokers.into_iter().map(|(id, broker)| BrokerSummary { id: id.get(), ..broker }).collect()
+}
+
+fn log_dir_facts(dir: &LogDir) -> snapshot::LogDir {
+    let LogDir { is_online, total_bytes, usable_bytes, .. } = *dir;
+    snapshot::LogDir { path: dir.path.clone(), is_online, total_bytes, usable_bytes }
 }

@@ -61,7 +61,7 @@ pub async fn run(admin: &Admin, election: Election, partitions: Vec<TopicPartiti
 }
 
 /// Returns whether a partition's preferred leader is in sync, but another replica leads.
-pub(crate) fn can_elect_preferred(partition: &PartitionDescription) -> bool {
+fn can_elect_preferred(partition: &PartitionDescription) -> bool {
     let preferred = partition.replicas.first();
     partition.leader.zip(preferred).is_some_and(|(leader, first)| leader != *first && partition.isr.contains(first))
 }

@@ -9,14 +9,14 @@ use ottla_client::admin::{
     Results, TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
+use ottla_health::{Problem, Subject, rules};
 use ottla_protocol::health::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::configs::TIERING;
 use crate::offsets::{self, online_bounds};
-use crate::problems::{self, Problem};
-use crate::{DETAIL_TIMEOUT, Listing, diagnostics, ids};
+use crate::{DETAIL_TIMEOUT, Listing, diagnostics, ids, problems};
 
 /// A summary of a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -136,8 +136,9 @@ impl Conditions {
         let Metadata { brokers, topics, .. } = metadata;
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         let hosts = BTreeSet::from_iter(partitions().flat_map(|it| &it.replicas));
-        let reports = problems::read(admin, brokers.iter().map(|it| it.id).filter(|id| hosts.contains(id))).await;
-        let missing = reports.missing.iter();
+        let live_hosts = Vec::from_iter(brokers.iter().map(|it| it.id).filter(|id| hosts.contains(id)));
+        let reports = problems::read(admin, metadata, &live_hosts).await;
+        let missing = reports.missing_reports.iter();
         let mut warnings =
             Vec::from_iter(missing.map(|(id, error)| format!("cannot read the problems of broker {id}: {error}")));
         let listed = match forwarder {
@@ -150,8 +151,10 @@ impl Conditions {
             BTreeMap::new()
         });
         let mut problems = BTreeMap::<_, Vec<_>>::new();
-        for (partition, problem) in reports.items.into_iter().filter_map(|it| Some((it.topic_partition()?, it))) {
-            problems.entry(partition).or_default().push(problem);
+        for problem in rules::of_reports(&reports) {
+            if let Some(partition) = problem.subjects.iter().find_map(Subject::topic_partition) {
+                problems.entry(partition).or_default().push(problem);
+            }
         }
         Self { reassignments, problems, unresponsive_brokers: admin.avoided_brokers().collect(), warnings }
     }

@@ -3,6 +3,7 @@
 mod events;
 mod features;
 mod heal;
+mod health;
 mod voters;
 
 use std::collections::BTreeMap;
@@ -10,15 +11,13 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 use futures_util::future::join3;
 use ottla_client::ErrorCode;
-use ottla_operations::health::{self, Check, Status};
 use ottla_operations::quorum::{QuorumStatus, Role};
 use ottla_operations::responsive::missing_brokers;
 use serde::Serialize;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, Result};
 use crate::help::examples;
-use crate::outcome::abbreviate;
 use crate::output::{Cell, Report, Table};
 use crate::watch::Watch;
 
@@ -33,12 +32,8 @@ enum Command {
     /// Show the cluster's id, size and feature levels.
     #[command(after_help = examples(&["ottla cluster info", "ottla cluster info -o json"]))]
     Info(Watch),
-    /// Check the brokers, the quorum and the partitions. Exits with 10 if the cluster is degraded or failing.
-    #[command(after_help = examples(&[
-        "ottla cluster health  # exits with 10 if a check fails",
-        "ottla cluster health --watch",
-    ]))]
-    Health(Watch),
+    /// List the problems, each with its remedy. Exits with 10 if the cluster is degraded or failing.
+    Health(health::HealthArgs),
     /// Show what has happened and why: failures, elections, rebalances, repairs, moves, and changes with their user.
     Events(events::EventsArgs),
     /// Show the active controller, and how far each node has replicated the metadata log.
@@ -71,7 +66,7 @@ struct Info {
 pub(crate) async fn run(args: ClusterArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Info(watch) => watch.run(cx, async || info(cx).await).await,
-        Command::Health(watch) => health(watch, cx).await,
+        Command::Health(args) => Box::pin(health::run(args, cx)).await,
         Command::Events(args) => Box::pin(events::run(args, cx)).await,
         Command::Quorum(watch) => watch.run(cx, async || quorum(cx).await).await,
         Command::Heal(args) => Box::pin(heal::run(args, cx)).await,
@@ -114,38 +109,6 @@ async fn info(cx: &Context) -> Result<Report> {
         .fields(features)
         .with_warnings(missing_brokers(&admin))
         .with_warnings(warning))
-}
-
-async fn health(watch: Watch, cx: &Context) -> Result<()> {
-    let mut worst = Status::Ok;
-    let query = async || {
-        let (admin, forwarder) = cx.responsive_admins().await?;
-        let checks = health::check(&admin, &forwarder).await?;
-        worst = checks.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok);
-        let table = Table::new(["CHECK", "STATUS", "DETAILS"], checks.items.iter().map(check_row));
-        let steps = checks.items.iter().filter_map(|it| Some(format!("{}: {}", it.check, it.next_step?)));
-        let report = Report::new("HealthCheck", &checks.items).table(table).text(Vec::from_iter(steps).join("\n"));
-        Ok(report.with_warnings(&checks.warnings))
-    };
-    watch.run(cx, query).await?;
-    match worst {
-        Status::Ok | Status::Notice => Ok(()),
-        Status::Degraded => {
-            Err(Error::new(Exit::CheckFailed, "the cluster is degraded: it tolerates fewer failures than it should"))
-        }
-        Status::Failing => Err(Error::new(Exit::CheckFailed, "the cluster is failing: it cannot serve all requests")),
-    }
-}
-
-fn check_row(check: &Check) -> [Cell; 3] {
-    let status = match check.status {
-        Status::Ok => Cell::from("ok").good(),
-        Status::Notice => "notice".into(),
-        Status::Degraded => Cell::from("degraded").warn(),
-        Status::Failing => Cell::from("failing").bad(),
-    };
-    let details = check.problem.as_ref().map(|problem| format!("{problem}: {}", abbreviate(&check.subjects)));
-    [check.check.into(), status, details.into()]
 }
 
 async fn quorum(cx: &Context) -> Result<Report> {

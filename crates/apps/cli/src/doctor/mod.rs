@@ -9,7 +9,9 @@ use std::fmt::Display;
 
 use clap::Args;
 use futures_util::future::join_all;
+use ottla_client::admin::Metadata;
 use ottla_client::{Address, AdminConfig, NodeId};
+use ottla_health::{Kind, rules};
 use ottla_operations::problems;
 use ottla_protocol::messages::metadata_response::MetadataResponseBroker;
 use serde::Serialize;
@@ -71,12 +73,13 @@ pub(crate) async fn run(cx: &Context) -> Result<()> {
 
 /// Fails if a broker's own check of its object store fails. Only the broker has the credentials.
 async fn check_stores(cx: &Context, hops: &[Hop]) -> Result<()> {
-    let brokers = hops.iter().filter_map(|hop| hop.broker_id.map(NodeId::new));
-    let problems = problems::read(&cx.admin().await?, brokers).await.items;
-    problems
-        .iter()
-        .find(|it| it.kind == "remote_storage_failing")
-        .map_or(Ok(()), |it| Err(Error::new(Exit::CheckFailed, it.explain())))
+    let brokers = Vec::from_iter(hops.iter().filter_map(|hop| hop.broker_id.map(NodeId::new)));
+    let reports = problems::read(&cx.admin().await?, &Metadata::default(), &brokers).await;
+
+    match rules::of_reports(&reports).iter().find(|problem| problem.kind == Kind::RemoteStorageFailing) {
+        Some(problem) => Err(Error::new(Exit::CheckFailed, problem.to_string())),
+        None => Ok(()),
+    }
 }
 
 async fn check_bootstrap(cx: &Context, probe: &Probe, addresses: &[Address]) -> Vec<Hop> {

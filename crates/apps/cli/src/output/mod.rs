@@ -1,6 +1,7 @@
 //! What commands print on standard output, in each of the formats of `--output`.
 
 mod cell;
+mod problem;
 mod report;
 mod table;
 
@@ -9,6 +10,7 @@ use std::io::{Write as _, stdout};
 pub(crate) use ottla_operations::shell::{shell_flag, shell_word};
 
 pub(crate) use self::cell::Cell;
+pub(crate) use self::problem::explain_problem;
 pub(crate) use self::report::Report;
 pub(crate) use self::table::Table;
 use crate::error::{Error, Result};

@@ -5,7 +5,6 @@ use std::num::NonZeroU32;
 
 use clap::Args;
 use ottla_operations::partitioning::partitions_of;
-use ottla_operations::problems::Problem;
 use ottla_operations::skew::Skew;
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 
@@ -13,7 +12,7 @@ use crate::config::readable;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::output::{Cell, Report, Table};
+use crate::output::{Cell, Report, Table, explain_problem};
 use crate::watch::Watch;
 
 #[derive(Debug, Args)]
@@ -72,7 +71,13 @@ pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
     let query = async || {
         let (admin, forwarder) = cx.responsive_admins().await?;
         let topic = super::find_with(cx, &admin, &args.topic).await?;
-        Ok(details(&topics::describe(&admin, Some(&forwarder), topic).await))
+        let mut topic = topics::describe(&admin, Some(&forwarder), topic).await;
+
+        let flags = cx.cluster_flags()?;
+        for problem in topic.partitions.iter_mut().flat_map(|partition| &mut partition.problems) {
+            problem.select_cluster(&flags);
+        }
+        Ok(details(&topic))
     };
     args.watch.run(cx, query).await
 }
@@ -112,7 +117,7 @@ fn details(topic: &TopicDetails) -> Report {
     ];
     let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "OFFSETS", "SIZE"];
     let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
-    let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(Problem::explain);
+    let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(explain_problem);
     let range = |start: Option<i64>, end: Option<i64>| match start.zip(end).filter(|(start, end)| start < end) {
         Some((start, end)) => Cell::from(format!("{start} to {}", end - 1)),
         None => "none".into(),

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use ottla_access::acl::Operation;
+use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::{Metadata, TopicDescription};
-use ottla_client::{ErrorCode, NodeId};
+use ottla_client::{ErrorCode, NodeId, TopicPartition};
+use ottla_health::{Health, Kind, Subject};
 use ottla_operations::Listing;
 use ottla_operations::backup::BackupStatus;
 use ottla_operations::brokers::{self, BrokerSummary};
-use ottla_operations::health::{self, Check, Status};
+use ottla_operations::health::{self, Reader};
 use ottla_operations::topics::PartitionState;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -22,8 +23,7 @@ const MAX_AFFECTED: usize = 1000;
 #[derive(Serialize, JsonSchema)]
 struct Overview {
     cluster_id: Option<String>,
-    /// The worst status of any check.
-    status: Status,
+    health: Health,
     /// Excluding internal topics, as in `ottla cluster info`.
     topics: usize,
     /// Excluding those of internal topics.
@@ -35,28 +35,11 @@ struct Overview {
     /// Including those of internal topics, as in the metrics.
     under_replicated_partitions: usize,
     brokers: Vec<BrokerSummary>,
-    checks: Vec<HealthCheck>,
     /// Up to 1,000 partitions: the offline ones, and then those with the fewest in-sync replicas.
     affected: Vec<AffectedPartition>,
     /// Absent if backups are off, and without DESCRIBE on the cluster.
     backup: Option<BackupStatus>,
     warnings: Vec<String>,
-}
-
-/// The result of one check of `ottla cluster health`.
-#[derive(Serialize, JsonSchema)]
-struct HealthCheck {
-    check: &'static str,
-    status: Status,
-    /// What is wrong with the subjects.
-    problem: Option<String>,
-    /// The first 100 brokers, log directories or partitions that have the problem.
-    subjects: Vec<String>,
-    subject_count: usize,
-    /// What the operator should do.
-    next_step: Option<&'static str>,
-    /// The explorer's scenario that explains the problem.
-    scenario: &'static str,
 }
 
 /// A partition that is offline or under-replicated.
@@ -71,23 +54,27 @@ struct AffectedPartition {
 }
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.report("overview", "Checks the health of the cluster", overview);
+    routes.report("overview", "Describes the cluster and its health", overview);
+    routes.report("health", "Lists the problems of the cluster and its applications", health);
 }
 
 async fn overview(user: User, _: NoQuery) -> Result<Overview> {
     let metadata = user.admin().metadata().await?;
-    let ((brokers, mut health), backup) = tokio::join!(check(&user, metadata.clone()), backup(&user));
+    let ((brokers, mut health), backup) = tokio::join!(check(&user, &metadata, None), backup(&user));
+
+    let mut warnings = health.warnings.clone();
     if let Err(error) = &backup {
-        health.warnings.push(format!("cannot read the status of the backup: {error}"));
+        warnings.push(format!("cannot read the status of the backup: {error}"));
     }
-    let mut affected = affected(&metadata, &health.items);
+    let mut affected = affected(&metadata, &health);
+    shorten(&mut health);
     let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
     let under_replicated_partitions = affected.len() - offline_partitions;
     affected.truncate(MAX_AFFECTED);
     let (internal, external): (Vec<_>, Vec<_>) = metadata.topics.iter().partition(|topic| topic.is_internal);
     let partitions = |topics: &[&TopicDescription]| topics.iter().map(|topic| topic.partitions.len()).sum();
     Ok(Overview {
-        status: health.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok),
+        health,
         topics: external.len(),
         partitions: partitions(&external),
         internal_topics: internal.len(),
@@ -96,22 +83,48 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
         offline_partitions,
         under_replicated_partitions,
         brokers,
-        checks: health.items.into_iter().map(HealthCheck::from).collect(),
         affected,
         backup: backup.unwrap_or_default(),
-        warnings: health.warnings,
+        warnings,
     })
 }
 
-/// Runs the health checks. Skips requests that would be denied, because polling would fill the audit log with denials.
-async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<Check>) {
-    if !user.may_on_cluster(Operation::Describe) {
-        let warnings = vec!["disks, the quorum and reassignments need DESCRIBE on the cluster".to_owned()];
-        let brokers = brokers::from_metadata(user.admin(), &metadata);
-        return (brokers, Listing { items: health::check_topics(user.admin(), metadata).await, warnings });
+async fn health(user: User, _: NoQuery) -> Result<Health> {
+    let metadata = user.admin().metadata().await?;
+    let (_, mut health) = check(&user, &metadata, Some(&[])).await;
+    shorten(&mut health);
+    Ok(health)
+}
+
+/// Lists the brokers and all problems. The brokers' sizes cover the `measured` partitions, or else all.
+async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartition]>) -> (Vec<BrokerSummary>, Health) {
+    let admin = user.admin();
+    let (brokers, forwarder) = if user.may_on_cluster(Operation::Describe) {
+        (brokers::survey(admin, metadata, measured).await, Some(user.forwarder()))
+    } else {
+        (Listing { items: brokers::from_metadata(admin, metadata), warnings: Vec::new() }, None)
+    };
+
+    let reader = Reader {
+        admin,
+        forwarder,
+        may_describe_configs: &|topic| user.may(Operation::DescribeConfigs, ResourceType::Topic, topic),
+    };
+    let found = health::check_with(reader, metadata, &brokers).await;
+
+    let mut health = Health::new(found.items, found.warnings);
+    health.select_cluster(&user.session.clients.flags);
+    (brokers.items, health)
+}
+
+/// A page needs the subjects only for its links, and one dead broker can affect every partition.
+fn shorten(health: &mut Health) {
+    for problem in &mut health.problems {
+        problem.subjects.truncate(MAX_SUBJECTS);
+        for effect in &mut problem.effects {
+            effect.subjects.truncate(MAX_SUBJECTS);
+        }
     }
-    let brokers = brokers::list(user.admin(), &metadata).await;
-    (brokers.items.clone(), health::check_with(user.admin(), user.forwarder(), metadata, brokers).await)
 }
 
 async fn backup(user: &User) -> ottla_client::Result<Option<BackupStatus>> {
@@ -124,14 +137,14 @@ async fn backup(user: &User) -> ottla_client::Result<Option<BackupStatus>> {
     }
 }
 
-fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
+fn affected(metadata: &Metadata, health: &Health) -> Vec<AffectedPartition> {
     // Take the under-replicated partitions from the health check. The metadata alone cannot distinguish a lagging
     // replica from one that a reassignment is still adding.
-    let lagging: BTreeSet<_> =
-        checks.iter().filter(|it| it.check == "replication").flat_map(|it| &it.subjects).collect();
+    let lagging = health.all().filter(|problem| problem.kind == Kind::UnderReplicated);
+    let lagging =
+        BTreeSet::from_iter(lagging.flat_map(|problem| &problem.subjects).filter_map(Subject::topic_partition));
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();
-    let partitions =
-        metadata.partitions().filter(|(name, it)| it.leader.is_none() || lagging.contains(&name.to_string()));
+    let partitions = metadata.partitions().filter(|(name, it)| it.leader.is_none() || lagging.contains(name));
     let mut affected = Vec::from_iter(partitions.map(|(name, it)| AffectedPartition {
         topic: name.topic.to_string(),
         partition: it.id.get(),
@@ -143,20 +156,4 @@ fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
     // Break ties by listing internal topics last, so that their many partitions do not crowd out the user's topics.
     affected.sort_by_key(|it| (it.leader.is_some(), it.isr.len(), it.topic.starts_with('_')));
     affected
-}
-
-impl From<Check> for HealthCheck {
-    fn from(Check { check, status, problem, mut subjects, next_step }: Check) -> Self {
-        let scenario = match check {
-            "quorum" | "controller_contact" | "voter_recovery" => "controller-failover",
-            "offline_partitions" => "unclean-election",
-            "min_isr" => "min-insync",
-            "preferred_leaders" => "rolling-restart",
-            "reassignments" => "rack-aware",
-            _ => "broker-crash",
-        };
-        let subject_count = subjects.len();
-        subjects.truncate(MAX_SUBJECTS);
-        Self { check, status, problem, subjects, subject_count, next_step, scenario }
-    }
 }

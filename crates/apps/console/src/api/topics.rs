@@ -6,9 +6,9 @@ use futures_util::future::join;
 use ottla_access::acl::Operation;
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, TopicPartition};
+use ottla_health::Problem;
 use ottla_operations::Listing;
 use ottla_operations::impact::Impact;
-use ottla_operations::problems::Problem;
 use ottla_operations::skew::Skew;
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 use schemars::JsonSchema;
@@ -46,7 +46,7 @@ struct Topic {
     hot_partition: Option<i32>,
     partitions: Vec<Partition>,
     /// The problems that brokers report about their replicas, each with its next step.
-    problems: Vec<String>,
+    problems: Vec<Problem>,
     warnings: Vec<String>,
 }
 
@@ -108,7 +108,8 @@ async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     let largest = Skew::of(partitions.iter().map(|it| (it.partition, it.offsets)));
     let skew = largest.map(|it| it.ratio);
     let hot_partition = largest.filter(|it| it.is_hot).map(|it| it.partition);
-    let problems = partitions.iter().flat_map(|it| &it.problems).map(Problem::explain).collect();
+    let mut problems = Vec::from_iter(partitions.iter().flat_map(|it| &it.problems).cloned());
+    problems.iter_mut().for_each(|problem| problem.select_cluster(&user.session.clients.flags));
     let partitions = partitions.into_iter().map(Partition::from).collect();
     Ok(Topic { row: TopicRow { summary, size_bytes }, offsets, skew, hot_partition, partitions, problems, warnings })
 }

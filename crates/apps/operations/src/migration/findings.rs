@@ -8,7 +8,6 @@ use ottla_client::admin::{ConfigEntry, ConfigSource};
 use serde::Serialize;
 
 use super::snapshot::{Snapshot, Topic, is_ottla, value};
-use crate::health::Status;
 
 /// What an Ottla node supports. Only the program that contains the node can tell.
 pub trait NodeSupport {
@@ -99,14 +98,12 @@ impl Findings {
     }
 
     fn check_health(&mut self, snapshot: &Snapshot) {
-        let is_blocking = |check: &str, status| status >= Status::Degraded || check == "reassignments";
-        for check in snapshot.health.iter().filter(|it| is_blocking(it.check, it.status)) {
-            let problem = check.problem.as_deref().unwrap_or_default();
-            let next_step = check.next_step.unwrap_or_default();
-            for subject in &check.subjects {
-                self.add("health", (Severity::Blocker, format!("{problem}. {next_step}")), subject);
+        for problem in &snapshot.health {
+            if problem.is_cluster_failure() || problem.kind == ottla_health::Kind::Reassignments {
+                self.add_for_cluster("health", (Severity::Blocker, problem.to_string()));
             }
         }
+
         if snapshot.quorum.as_ref().is_some_and(|quorum| quorum.voters.len() < 3) {
             let problem = "the quorum has fewer than three voters, so no leader can be elected while one restarts";
             self.add_for_cluster("availability", (Severity::Difference, problem.into()));

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use futures_util::future::join3;
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata, Quorum};
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_health::Problem;
 
-use crate::health::{self, Check};
+use crate::health;
 
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {
@@ -16,7 +17,7 @@ pub(super) struct Snapshot {
     /// The configs of each live broker. They are empty if they could not be read.
     pub(super) brokers: BTreeMap<NodeId, Vec<ConfigEntry>>,
     pub(super) topics: Vec<Topic>,
-    pub(super) health: Vec<Check>,
+    pub(super) health: Vec<Problem>,
     /// What could not be read, and why.
     pub(super) unread: Vec<String>,
 }

@@ -1,10 +1,10 @@
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigSource, Quorum, QuorumReplica};
+use ottla_health::snapshot::Partition;
 use ottla_protocol::ids::LeaderEpoch;
 
 use super::snapshot::Topic;
 use super::*;
-use crate::health::{Check, Status};
 
 /// Supports `metadata.version` 25, and objects to the settings that are named `bad`.
 struct Support;
@@ -108,9 +108,21 @@ fn each_obstacle_is_reported_with_its_subjects() {
     let topic = |replicas, pairs: &[(&str, &str)]| {
         found(|it| it.topics.push(Topic { name: "t".into(), replicas, configs: configs(ConfigSource::Topic, pairs) }))
     };
-    let health = |check, status| {
-        let check = Check { check, status, problem: None, subjects: vec!["t-0".into()], next_step: None };
-        found(|it| it.health.push(check))
+    let health = |isr: &[i32], is_moving| {
+        let nodes = |ids: &[i32]| ids.iter().copied().map(NodeId::new).collect();
+        let name = ottla_client::TopicPartition::new("t", 0);
+        let leader = Some(NodeId::new(2));
+        let partition = Partition {
+            name,
+            leader,
+            replicas: nodes(&[1, 2]),
+            isr: nodes(isr),
+            adding: Vec::new(),
+            is_moving,
+            min_isr: None,
+        };
+        let facts = ottla_health::snapshot::Snapshot { partitions: vec![partition], ..Default::default() };
+        found(|it| it.health = ottla_health::rules::of_cluster(&facts))
     };
     let sasl = |more: (&'static str, &'static str)| {
         let map = ("listener.security.protocol.map", "A:SASL_SSL,B:SSL,UNUSED:SASL_SSL");
@@ -128,9 +140,9 @@ fn each_obstacle_is_reported_with_its_subjects() {
         (topic(1, &[]), Some((Difference, "availability", "t"))),
         (topic(2, &[("min.insync.replicas", "2")]), Some((Difference, "availability", "t"))),
         (topic(3, &[("min.insync.replicas", "2")]), None),
-        (health("replication", Status::Degraded), Some((Blocker, "health", "t-0"))),
-        (health("reassignments", Status::Notice), Some((Blocker, "health", "t-0"))),
-        (health("preferred_leaders", Status::Notice), None),
+        (health(&[2], false), Some((Blocker, "health", ""))),
+        (health(&[1, 2], true), Some((Blocker, "health", ""))),
+        (health(&[1, 2], false), None),
         (found(|it| it.unread.push("denied".into())), Some((Blocker, "incomplete", ""))),
         (found(|it| *it = cluster(&[1], &[1])), Some((Difference, "availability", ""))),
     ];

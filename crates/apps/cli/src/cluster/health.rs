@@ -1,0 +1,113 @@
+//! `ottla cluster health`.
+
+use clap::Args;
+use ottla_health::{Health, Problem, Severity, Status};
+use ottla_operations::health;
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::abbreviate;
+use crate::output::{Cell, Report, Table, explain_problem};
+use crate::terminal::printable;
+use crate::watch::Watch;
+
+/// How many problems of one kind are explained without `--detail`.
+const MAX_PER_KIND: usize = 3;
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla cluster health  # exits with 10 if the cluster has failed in part",
+    "ottla cluster health --detail --watch",
+]))]
+pub(super) struct HealthArgs {
+    /// Explain every problem, with all its subjects, including the problems that others cause.
+    #[arg(long)]
+    detail: bool,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+pub(super) async fn run(HealthArgs { detail, watch }: HealthArgs, cx: &Context) -> Result<()> {
+    let mut status = Status::Healthy;
+    let query = async || {
+        let health = check(cx).await?;
+        status = health.status;
+        Ok(report(&health, detail))
+    };
+    watch.run(cx, query).await?;
+
+    match status {
+        Status::Healthy | Status::PartlyChecked => Ok(()),
+        Status::Degraded => {
+            Err(Error::new(Exit::CheckFailed, "the cluster is degraded: it tolerates fewer failures than it should"))
+        }
+        Status::Failing => Err(Error::new(Exit::CheckFailed, "the cluster is failing: it cannot serve all requests")),
+    }
+}
+
+async fn check(cx: &Context) -> Result<Health> {
+    let (admin, forwarder) = cx.responsive_admins().await?;
+    let found = health::check(&admin, &forwarder).await?;
+
+    let mut health = Health::new(found.items, found.warnings);
+    health.select_cluster(&cx.cluster_flags()?);
+    Ok(health)
+}
+
+fn report(health: &Health, has_detail: bool) -> Report {
+    let table = Table::new(["PROBLEM", "SEVERITY", "SUBJECTS"], health.problems.iter().map(row));
+
+    let paragraphs = if has_detail {
+        health.all().map(explain_with_subjects).collect()
+    } else {
+        first_of_each_kind(&health.problems, explain_with_effects)
+    };
+
+    let report = Report::new("Problem", &health.problems).text(&health.summary).table(table);
+    report.text(paragraphs.join("\n\n")).with_warnings(&health.warnings)
+}
+
+fn row(problem: &Problem) -> [Cell; 3] {
+    let name = Cell::from(problem.severity.name());
+    let severity = match problem.severity {
+        Severity::Notice => name,
+        Severity::Warning | Severity::Degraded => name.warn(),
+        Severity::Failing => name.bad(),
+    };
+    [problem.kind.name().into(), severity, abbreviate(&problem.subjects).into()]
+}
+
+fn explain_with_subjects(problem: &Problem) -> String {
+    let subjects = Vec::from_iter(problem.subjects.iter().map(ToString::to_string));
+    format!("{}\n  Subjects: {}", explain_problem(problem), printable(&subjects.join(", ")))
+}
+
+fn explain_with_effects(problem: &Problem) -> String {
+    let mut text = explain_problem(problem);
+    if !problem.effects.is_empty() {
+        text += "\n  As a result:";
+    }
+
+    for line in first_of_each_kind(&problem.effects, name_effect) {
+        text += "\n  - ";
+        text += &line;
+    }
+    text
+}
+
+fn name_effect(effect: &Problem) -> String {
+    format!("{}: {}", effect.kind.name(), printable(&effect.sentence))
+}
+
+/// Describes the first few problems of each kind, and counts the rest.
+fn first_of_each_kind(problems: &[Problem], describe: fn(&Problem) -> String) -> Vec<String> {
+    let mut texts = Vec::new();
+    for of_kind in problems.chunk_by(|a, b| a.kind == b.kind) {
+        texts.extend(of_kind.iter().take(MAX_PER_KIND).map(describe));
+        if of_kind.len() > MAX_PER_KIND {
+            texts.push(format!("{}: --detail shows {} more.", of_kind[0].kind.name(), of_kind.len() - MAX_PER_KIND));
+        }
+    }
+    texts
+}
