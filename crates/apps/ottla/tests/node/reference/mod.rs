@@ -1,5 +1,6 @@
 //! Generates the pages in docs/reference from the code, and checks that the committed pages are current.
 
+mod problems;
 mod recording_rules;
 
 use std::fmt::Write as _;

@@ -1,0 +1,1 @@
+"""Provokes problems on real nodes, and follows the remedies that Ottla prints."""
