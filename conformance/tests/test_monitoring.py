@@ -12,7 +12,7 @@ import pytest
 
 from harness.monitoring.faults import CASES
 from harness.monitoring.nodes import MonitoredCluster, SecureNode, scrape
-from harness.monitoring.prometheus import MAX_SECONDS, MONITORING_DIR, Prometheus, configuration
+from harness.monitoring.prometheus import MAX_SECONDS, MONITORING_DIR, RULE_FILES, Prometheus, configuration
 from harness.paths import run
 
 pytestmark = [pytest.mark.monitoring, pytest.mark.soak, pytest.mark.needs("prometheus", "promtool")]
@@ -46,7 +46,7 @@ def prometheus(request, cluster):
 
 def test_promtool():
     run("promtool", "check", "config", "prometheus.yml", cwd=MONITORING_DIR)
-    run("promtool", "check", "rules", "--lint-fatal", "alerts.yml", "kafka-names.yml", cwd=MONITORING_DIR)
+    run("promtool", "check", "rules", "--lint-fatal", *RULE_FILES)
     run("promtool", "test", "rules", "alerts.test.yml", cwd=MONITORING_DIR)
 
 
@@ -113,6 +113,11 @@ def test_dashboard(prometheus):
     assert not problems, "\n".join(problems)
 
 
+def name_of(alert):
+    """Returns the alert's name, followed by its cause if it has one."""
+    return " ".join(alert["labels"][label] for label in ("alertname", "cause") if label in alert["labels"])
+
+
 def watch(prometheus, is_done, timeout):
     """Polls until `is_done` accepts the names of the firing alerts, or until the timeout.
 
@@ -120,7 +125,7 @@ def watch(prometheus, is_done, timeout):
     """
     deadline, seen = time.monotonic() + timeout, {}
     while True:
-        firing = {it["labels"]["alertname"]: it for it in prometheus.alerts() if it["state"] == "firing"}
+        firing = {name_of(it): it for it in prometheus.alerts() if it["state"] == "firing"}
         seen |= firing
         if is_done(set(firing)) or time.monotonic() > deadline:
             return set(firing), seen

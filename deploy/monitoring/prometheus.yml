@@ -5,6 +5,7 @@ global:
 
 rule_files:
   - alerts.yml
+  - trends.yml
   # Only for alerts and dashboards that were written for Apache Kafka.
   - kafka-names.yml
 

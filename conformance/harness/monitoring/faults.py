@@ -8,6 +8,8 @@ import signal
 import subprocess
 from collections.abc import Callable
 
+from confluent_kafka import Producer
+
 from .. import brokers
 from .nodes import TOPIC, scrape, second_log_dir
 
@@ -48,6 +50,15 @@ def stalled_consumer(cluster):
     cluster.clients["consumer"].send_signal(signal.SIGSTOP)
     yield
     cluster.clients["consumer"].send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def missing_topic(cluster):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "topic.metadata.propagation.max.ms": 120_000})
+    producer.produce("misspelled", "waits for its topic")
+    yield
+    cluster.ottla("topic", "create", "misspelled", "-r", 3)
+    producer.flush(30)
 
 
 @contextlib.contextmanager
@@ -112,20 +123,21 @@ class Case:
 
 
 CASES = {
-    "kill-one": Case(kill_one, {"OttlaNodeDown", "OttlaBrokerFenced", "OttlaUnderReplicated", "KafkaUnderReplicated"}),
+    "kill-one": Case(kill_one, {"OttlaNodeDown", "OttlaClusterAtRisk fenced_brokers", "KafkaUnderReplicated"}),
     "kill-two": Case(
         kill_two,
-        {"OttlaNodeDown", "OttlaNoController", "OttlaControllerUnreachable", "KafkaNoController"},
+        {"OttlaNodeDown", "OttlaClusterFailing no_controller", "KafkaNoController"},
         is_outage=True,
     ),
     "unavailable-partitions": Case(
         unavailable_partitions,
-        {"OttlaLeaderless", "OttlaUnderMinIsr", "KafkaOfflinePartitions", "KafkaUnderMinIsr"},
+        {"OttlaClusterFailing fenced_brokers", "KafkaOfflinePartitions", "KafkaUnderMinIsr"},
         is_outage=True,
     ),
-    "stalled-consumer": Case(stalled_consumer, {"OttlaGroupStalled", "KafkaConsumerLag"}),
+    "stalled-consumer": Case(stalled_consumer, {"OttlaGroupProblem", "KafkaConsumerLag"}),
+    "missing-topic": Case(missing_topic, {"OttlaApplicationProblem missing_topics"}),
     "old-backlog": Case(old_backlog, {"OttlaGroupBehind"}),
-    "missing-dead-letter-topic": Case(missing_dead_letter_topic, {"OttlaDeadLettersFailing"}),
-    "full-disk": Case(full_disk, {"OttlaLogDirFull", "OttlaUnderReplicated"}, is_outage=True),
-    "failed-log-dir": Case(failed_log_dir, {"OttlaLogDirFailed", "OttlaUnderReplicated"}, is_outage=True),
+    "missing-dead-letter-topic": Case(missing_dead_letter_topic, {"OttlaGroupProblem"}),
+    "full-disk": Case(full_disk, {"OttlaClusterFailing full_disks"}, is_outage=True),
+    "failed-log-dir": Case(failed_log_dir, {"OttlaClusterAtRisk failed_log_dirs"}, is_outage=True),
 }

@@ -13,6 +13,7 @@ from pathlib import Path
 from ..paths import ROOT, HarnessError, free_port, wait_until
 
 MONITORING_DIR = ROOT / "deploy" / "monitoring"
+RULE_FILES = [MONITORING_DIR / name for name in ("alerts.yml", "trends.yml", "kafka-names.yml")]
 KAFKA_ALERTS = Path(__file__).with_name("kafka-alerts.yml")
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignores the proxy variables
 # The bounds for the shortened durations in the alert rules. The minimum must outlast a controller election, and the
@@ -54,7 +55,7 @@ class Prometheus:
     def start(self, config):
         self.dir.mkdir()
         (self.dir / "prometheus.yml").write_text(config)
-        for rules in (MONITORING_DIR / "alerts.yml", MONITORING_DIR / "kafka-names.yml", KAFKA_ALERTS):
+        for rules in (*RULE_FILES, KAFKA_ALERTS):
             (self.dir / rules.name).write_text(shorten(rules.read_text()))
         command = [
             "prometheus",

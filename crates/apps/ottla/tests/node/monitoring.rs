@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 const RULES: &str = "deploy/monitoring/alerts.yml";
+const TRENDS: &str = "deploy/monitoring/trends.yml";
 const RUNBOOKS: &str = "docs/monitoring.md";
 
 fn read(path: &str) -> String {
@@ -24,7 +25,7 @@ fn monitoring_files_use_only_documented_metrics() {
         let histogram = ["_bucket", "_count", "_sum"].iter().find_map(|suffix| name.strip_suffix(suffix));
         has_row(name, "") || histogram.is_some_and(|name| has_row(name, "histogram"))
     };
-    for path in [RULES, RUNBOOKS, "deploy/monitoring/dashboard.json"] {
+    for path in [RULES, TRENDS, RUNBOOKS, "deploy/monitoring/dashboard.json"] {
         let text = read(path);
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let names: BTreeSet<&str> = words.filter(|it| it.starts_with("ottla_") || it.starts_with("process_")).collect();
@@ -35,19 +36,28 @@ fn monitoring_files_use_only_documented_metrics() {
 }
 
 #[test]
-fn every_alert_has_a_runbook_and_a_unit_test() {
+fn alerts_only_display_the_problems() {
     let rules = read(RULES);
-    let runbooks = read(RUNBOOKS);
+    let words = rules.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    let metrics = BTreeSet::from_iter(words.filter(|word| word.starts_with("ottla_")));
+    assert_eq!(metrics, ["ottla_group_problems", "ottla_problems"].into());
+}
+
+#[test]
+fn every_alert_has_a_runbook_and_a_unit_test() {
+    let rules = read(RULES) + &read(TRENDS);
     let tests = read("deploy/monitoring/alerts.test.yml");
     let alerts = values(&rules, "- alert: ");
-    let sections: Vec<String> = values(&runbooks, "### Ottla").iter().map(|rest| format!("Ottla{rest}")).collect();
-    assert!(!alerts.is_empty());
-    assert_eq!(alerts, sections, "{RUNBOOKS} must have one section per alert, in the order of {RULES}");
+    let links = values(&rules, "runbook_url: https://github.com/ottla/ottla/blob/main/");
+    assert_eq!(alerts.len(), links.len());
 
-    let links: Vec<String> = alerts.iter().map(|alert| format!("{RUNBOOKS}#{}", alert.to_lowercase())).collect();
-    assert_eq!(values(&rules, "runbook_url: https://github.com/ottla/ottla/blob/main/"), links);
-
-    for alert in alerts {
+    let mut sections = Vec::new();
+    for (alert, link) in alerts.into_iter().zip(links) {
         assert!(tests.contains(&format!("alertname=\"{alert}\"")), "no unit test fires {alert}");
+        if !link.starts_with("docs/reference/problems.md#") {
+            assert_eq!(link, format!("{RUNBOOKS}#{}", alert.to_lowercase()));
+            sections.extend(alert.strip_prefix("Ottla"));
+        }
     }
+    assert_eq!(values(&read(RUNBOOKS), "### Ottla"), sections, "{RUNBOOKS} must have one section per alert, in order");
 }
