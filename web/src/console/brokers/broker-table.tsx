@@ -7,9 +7,6 @@ import { Name } from "../ui/name";
 import { Meter, Status } from "../ui/status";
 import { Table, type Column } from "../ui/table";
 
-/** A broker's disk is marked as nearly full once its logs use this fraction of the space available to them. */
-const NEARLY_FULL = 0.9;
-
 const COLUMNS: Column<BrokerSummary>[] = [
   {
     name: "Broker",
@@ -47,7 +44,7 @@ function Disk({ size_bytes, free_bytes }: BrokerSummary) {
   if (size_bytes === null || free_bytes === null) return <>—</>;
   const fraction = size_bytes / (size_bytes + free_bytes);
   return (
-    <Meter fraction={fraction} isBad={fraction >= NEARLY_FULL}>
+    <Meter fraction={fraction}>
       {bytes(free_bytes)} free
     </Meter>
   );

@@ -1,6 +1,5 @@
-import { count } from "../../text/format";
 import type { List } from "../api/client";
-import type { BrokerSummary, Maintenance } from "../api/schema";
+import type { BrokerSummary, Health, Maintenance, Problem } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { ClientList } from "../clients/client-list";
 import { ConfigTable } from "../configs/config-table";
@@ -8,7 +7,7 @@ import { EventSearch } from "../events/search";
 import { url } from "../router";
 import { Loaded } from "../ui/loaded";
 import { NotFound, Page, Tabs } from "../ui/page";
-import { Problem } from "../ui/status";
+import { ProblemList } from "../ui/problem";
 import { BalanceButton, ElectButton } from "./balancing";
 import { BrokerTable } from "./broker-table";
 import { Healing } from "./healing";
@@ -45,9 +44,7 @@ function Brokers() {
     <Loaded resource={useApi<List<BrokerSummary>>("brokers")}>
       {({ items }) => (
         <>
-          {items.map((broker) => (
-            <BrokerProblem {...broker} />
-          ))}
+          <NodeProblems />
           <BrokerTable brokers={items} />
         </>
       )}
@@ -66,7 +63,7 @@ function Broker({ id, tab }: { id: string; tab: string }) {
   );
   return (
     <Page title={`Broker ${id}`} parent={{ name: "Brokers", href: "brokers" }} actions={actions}>
-      {broker && <BrokerProblem {...broker} />}
+      {broker && <NodeProblems id={id} />}
       {broker?.restriction === "maintenance" && <ReadinessToStop id={id} />}
       {broker && <BrokerTable brokers={[broker]} />}
       <Tabs base={url`brokers/${id}`} tabs={TABS} current={tab} />
@@ -83,22 +80,11 @@ function ReadinessToStop({ id }: { id: string }) {
   return <Loaded resource={resource}>{(state) => <MaintenanceState {...state} />}</Loaded>;
 }
 
-function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary) {
-  if (state === "up" && offline_log_dirs.length === 0) return null;
-  return (
-    <Problem scenario="broker-crash">
-      {state === "up"
-        ? `Broker ${id} cannot use ${offline_log_dirs.join(", ")}. `
-        : `Broker ${id} is ${state}. It has ${count(replicas, "replica")}. `}
-      {state === "unreachable" && "Check its host and its process. If it stays silent, the controller fences it. "}
-      {state === "down" && (
-        <>
-          Start it or, if it will not return, run <code>ottla broker remove {id}</code>.{" "}
-        </>
-      )}
-      <a class="link" href="topics?unhealthy=true&internal=true">
-        Affected topics
-      </a>
-    </Problem>
-  );
+/** The problems of one node, or of all. */
+function NodeProblems({ id }: { id?: string }) {
+  const problems = useApi<Health>("health").data?.problems ?? [];
+  const isAboutNode = ({ subjects, effects }: Problem): boolean =>
+    subjects.some((subject) => "node" in subject && (id === undefined || String(subject.node) === id)) ||
+    effects.some(isAboutNode);
+  return <ProblemList problems={problems.filter(isAboutNode)} isOwnPage />;
 }

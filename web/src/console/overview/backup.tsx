@@ -15,7 +15,7 @@ export function Backup(backup: BackupStatus) {
           { name: "Status", value: backup.is_failing ? "Failing" : progress, isBad: backup.is_failing },
           { name: "Restorable from", value: dateTime(backup.oldest_at_ms) },
           { name: "Complete up to", value: dateTime(backup.complete_at_ms) },
-          { name: "Lag", value: timeSpan(backup.lag_ms), isBad: backup.lag_ms > backup.interval_ms },
+          { name: "Lag", value: timeSpan(backup.lag_ms) },
           { name: "Size", value: bytes(backup.size_bytes) },
         ]}
       />

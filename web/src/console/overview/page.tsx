@@ -11,11 +11,12 @@ import { REPLICATION_COLUMNS } from "../topics/replication";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
 import { Page, Section, Stats } from "../ui/page";
+import { ProblemList } from "../ui/problem";
 import { Table } from "../ui/table";
 import { RecentEvents } from "./events";
 import { Backup } from "./backup";
 import { DeletedTopics } from "./deleted-topics";
-import { Findings, HealthStatus } from "./health";
+import { HealthStatus, remedyButton } from "./health";
 import { TrafficCharts } from "./traffic";
 
 const MAX_GROUPS = 5;
@@ -24,16 +25,15 @@ const MAX_GROUPS = 5;
 export default function OverviewPage() {
   const overview = useApi<Overview>("overview");
   const groups = useApi<List<GroupRow>>("groups");
-  const rows = groups.data?.items ?? [];
   return (
     <Page
       title="Overview"
-      status={overview.data && !overview.error && <HealthStatus overview={overview.data} groups={rows} />}
+      status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}
     >
       <Loaded resource={overview}>
         {(data) => (
           <>
-            <Findings checks={data.checks} groups={rows} />
+            <ProblemList problems={data.health.problems} action={remedyButton} />
             <Totals {...data} />
             {data.affected.length > 0 && <AffectedPartitions {...data} />}
             {data.topics === 0 ? (

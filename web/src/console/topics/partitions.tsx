@@ -4,11 +4,10 @@ import { bytes, integer } from "../format";
 import { url } from "../router";
 import { numberColumn } from "../ui/columns";
 import { Stats } from "../ui/page";
+import { ProblemList } from "../ui/problem";
 import { Meter, Problem } from "../ui/status";
 import { type Column, Table } from "../ui/table";
 import { REPLICATION_COLUMNS } from "./replication";
-
-const MAX_PROBLEMS = 5;
 
 const TIER_COLUMNS: Column<Partition>[] = [
   {
@@ -55,9 +54,7 @@ export function Partitions({ topic }: { topic: Topic }) {
           written.
         </Problem>
       )}
-      {topic.problems.slice(0, MAX_PROBLEMS).map((problem) => (
-        <Problem>{problem}</Problem>
-      ))}
+      <ProblemList problems={topic.problems} isOwnPage />
       {topic.under_replicated_partitions > 0 && (
         <Problem scenario="broker-crash">
           {count(topic.under_replicated_partitions, "partition has", "partitions have")} a replica that is out of sync.

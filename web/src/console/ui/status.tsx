@@ -45,9 +45,9 @@ export function ErrorMessage({ children }: { children: ComponentChildren }) {
 }
 
 /** A bar filled to `fraction` (0 to 1). `children` give the same value as text. */
-export function Meter(props: { fraction: number; isBad?: boolean; children: ComponentChildren }) {
+export function Meter(props: { fraction: number; children: ComponentChildren }) {
   return (
-    <span class={props.isBad ? "meter bad" : "meter"}>
+    <span class="meter">
       <progress value={props.fraction || 0} aria-hidden="true" />
       {props.children}
     </span>

@@ -25,7 +25,7 @@ import type { HealthSummary } from "./health";
 import type { Past } from "./history";
 import { FeedLost } from "./node";
 import { NOT_RECORDED } from "./rewind";
-import { PastGroups, ProblemList, Summary } from "./summary";
+import { Groups, PastGroups, Problems, Summary } from "./summary";
 import { LiveEvents, LiveTimeline } from "./timeline";
 import { Traffic } from "./traffic";
 import { useLiveView, type LiveView } from "./view";
@@ -37,7 +37,7 @@ export function LiveCluster({ live, health, feed }: { live: Live; health: Health
   const { state, t_us } = live;
   const loss = feed.loss.value;
   const selected = useSignal<Id | null>(null);
-  const view = useLiveView(state, feed);
+  const view = useLiveView(state, feed, health.problems);
   const { history, goTo } = view;
   const { past } = history;
   const reveal = (id: Id, place = id) => {
@@ -85,7 +85,8 @@ export function LiveCluster({ live, health, feed }: { live: Live; health: Health
             {past && <PastGroups {...past} />}
             {!past && (
               <>
-                <ProblemList state={view.state} reveal={reveal} />
+                <Problems problems={health.problems} reveal={reveal} />
+<Groups state={view.state} reveal={reveal} />
                 <Metrics state={state} t_us={t_us} />
                 <Summary {...live} />
               </>

@@ -1,3 +1,5 @@
+import type { Health } from "../../console/api/schema";
+import { useApi } from "../../console/api/use-api";
 import { Sidebar } from "../../console/sidebar";
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
@@ -7,7 +9,7 @@ import { LiveCluster } from "./cluster";
 import { Feed } from "./feed";
 import { Landing } from "./landing";
 import { FeedLost, FirstRecord } from "./node";
-import { assessHealth } from "./health";
+import { narrateHealth } from "./health";
 import "./live.css";
 
 const feed = new Feed();
@@ -19,8 +21,9 @@ export default function Page() {
   useTitle("Topology");
   const [reported, loss] = [feed.live.value, feed.loss.value];
   const live = reported && { ...reported, state: withPrintableNames(reported.state) };
-  const health = live && assessHealth(live);
-  if (live && health && (live.state.topics.length > 0 || !health.isHealthy)) {
+  const checked = useApi<Health>(IS_SITE ? null : "health");
+const health = live && narrateHealth(checked, live.state);
+  if (live && health && (live.state.topics.length > 0 || health.problems.length > 0)) {
     return (
       <>
         <LiveCluster live={live} health={health} feed={feed} />

@@ -1,6 +1,5 @@
 import { isInternal } from "../../console/events/model";
 import type { Topic } from "../../contract";
-import { severityOf } from "./health";
 
 /** A topic's rank changes only when its rate exceeds the recorded one by this factor, so that the drawing is steady. */
 const HYSTERESIS = 2;
@@ -22,10 +21,11 @@ export class TopicRanking {
     return [...this.peaks.keys()].sort((a, b) => this.peakOf(b) - this.peakOf(a));
   }
 
-  /** Puts unhealthy topics first. Of equally healthy ones, the busiest come first and the internal ones last. */
-  sorted(topics: Topic[]): Topic[] {
+  /** Puts the `troubled` topics first, in their order. The busiest of the rest follow, and the internal ones last. */
+  sorted(topics: Topic[], troubled: string[] = []): Topic[] {
     const load = ({ id }: Topic) => (isInternal(id) ? -1 : this.peakOf(id));
-    return topics.toSorted((a, b) => severityOf(b) - severityOf(a) || load(b) - load(a));
+const rank = ({ id }: Topic) => (troubled.includes(id) ? troubled.indexOf(id) : troubled.length);
+    return topics.toSorted((a, b) => rank(a) - rank(b) || load(b) - load(a));
   }
 
   private peakOf(topic: string): number {

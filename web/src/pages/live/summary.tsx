@@ -1,30 +1,35 @@
 // The sections of the panel that describe the whole cluster.
 
+import type { ComponentChildren } from "preact";
 import { lagCaption, partitionsOf } from "../../cluster/entities";
+import type { Problem } from "../../console/api/schema";
+import { printable } from "../../console/printable";
 import type { Id, Live, State } from "../../contract";
 import { type Fact, Facts, Section } from "../../panel/facts";
 import { count, list, number } from "../../text/format";
 import { nameOf } from "../../text/names";
-import { unhealthyPartitions } from "./health";
+import { entityOf } from "./health";
 import type { Past } from "./history";
 import { NodeLinks } from "./node";
 
 const MAX_LISTED = 8;
 
-/**
- * Lists the unhealthy partitions, then the groups sorted by lag. Each list has at most `MAX_LISTED` entries. Clicking a
- * name selects and shows that entity.
- */
-export function ProblemList({ state, reveal }: { state: State; reveal(id: Id, place?: Id): void }) {
-  const partitions = unhealthyPartitions(state).map(({ id, topic, partition, condition }): Fact => ({
-    name: (
-      <button onClick={() => reveal(id)}>
-        P{partition.id} of {topic.id}
-      </button>
-    ),
-    value: condition.word,
-    appearance: "bad",
-  }));
+/** Lists the problems. Clicking one selects and shows its subject. */
+export function Problems({ problems, reveal }: { problems: Problem[]; reveal(id: Id): void }) {
+  const rows = problems.map(({ title, sentence, severity, subjects }): Fact => {
+    const id = entityOf(subjects[0]);
+    const name = <span title={printable(sentence)}>{title}</span>;
+    return { name: id ? <button onClick={() => reveal(id)}>{name}</button> : name, value: severity, appearance: "bad" };
+  });
+  return (
+    <WorstFirst title="Problems" rows={rows}>
+      <p><a class="link" href=".">See the remedies</a></p>
+    </WorstFirst>
+  );
+}
+
+/** Lists the groups, sorted by lag. Clicking one selects and shows it. */
+export function Groups({ state, reveal }: { state: State; reveal(id: Id, place?: Id): void }) {
   const groups = state.groups
     .toSorted((a, b) => (b.lag ?? Number.MAX_VALUE) - (a.lag ?? Number.MAX_VALUE))
     .map((group) => ({
@@ -35,12 +40,7 @@ export function ProblemList({ state, reveal }: { state: State; reveal(id: Id, pl
       ),
       value: <span class="unbroken">{lagCaption(group)}</span>,
     }));
-  return (
-    <>
-      <WorstFirst title="Unhealthy partitions" rows={partitions} />
-      <WorstFirst title="Consumer groups" rows={groups} />
-    </>
-  );
+return <WorstFirst title="Consumer groups" rows={groups} />;
 }
 
 /** Lists the sizes of the groups at an earlier time. The groups of the incident come first. */
@@ -56,12 +56,13 @@ export function PastGroups({ members, incident }: Past) {
   return <WorstFirst title="Groups at that time" rows={rows} />;
 }
 
-function WorstFirst({ title, rows }: { title: string; rows: Fact[] }) {
+function WorstFirst({ title, rows, children }: { title: string; rows: Fact[]; children?: ComponentChildren }) {
   if (rows.length === 0) return null;
   return (
     <Section title={title}>
       <Facts rows={rows.slice(0, MAX_LISTED)} />
       {rows.length > MAX_LISTED && <p>And {number(rows.length - MAX_LISTED)} more.</p>}
+{children}
     </Section>
   );
 }

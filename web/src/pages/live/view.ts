@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { partitionsOf } from "../../cluster/entities";
-import type { ClientListing } from "../../console/api/schema";
+import type { ClientListing, Problem } from "../../console/api/schema";
 import { useApi } from "../../console/api/use-api";
 import { CLIENTS_POLL_MS } from "../../console/clients/model";
 import { topicOf } from "../../console/events/model";
@@ -10,7 +10,7 @@ import { withClients } from "./clients";
 import { excerptsOf, shows } from "./excerpts";
 import type { Feed } from "./feed";
 import { flowsOf } from "./flows";
-import { unhealthyPartitions } from "./health";
+import { entityOf } from "./health";
 import { useHistory } from "./history";
 import { TopicRanking } from "./ranking";
 
@@ -22,7 +22,7 @@ const URL_DELAY_MS = 300;
 export type LiveView = ReturnType<typeof useLiveView>;
 
 /** Combines the state, the clients and the events into what the page shows: some topics, now or at an earlier time. */
-export function useLiveView(now: State, feed: Feed) {
+export function useLiveView(now: State, feed: Feed, problems: Problem[]) {
   const { at_ms, subject, goTo } = usePosition();
   const history = useHistory(now, at_ms);
   const listing = useApi<ClientListing>("clients", CLIENTS_POLL_MS);
@@ -37,11 +37,14 @@ export function useLiveView(now: State, feed: Feed) {
   });
 
   const unsorted = history.past?.state ?? now;
-  const state = { ...unsorted, topics: ranking.sorted(unsorted.topics) };
+const subjects = history.past ? [] : problems.flatMap((problem) => problem.subjects);
+const troubled = subjects.filter((subject) => "partition" in subject);
+const troubledTopics = [...new Set(troubled.map(({ topic }) => topic))];
+const state = { ...unsorted, topics: ranking.sorted(unsorted.topics, troubledTopics) };
   const excerpts = excerptsOf(state);
   const excerptWith = (id = "") => excerpts.find((excerpt) => shows(excerpt, id));
   const excerpt = excerptWith(subject) ??
-    excerptWith(unhealthyPartitions(state)[0]?.id) ??
+    excerptWith(entityOf(troubled[0])) ??
     excerpts[0] ?? { name: "", state };
   const clients = history.past ? [] : (listing.data?.items ?? []);
   const picture = withClients(excerpt.state, clients);
