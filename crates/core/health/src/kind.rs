@@ -81,8 +81,8 @@ kinds! {
     "unrepairable_records": Storage, replicas::UnrepairableRecords;
     "damaged_records": Storage, replicas::DamagedRecords;
     "lost_records": Storage, replicas::LostRecords;
-    "withdrawn_replicas": Storage, replicas::WithdrawnReplicas;
     "offline_replicas": Storage, replicas::OfflineReplicas;
+    "withdrawn_replicas": Storage, replicas::WithdrawnReplicas;
     "uncleanable_logs": Storage, replicas::UncleanableLogs;
     "failed_coordinators": Storage, replicas::FailedCoordinators;
     "lost_share_state": Storage, share::LostShareState;

@@ -140,10 +140,14 @@ impl Partition {
         }
     }
 
+    /// Iterates over the replicas, without those that a reassignment is adding.
+    pub(crate) fn established_replicas(&self) -> impl Iterator<Item = NodeId> {
+        self.replicas.iter().copied().filter(|node| !self.adding.contains(node))
+    }
+
     /// Returns the replicas that should be in sync, but are not, sorted by id.
     pub(crate) fn missing_replicas(&self) -> Vec<NodeId> {
-        let mut missing = self.replicas.clone();
-        missing.retain(|node| !self.isr.contains(node) && !self.adding.contains(node));
+        let mut missing = Vec::from_iter(self.established_replicas().filter(|node| !self.isr.contains(node)));
         missing.sort();
         missing
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 
-use super::names::{Replica, name_nodes};
+use super::names::{Replica, clause, name_nodes};
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::remedy::Remedy;
@@ -28,7 +28,7 @@ impl Finding for RemoteStorageFailing {
     }
 
     fn sentence(&self) -> String {
-        format!("{} cannot use the object store: {}.", name_nodes("Broker", &self.nodes), self.reason)
+        format!("{} cannot use the object store: {}.", name_nodes("Broker", &self.nodes), clause(&self.reason))
     }
 
     fn remedy(&self) -> Remedy {
@@ -39,6 +39,11 @@ impl Finding for RemoteStorageFailing {
     }
 
     fn disrupts(&self) -> Vec<Component> {
+        vec![Component::ObjectStore]
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        // Brokers can get different errors from one store.
         vec![Component::ObjectStore]
     }
 }
@@ -85,7 +90,7 @@ impl Finding for TieringFailing {
     }
 
     fn sentence(&self) -> String {
-        format!("The remote segments of {} have a problem: {}.", self.replica, self.reason)
+        format!("The remote segments of {} have a problem: {}.", self.replica, clause(&self.reason))
     }
 
     fn remedy(&self) -> Remedy {
@@ -118,7 +123,7 @@ impl Finding for BackupOverdue {
     }
 
     fn sentence(&self) -> String {
-        format!("Broker {} reports that the backup is incomplete or out of date: {}.", self.node, self.reason)
+        format!("Broker {} reports that the backup is incomplete or out of date: {}.", self.node, clause(&self.reason))
     }
 
     fn remedy(&self) -> Remedy {
@@ -151,7 +156,7 @@ impl Finding for IncompleteDeletedTopics {
     }
 
     fn sentence(&self) -> String {
-        format!("The backup lacks the last records of a deleted topic: {}.", self.missing)
+        format!("The backup of a deleted topic lacks {}.", clause(&self.missing))
     }
 
     fn remedy(&self) -> Remedy {

@@ -1,4 +1,4 @@
-//! How sentences name nodes and replicas.
+//! How sentences name nodes, replicas and causes.
 
 use std::fmt;
 
@@ -28,6 +28,11 @@ impl fmt::Display for Replica {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.subject().fmt(f)
     }
+}
+
+/// Returns a node's description of a cause without its final period, if it has one, so that a sentence can end with it.
+pub(super) fn clause(reason: &str) -> &str {
+    reason.trim_end_matches('.')
 }
 
 /// Such as `broker 1`, or `brokers 1, 2 and 3`.

@@ -109,6 +109,8 @@ impl Finding for RecoveringVoters {
 
 pub(crate) struct LaggingVoters {
     pub(crate) node: NodeId,
+    /// Whether the majority needs every voter that has caught up.
+    pub(crate) is_majority_at_risk: bool,
 }
 
 impl Finding for LaggingVoters {
@@ -124,7 +126,8 @@ impl Finding for LaggingVoters {
     }
 
     fn sentence(&self) -> String {
-        format!("Voter {} is behind the active controller.", self.node)
+        let risk = if self.is_majority_at_risk { " The loss of one more voter can stop every topic." } else { "" };
+        format!("Voter {} is behind the active controller.{risk}", self.node)
     }
 
     fn remedy(&self) -> Remedy {

@@ -14,6 +14,8 @@ use crate::subject::Subject;
 pub(crate) const USUAL_REPLICATION_FACTOR: usize = 3;
 /// Keeps a command short enough to read. The next check names the remaining topics.
 const MAX_TOPICS_PER_COMMAND: usize = 20;
+/// The same limit, for a command that takes only one topic.
+const MAX_COMMANDS: usize = 5;
 
 pub(crate) struct TooFewReplicas {
     pub(crate) topics: Vec<Arc<str>>,
@@ -58,7 +60,8 @@ impl Finding for TooFewReplicas {
 }
 
 pub(crate) struct MinIsrTooHigh {
-    pub(crate) topic: Arc<str>,
+    /// Not empty.
+    pub(crate) topics: Vec<Arc<str>>,
     pub(crate) replicas: usize,
 }
 
@@ -70,22 +73,30 @@ impl Finding for MinIsrTooHigh {
     const LESSON: Option<&str> = Some("explore/run/min-insync");
 
     fn subjects(&self) -> Vec<Subject> {
-        vec![Subject::Topic { topic: Arc::clone(&self.topic) }]
+        Subject::topics(&self.topics)
     }
 
     fn sentence(&self) -> String {
         format!(
             "The loss of one node would stop the writes to {}, because min.insync.replicas requires all {} \
              replicas.",
-            self.topic, self.replicas
+            abbreviate(&self.topics),
+            self.replicas
         )
     }
 
     fn remedy(&self) -> Remedy {
         let setting = format!("min.insync.replicas={}", self.replicas - 1);
-        Remedy::run(
-            "Require one replica fewer:",
-            Command::new("config set").option("--topic", &self.topic).arg(setting),
-        )
+        let lower = |topic: &str| Command::new("config set").option("--topic", topic).arg(&setting);
+
+        let mut remedy = Remedy::run("Require one replica fewer:", lower(&self.topics[0]));
+        for topic in self.topics.iter().take(MAX_COMMANDS).skip(1) {
+            remedy = remedy.then_run(format!("Do the same for {topic}:"), lower(topic));
+        }
+
+        if self.topics.len() > MAX_COMMANDS {
+            remedy = remedy.then("Do the same for the other topics, or lower the cluster's default if they use it.");
+        }
+        remedy
     }
 }

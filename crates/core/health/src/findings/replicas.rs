@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_text::shell::Command;
 
-use super::names::{Replica, name_nodes};
+use super::names::{Replica, clause, name_nodes};
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::remedy::Remedy;
@@ -18,15 +18,13 @@ pub(crate) struct UnrepairableRecords {
     pub(crate) offsets: Range<Offset>,
     /// `None` if the reader may not see paths.
     pub(crate) log_dir: Option<Arc<str>>,
-    /// The other replicas that are not running.
-    pub(crate) stopped: Vec<NodeId>,
 }
 
 impl Finding for UnrepairableRecords {
     const TITLE: &str = "Records unrepairable";
     const SEVERITY: Severity = Severity::Failing;
-    const DOCS: &str = "Some records are damaged, and no running replica has an intact copy. Consumers cannot read \
-        past them. Giving them up on one broker is enough, because the other replicas follow. See [No replica has an \
+    const DOCS: &str = "Some records are damaged, and no replica has an intact copy. Consumers cannot read past \
+        them. Giving them up on one broker is enough, because the other replicas follow. See [No replica has an \
         intact copy](../operating.md#no-replica-has-an-intact-copy).";
     const LESSON: Option<&str> = Some("explore/run/self-repair");
 
@@ -35,21 +33,10 @@ impl Finding for UnrepairableRecords {
     }
 
     fn sentence(&self) -> String {
-        format!(
-            "{} of {} are damaged, and no running replica has an intact copy.",
-            name_offsets(&self.offsets),
-            self.replica
-        )
+        format!("{} of {} are damaged, and no replica has an intact copy.", name_offsets(&self.offsets), self.replica)
     }
 
     fn remedy(&self) -> Remedy {
-        // Never advise giving up records that may still exist.
-        if !self.stopped.is_empty() {
-            return Remedy::advise(format!(
-                "Start {}, which may have an intact copy.",
-                name_nodes("broker", &self.stopped)
-            ));
-        }
         let Some(log_dir) = &self.log_dir else {
             return Remedy::advise(
                 "Check again as a user with DESCRIBE on the cluster, to get the command for the repair.",
@@ -77,14 +64,16 @@ pub(crate) struct DamagedRecords {
     pub(crate) replica: Replica,
     pub(crate) offsets: Range<Offset>,
     pub(crate) is_leader: bool,
+    /// The other replicas that are not running.
+    pub(crate) stopped: Vec<NodeId>,
 }
 
 impl Finding for DamagedRecords {
     const TITLE: &str = "Records damaged";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A replica cannot serve some records until it has fetched them from another replica, or \
-        indexed them again. That usually takes seconds. On a follower, the problem is only degraded. See \
-        [Durability](../durability.md).";
+        indexed them again. That usually takes seconds, unless the only intact copy is on a broker that is down. On a \
+        follower, the problem is only degraded. See [Durability](../durability.md).";
     const LESSON: Option<&str> = Some("explore/run/self-repair");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -92,18 +81,19 @@ impl Finding for DamagedRecords {
     }
 
     fn sentence(&self) -> String {
-        format!(
-            "{} of {} are being repaired, or indexed again after damage.",
-            name_offsets(&self.offsets),
-            self.replica
-        )
+        let offsets = name_offsets(&self.offsets);
+        format!("{offsets} of {} cannot be read until they are repaired, or indexed again after damage.", self.replica)
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise(
-            "Keep the partition's other replicas running until the repair is complete. Replace the disk if damage \
-             keeps coming back.",
-        )
+        const WAIT: &str = "Keep the partition's other replicas running until the repair is complete. Replace the disk \
+            if damage keeps coming back.";
+
+        if self.stopped.is_empty() {
+            return Remedy::advise(WAIT);
+        }
+        let stopped = name_nodes("broker", &self.stopped);
+        Remedy::advise(format!("Start {stopped}, which may have the only intact copy.")).then(WAIT)
     }
 
     fn severity(&self) -> Severity {
@@ -147,42 +137,9 @@ impl Finding for LostRecords {
     }
 }
 
-pub(crate) struct WithdrawnReplicas {
-    pub(crate) replica: Replica,
-    pub(crate) reason: Arc<str>,
-}
-
-impl Finding for WithdrawnReplicas {
-    const TITLE: &str = "Replica withdrawn";
-    const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A replica has taken itself out of the ISR, because its disk is full or hangs, or its log is \
-        corrupt. See [A log is corrupt](../operating.md#a-log-is-corrupt).";
-
-    fn subjects(&self) -> Vec<Subject> {
-        vec![self.replica.subject()]
-    }
-
-    fn sentence(&self) -> String {
-        format!("The replica {} has left the ISR: {}.", self.replica, self.reason)
-    }
-
-    fn remedy(&self) -> Remedy {
-        Remedy::advise("Fix that cause. The replica then rejoins by itself.")
-    }
-
-    fn disrupts(&self) -> Vec<Component> {
-        vec![self.replica.component()]
-    }
-
-    fn explained_by(&self) -> Vec<Component> {
-        vec![self.replica.component()]
-    }
-}
-
 pub(crate) struct OfflineReplicas {
     pub(crate) replica: Replica,
     pub(crate) reason: Arc<str>,
-    pub(crate) is_withdrawn: bool,
     pub(crate) is_leader: bool,
 }
 
@@ -196,22 +153,48 @@ impl Finding for OfflineReplicas {
     }
 
     fn sentence(&self) -> String {
-        format!("The replica {} is offline: {}.", self.replica, self.reason)
+        format!("The replica {} is offline: {}.", self.replica, clause(&self.reason))
     }
 
     fn remedy(&self) -> Remedy {
-        if self.is_withdrawn {
-            Remedy::advise("Fix that cause. The replica then recovers by itself.")
-        } else {
-            Remedy::advise(format!(
-                "Fix that cause, and restart broker {} if the replica stays offline.",
-                self.replica.node
-            ))
-        }
+        let node = self.replica.node;
+        Remedy::advise(format!("Fix that cause, and restart broker {node} if the replica stays offline."))
     }
 
     fn severity(&self) -> Severity {
         Severity::failing_if(self.is_leader)
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        vec![self.replica.component()]
+    }
+}
+
+pub(crate) struct WithdrawnReplicas {
+    pub(crate) replica: Replica,
+    pub(crate) reason: Arc<str>,
+}
+
+impl Finding for WithdrawnReplicas {
+    const TITLE: &str = "Replica withdrawn";
+    const SEVERITY: Severity = Severity::Degraded;
+    const DOCS: &str = "A replica gives up its place in the ISR, because its disk is full or hangs, or its log is \
+        corrupt. See [A log is corrupt](../operating.md#a-log-is-corrupt).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![self.replica.subject()]
+    }
+
+    fn sentence(&self) -> String {
+        format!("The replica {} has taken itself out of service: {}.", self.replica, clause(&self.reason))
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise("Fix that cause, unless the broker is already doing so. The replica then rejoins by itself.")
     }
 
     fn disrupts(&self) -> Vec<Component> {
@@ -255,6 +238,8 @@ impl Finding for UncleanableLogs {
 pub(crate) struct FailedCoordinators {
     pub(crate) replica: Replica,
     pub(crate) reason: Arc<str>,
+    /// All replicas, with this one last and an in-sync one first. `None` if no other replica can lead.
+    pub(crate) reordered: Option<Vec<NodeId>>,
 }
 
 impl Finding for FailedCoordinators {
@@ -262,22 +247,30 @@ impl Finding for FailedCoordinators {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A broker leads a partition of `__consumer_offsets`, `__transaction_state` or \
         `__share_group_state`, but cannot load it. If its records are damaged, the broker loads it again after their \
-        repair.";
+        repair. A broker that has been rolled back may also find records that only a later release can read.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![self.replica.subject()]
     }
 
     fn sentence(&self) -> String {
-        format!("The groups or transactions in {} are unavailable: {}.", self.replica, self.reason)
+        format!("The groups or transactions in {} are unavailable: {}.", self.replica, clause(&self.reason))
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise(format!(
-            "If its records are damaged, follow the remedy for them. Otherwise restart broker {}, so that another \
-             replica leads.",
-            self.replica.node
-        ))
+        let Replica { name, node } = &self.replica;
+        let remedy = Remedy::advise(format!(
+            "If its records are damaged, follow the remedy for them. If they are too new, upgrade broker {node}."
+        ));
+        let Some(reordered) = &self.reordered else { return remedy };
+
+        // A restart would not do, because a preferred leader gets its partitions back.
+        let brokers = Vec::from_iter(reordered.iter().map(NodeId::to_string)).join(",");
+        let reorder = Command::new("partition move")
+            .arg(&name.topic)
+            .option("--partition", name.partition)
+            .option("--to", brokers);
+        remedy.then_run("Or let another replica lead, which may be able to read them:", reorder)
     }
 
     fn explained_by(&self) -> Vec<Component> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use ottla_client_core::TopicPartition;
 use ottla_text::shell::Command;
 
+use super::names::clause;
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::remedy::Remedy;
@@ -68,7 +69,8 @@ impl Finding for DeadLettersFailing {
     }
 
     fn sentence(&self) -> String {
-        format!("The dead letters of group {} in {} cannot be written: {}.", self.group, self.partition, self.reason)
+        let reason = clause(&self.reason);
+        format!("The dead letters of group {} in {} cannot be written: {reason}.", self.group, self.partition)
     }
 
     fn remedy(&self) -> Remedy {

@@ -78,9 +78,12 @@ fn check_controller(snapshot: &Snapshot) -> Option<Problem> {
 }
 
 fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Problem>) {
+    let caught_up = voters.iter().filter(|voter| !voter.is_behind).count();
+    let majority = voters.len() / 2 + 1;
+
     for &Voter { node, is_behind, has_hung_disk } in voters {
         if is_behind {
-            problems.push(Problem::new(LaggingVoters { node }));
+            problems.push(Problem::new(LaggingVoters { node, is_majority_at_risk: caught_up <= majority }));
         }
 
         // Clients cannot request the report of a dedicated controller.

@@ -97,24 +97,28 @@ fn has_misplaced_leader(snapshot: &Snapshot, partition: &Partition) -> bool {
 
 /// Finds the topics that need every replica of one of their partitions. `partitions` are sorted by topic.
 fn check_redundancy(partitions: &[&Partition], brokers: usize, problems: &mut Vec<Problem>) {
-    let mut by_remedy = BTreeMap::<(usize, bool), Vec<Arc<str>>>::new();
+    let mut too_strict = BTreeMap::<usize, Vec<Arc<str>>>::new();
+    let mut too_few = BTreeMap::<(usize, bool), Vec<Arc<str>>>::new();
     for of_topic in partitions.chunk_by(|a, b| a.name.topic == b.name.topic) {
         let topic = Arc::clone(&of_topic[0].name.topic);
         let min_isr = of_topic[0].min_isr.unwrap_or(1);
-        let counts = of_topic.iter().map(|partition| partition.replicas.len().saturating_sub(partition.adding.len()));
+        let counts = of_topic.iter().map(|partition| partition.established_replicas().count());
         let replicas = counts.min().expect("a chunk is not empty");
 
         if replicas > min_isr {
             continue;
         }
         if replicas >= USUAL_REPLICATION_FACTOR {
-            problems.push(Problem::new(MinIsrTooHigh { topic, replicas }));
+            too_strict.entry(replicas).or_default().push(topic);
         } else {
-            by_remedy.entry((min_isr.saturating_add(1), replicas < min_isr)).or_default().push(topic);
+            too_few.entry((min_isr.saturating_add(1), replicas < min_isr)).or_default().push(topic);
         }
     }
 
-    for ((needed, blocks_writes), topics) in by_remedy {
+    for (replicas, topics) in too_strict {
+        problems.push(Problem::new(MinIsrTooHigh { topics, replicas }));
+    }
+    for ((needed, blocks_writes), topics) in too_few {
         problems.push(Problem::new(TooFewReplicas { topics, needed, brokers, blocks_writes }));
     }
 }

@@ -1,7 +1,6 @@
 //! The rules for what nodes report about themselves.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::mem::discriminant;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
@@ -26,7 +25,7 @@ use crate::findings::replicas::{
 use crate::findings::share::{DeadLettersFailing, LostShareState};
 use crate::findings::stalls::{BrokenLinks, HungDisks, SlowBrokers, StalledFollowers, UnreachableBrokers};
 use crate::problem::Problem;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Partition, Snapshot};
 
 /// Returns only the problems that follow from [`Snapshot::reports`] and [`Snapshot::missing_reports`]. Their remedies
 /// also depend on the brokers, and on the partitions that the reports name.
@@ -43,30 +42,16 @@ pub fn of_reports(snapshot: &Snapshot) -> Vec<Problem> {
     problems
 }
 
-/// A snapshot, with indexes on the facts that a report is judged with.
+/// A snapshot, with an index of the partitions that a report is judged with.
 struct Reports<'a> {
     snapshot: &'a Snapshot,
-    withdrawn: BTreeSet<(NodeId, &'a PartitionName)>,
-    /// The replicas whose brokers are not up.
-    stopped: BTreeMap<&'a TopicPartition, Vec<NodeId>>,
+    partitions: BTreeMap<&'a TopicPartition, &'a Partition>,
 }
 
 impl<'a> Reports<'a> {
     fn new(snapshot: &'a Snapshot) -> Self {
-        let mut withdrawn = BTreeSet::new();
-        for (node, report) in &snapshot.reports {
-            if let NodeProblem::ReplicaWithdrawn(replica) = report {
-                withdrawn.insert((*node, &replica.name));
-            }
-        }
-
-        let mut stopped = BTreeMap::<_, Vec<_>>::new();
-        for partition in &snapshot.partitions {
-            for node in partition.replicas.iter().filter(|node| !snapshot.is_up(**node)) {
-                stopped.entry(&partition.name).or_default().push(*node);
-            }
-        }
-        Self { snapshot, withdrawn, stopped }
+        let partitions = snapshot.partitions.iter().map(|partition| (&partition.name, partition)).collect();
+        Self { snapshot, partitions }
     }
 
     /// Returns `None` if another report or rule gives the same problem.
@@ -89,20 +74,17 @@ impl<'a> Reports<'a> {
 
             NodeProblem::Damage(damage) => self.judge_damage(node, damage),
             NodeProblem::CoordinatorFailed(failed) => {
-                Problem::new(FailedCoordinators { replica: replica(node, &failed), reason: failed.reason })
+                let replica = replica(node, &failed);
+                Problem::new(FailedCoordinators { reordered: self.demote(&replica), replica, reason: failed.reason })
             }
             NodeProblem::ReplicaWithdrawn(withdrawn) => {
                 Problem::new(WithdrawnReplicas { replica: replica(node, &withdrawn), reason: withdrawn.reason })
             }
-            NodeProblem::ReplicaOffline(offline) => {
-                let is_withdrawn = self.withdrawn.contains(&(node, &offline.name));
-                Problem::new(OfflineReplicas {
-                    replica: replica(node, &offline),
-                    reason: offline.reason,
-                    is_leader: offline.is_leader,
-                    is_withdrawn,
-                })
-            }
+            NodeProblem::ReplicaOffline(offline) => Problem::new(OfflineReplicas {
+                replica: replica(node, &offline),
+                reason: offline.reason,
+                is_leader: offline.is_leader,
+            }),
             NodeProblem::LogUncleanable(name) => {
                 Problem::new(UncleanableLogs { replica: Replica { name: partition(&name), node } })
             }
@@ -132,10 +114,10 @@ impl<'a> Reports<'a> {
         })
     }
 
-    /// The brokers share the object store, so the first report of one of its problems stands for all of them.
+    /// The brokers share the object store, so the first of several equal reports stands for all of them.
     fn all_reporters_if_first(&self, node: NodeId, report: &NodeProblem) -> Option<Vec<NodeId>> {
-        let similar = self.snapshot.reports.iter().filter(|(_, other)| discriminant(other) == discriminant(report));
-        let reporters = Vec::from_iter(similar.map(|(reporter, _)| *reporter));
+        let equal = self.snapshot.reports.iter().filter(|(_, other)| other == report);
+        let reporters = Vec::from_iter(equal.map(|(reporter, _)| *reporter));
         if reporters.first() == Some(&node) { Some(reporters) } else { None }
     }
 
@@ -156,15 +138,36 @@ impl<'a> Reports<'a> {
     fn judge_damage(&self, node: NodeId, damage: DamageProblem) -> Problem {
         let DamageProblem { name, is_leader, offsets, outlook, log_dir } = damage;
         let replica = Replica { name: partition(&name), node };
+        let stopped = self.stopped_peers(&replica);
 
         match outlook {
-            Outlook::Repairing => Problem::new(DamagedRecords { replica, offsets, is_leader }),
             Outlook::Lost => Problem::new(LostRecords { replica, offsets }),
-            Outlook::Unrepairable => {
-                let stopped = self.stopped.get(&replica.name).cloned().unwrap_or_default();
-                Problem::new(UnrepairableRecords { replica, offsets, log_dir, stopped })
+            // Never advise giving up records that may still exist.
+            Outlook::Unrepairable if stopped.is_empty() => {
+                Problem::new(UnrepairableRecords { replica, offsets, log_dir })
+            }
+            Outlook::Unrepairable | Outlook::Repairing => {
+                Problem::new(DamagedRecords { replica, offsets, is_leader, stopped })
             }
         }
+    }
+
+    /// Returns the partition's other replicas whose brokers are not up. A fenced broker can still report its own.
+    fn stopped_peers(&self, replica: &Replica) -> Vec<NodeId> {
+        let Some(partition) = self.partitions.get(&replica.name) else { return Vec::new() };
+        let mut peers = partition.replicas.clone();
+        peers.retain(|peer| *peer != replica.node && !self.snapshot.is_up(*peer));
+        peers
+    }
+
+    /// Returns the partition's replicas in an order that prefers another in-sync one as leader, if there is one.
+    fn demote(&self, replica: &Replica) -> Option<Vec<NodeId>> {
+        let partition = self.partitions.get(&replica.name).filter(|partition| !partition.is_moving)?;
+        let may_lead = |node: &NodeId| *node != replica.node && partition.isr.contains(node);
+
+        let mut reordered = partition.replicas.clone();
+        reordered.sort_by_key(|node| (*node == replica.node, !may_lead(node)));
+        if reordered.first().is_some_and(may_lead) { Some(reordered) } else { None }
     }
 }
 
