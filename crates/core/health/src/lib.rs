@@ -20,6 +20,8 @@ pub mod rules;
 mod severity;
 pub mod snapshot;
 mod subject;
+#[cfg(test)]
+mod tests;
 
 pub use finding::Definition;
 pub use health::{Health, Status};

@@ -1,0 +1,3 @@
+//! Tests of the rules, and of the grouping by cause.
+
+mod cluster;
