@@ -32,7 +32,7 @@ pub struct BackupStatus {
     pub completed_request: i64,
     /// The latest value of `ottla.backup.purge.request` that has been served.
     pub completed_purge: i64,
-    /// Whether the health check `backups` fails.
+    /// Whether the broker reports the problem `backup_overdue`.
     pub is_failing: bool,
     /// The brokers' errors, and what the backup is waiting for.
     pub obstacles: Vec<String>,

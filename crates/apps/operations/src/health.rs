@@ -84,9 +84,7 @@ impl Facts {
         for partition in &mut facts.snapshot.partitions {
             partition.min_isr = min_isr.get(&*partition.name.topic).and_then(|value| value.as_ref().ok().copied());
         }
-        // A topic may have been deleted since the metadata was read.
-        let mut errors = min_isr.values().filter_map(|value| value.as_ref().err());
-        if let Some(error) = errors.find(|error| error.code() != Some(ErrorCode::UnknownTopicOrPartition)) {
+        if let Some(error) = min_isr.values().find_map(|value| value.as_ref().err()) {
             facts.warn("min.insync.replicas", error);
         } else if !hidden.is_empty() {
             facts.warnings.push("min.insync.replicas needs DESCRIBE_CONFIGS on each topic".to_owned());

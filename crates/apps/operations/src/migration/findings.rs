@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::path::Path;
 
 use ottla_client::admin::{ConfigEntry, ConfigSource};
+use ottla_health::{Kind, Subject};
 use serde::Serialize;
 
 use super::snapshot::{Snapshot, Topic, is_ottla, value};
@@ -99,8 +100,10 @@ impl Findings {
 
     fn check_health(&mut self, snapshot: &Snapshot) {
         for problem in &snapshot.health {
-            if problem.is_cluster_failure() || problem.kind == ottla_health::Kind::Reassignments {
-                self.add_for_cluster("health", (Severity::Blocker, problem.to_string()));
+            if problem.is_cluster_failure() || problem.kind == Kind::Reassignments {
+                let subjects = problem.subjects.iter().filter(|subject| **subject != Subject::Cluster);
+                let finding = self.0.entry((Severity::Blocker, "health", problem.to_string())).or_default();
+                finding.extend(subjects.map(Subject::to_string));
             }
         }
 
