@@ -4,14 +4,18 @@ use ottla_protocol::ErrorCode;
 use serde_json::{Value, json};
 
 use super::cluster::{create_topic, join, join_as, start_first_node};
-use crate::testkit::{Client, Node, TempDir, batch, command, error_codes, exit, fetch_request, run_json, wait_until};
+use crate::testkit::{
+    Client, Node, TempDir, batch, command, error_codes, exit, fetch_request, item, run_json, wait_until, with_effects,
+};
 
-/// Returns one check of `ottla cluster health`, which must fail.
-fn failed_check(node: &Node, name: &str) -> Value {
-    let (code, checks) = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]);
-    assert_eq!(code, exit::CHECK_FAILED, "{checks}");
-    let check = checks.as_array().unwrap().iter().find(|it| it["check"] == name);
-    check.unwrap_or_else(|| panic!("no check {name} in {checks}")).clone()
+/// Returns the problems of one kind from `ottla cluster health`, which must fail.
+fn failures(node: &Node, kind: &str) -> Vec<Value> {
+    let (code, problems) = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]);
+    assert_eq!(code, exit::CHECK_FAILED, "{problems}");
+
+    let found = Vec::from_iter(with_effects(&problems).into_iter().filter(|problem| problem["kind"] == kind).cloned());
+    assert!(!found.is_empty(), "no {kind} in {problems}");
+    found
 }
 
 #[test]
@@ -32,15 +36,19 @@ fn node_without_a_quorum_is_alive_but_not_ready_until_the_quorum_returns() {
 }
 
 #[test]
-fn health_check_names_the_broker_that_has_lost_the_controller() {
+fn health_check_and_metrics_report_a_lost_controller() {
     let dir = TempDir::new("health");
     let first = start_first_node(&dir);
     let second = join(&first, &dir, "2");
     first.kill();
     assert!(second.lines.find("ctrl.missing").is_some());
-    let check = failed_check(&second, "controller_contact");
-    assert_eq!((&check["status"], &check["subjects"][0]), (&"failing".into(), &"broker 2".into()));
-    assert!(check["next_step"].is_string());
+
+    let problem = &failures(&second, "no_controller")[0];
+    assert_eq!((&problem["severity"], &problem["subjects"]), (&json!("failing"), &json!([{ "type": "cluster" }])));
+    assert!(problem["remedy"][0]["text"].as_str().unwrap().contains("beginning with node 1"), "{problem}");
+
+    let series = r#"ottla_problems{area="nodes",kind="no_controller",severity="failing",cause="no_controller"}"#;
+    assert_eq!(second.metrics()[series], 1.0);
 }
 
 #[test]
@@ -49,17 +57,19 @@ fn health_check_names_the_broker_with_other_settings() {
     let first = start_first_node(&dir);
     for (setting, expected) in [
         ("log.retention.minutes=10080", Value::Null),
-        ("log.retention.hours=1", json!(["log.retention.ms (3600000 on broker 2; 604800000 on broker 1)"])),
+        (
+            "log.retention.hours=1",
+            json!("The brokers differ in log.retention.ms (3600000 on broker 2; 604800000 on broker 1)."),
+        ),
         (
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            json!(["access for this user (allowed on broker 1; denied on broker 2)"]),
+            json!("The brokers differ in access for this user (allowed on broker 1; denied on broker 2)."),
         ),
     ] {
         let second = join_as(&["--set", setting], &first, &dir, "2");
         wait_until(|| Client::connect(first.kafka).metadata().unwrap().brokers.len() == 2);
-        let (_, checks) = run_json(&["cluster", "health", "-b", &first.kafka.to_string()]);
-        let check = checks.as_array().unwrap().iter().find(|it| it["check"] == "settings");
-        assert_eq!(check.unwrap_or(&Value::Null)["subjects"], expected, "{checks}");
+        let (_, problems) = run_json(&["cluster", "health", "-b", &first.kafka.to_string()]);
+        assert_eq!(item(&problems, "kind", "different_settings")["sentence"], expected, "{problems}");
         assert_eq!(second.stop().code(), Some(exit::SUCCESS));
     }
 }
@@ -87,9 +97,13 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
 
     let node = Node::start_on(&data, &["--set", "ottla.log.scrub.interval.ms=100"]);
     wait_until(|| node.metrics()["ottla_log_unrepairable_ranges"] >= 2.0);
-    let check = failed_check(&node, "unrepairable_records");
-    let subjects = json!(["orders-0 on broker 1 (offsets 2 to 3)", "orders-0 on broker 1 (offsets 6 to 7)"]);
-    assert_eq!((&check["status"], &check["subjects"]), (&json!("failing"), &subjects));
+    let problems = failures(&node, "unrepairable_records");
+    assert_eq!(problems.len(), 2);
+    for (problem, offsets) in problems.iter().zip(["2 to 3", "6 to 7"]) {
+        assert_eq!(problem["severity"], "failing");
+        assert_eq!(problem["subjects"], json!([{ "type": "replica", "topic": "orders", "partition": 0, "node": 1 }]));
+        assert!(problem["sentence"].as_str().unwrap().contains(offsets), "{problem}");
+    }
     let mut client = Client::connect(node.kafka);
     for offset in [0, 4, 8] {
         assert_eq!(client.fetch("orders", offset).unwrap().len(), 2, "a fetch ends before the damage");

@@ -102,7 +102,7 @@ fn maintenance_hands_leaderships_over_and_back_and_admits_one_broker() {
     assert!(it.succeed("broker maintenance 2").contains("safe to stop"));
     wait_until(|| it.orders().0 != 2);
     it.fail("broker maintenance 3", exit::CONFLICT, "already in maintenance");
-    it.await_health("maintenance");
+    it.await_health("Broker 2 is in maintenance");
 
     assert!(it.nodes[1].stop().success());
     it.nodes[1] = join_as(&CONTROLLER, &it.nodes[0], &it.dir, "2");

@@ -124,9 +124,11 @@ fn await_backup(node: &Node) {
     });
 }
 
-fn failed_checks(node: &Node) -> String {
+/// Returns the problems that `ottla cluster health` lists, as JSON text.
+fn problems(node: &Node) -> String {
     let (_, items) = run(node, &["cluster", "health"]);
-    Value::from_iter(items.as_array().unwrap().iter().filter(|it| it["status"] != "ok").cloned()).to_string()
+    assert!(items.is_array(), "the health check has no result");
+    items.to_string()
 }
 
 #[test]
@@ -172,13 +174,13 @@ fn a_failing_store_is_reported_and_deletes_no_local_segment() {
     for value in RECORDS..2 * RECORDS {
         client.produce("tiered", batch(&[vec![value; 100_000]])).unwrap().unwrap();
     }
-    wait_until(|| ["remote_storage", "backups"].iter().all(|check| failed_checks(&node).contains(check)));
+    wait_until(|| ["remote_storage_failing", "backup_overdue"].iter().all(|kind| problems(&node).contains(kind)));
     assert_eq!(run(&node, &["doctor"]).0, 10);
     assert_eq!(describe(&node, "tiered")["local_log_start_offset"], 20);
     paused(&|| fs::remove_file(&bucket).and_then(|()| fs::rename(&moved, &bucket)));
     wait_until(|| describe(&node, "tiered")["local_log_start_offset"].as_i64() >= Some(50));
     assert_eq!(count_records(&node, "tiered"), 2 * RECORDS);
-    wait_until(|| failed_checks(&node) == "[]");
+    wait_until(|| problems(&node) == "[]");
 }
 
 #[test]
@@ -192,7 +194,7 @@ fn a_store_without_the_earlier_segments_gets_no_uploads() {
     for value in RECORDS..2 * RECORDS {
         client.produce("tiered", batch(&[vec![value; 100_000]])).unwrap().unwrap();
     }
-    wait_until(|| failed_checks(&node).contains("Check ottla.remote.storage.url"));
+    wait_until(|| problems(&node).contains("Check ottla.remote.storage.url"));
     assert_eq!(site.logs("/tiered-"), [] as [PathBuf; 0]);
 
     assert!(node.stop().success());
@@ -225,7 +227,7 @@ fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_
     let mut client = Client::connect(node.kafka);
     assert_eq!(client.produce("plain", batch(&[[RECORDS]])).unwrap(), Ok(RECORDS.into()));
     assert_eq!(run(&node, &["topic", "delete", "tiered", "--yes"]).0, 0);
-    assert!(failed_checks(&node).contains("remote_storage_writable"));
+    assert!(problems(&node).contains("remote_storage_read_only"));
     assert_eq!(site.objects(), objects);
 
     assert_eq!(run(&node, &["config", "set", "--cluster", "ottla.remote.storage.read.only=false"]).0, 0);

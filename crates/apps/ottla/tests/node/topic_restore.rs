@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use ottla_client::{AutoOffsetReset, Consumer, Producer, Record};
 use serde_json::Value;
 
-use crate::testkit::{Cluster, Process, TempDir, command, eventually, exit, run_json, wait_until};
+use crate::testkit::{Cluster, Process, TempDir, command, eventually, exit, http, run_json, wait_until};
 
 struct Site {
     cluster: Cluster,
@@ -99,7 +99,19 @@ impl Site {
     }
 
     fn is_unfinished(&self) -> bool {
-        self.json("cluster health").to_string().contains("topic_restores")
+        self.json("cluster health").to_string().contains("unfinished_restores")
+    }
+
+    /// Returns the leader of the hidden topic that is being restored, which is the only node that reports it.
+    fn leader_of_unfinished(&self) -> i32 {
+        let ready = self.cluster.process().lines.expect("nodes are ready");
+        for (id, address) in (1..).zip(ready["http"].as_str().unwrap().split(',')) {
+            let (_, _, metrics) = http::get(address.parse().unwrap(), "/metrics", &[]);
+            if metrics.contains(r#"kind="unfinished_restores""#) {
+                return id;
+            }
+        }
+        panic!("no node reports an unfinished restore");
     }
 }
 
@@ -164,8 +176,7 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     fs::write(&segment, intact).unwrap();
 
     // Without its first leader, the partition has too few replicas, so this attempt waits until it is killed.
-    let health = site.json("cluster health").to_string();
-    let leader = (1..=3).find(|id| health.contains(&format!("orders-0 on broker {id}"))).unwrap();
+    let leader = site.leader_of_unfinished();
     site.cluster.kill(leader);
     let mut attempt = site.command("restore --topic orders -c min.insync.replicas=3");
     let attempt = Process::spawn_unread(attempt.stdout(Stdio::null()).stderr(Stdio::null()));

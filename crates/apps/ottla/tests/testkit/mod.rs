@@ -8,6 +8,7 @@ pub(crate) mod exit;
 mod help;
 pub(crate) mod http;
 mod ports;
+mod problems;
 mod process;
 pub(crate) mod proxy;
 
@@ -16,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-pub(crate) use self::{client::*, cluster::*, console::*, help::*, ports::*, process::*};
+pub(crate) use self::{client::*, cluster::*, console::*, help::*, ports::*, problems::*, process::*};
 
 /// How long a test waits for a response, a log line or a command before it fails.
 pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(60);

@@ -1,21 +1,29 @@
 //! `ottla cluster`, and the other commands while a broker is down.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::column;
-use crate::testkit::{Cluster, eventually, exit, wait_until};
+use crate::testkit::{Cluster, eventually, exit, problem_kinds, retry, wait_until};
 
-/// Waits until exactly the `expected` checks of `cluster health` have findings, and the command exits with `code`.
-fn wait_for_findings(cluster: &Cluster, expected: &[&str], code: i32) {
-    eventually(|| {
+/// Waits until `cluster health` shows exactly the `expected` kinds of problems, and exits with `code`. Returns them.
+fn wait_for_problems(cluster: &Cluster, expected: &[&str], code: i32) -> Vec<Value> {
+    // A voter counts as behind only after a delay. What self-healing recommends depends on where the replicas were
+    // placed, and `at_min_isr` on the cluster's settings for internal topics.
+    let is_ignored = |kind: &str| ["lagging_voters", "at_min_isr"].contains(&kind) || kind.starts_with("healing");
+
+    retry(|| {
         let outcome = cluster.run("cluster health -o ndjson");
-        let checks: Vec<Value> = outcome.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        // Ignore the quorum check: its result depends on timing, because a voter counts as behind only after a delay.
-        // What self-healing recommends depends on where the replicas were placed.
-        let is_ignored = |check: &str| check == "quorum" || check.starts_with("healing");
-        let findings = checks.iter().filter(|it| it["status"] != "ok" && !is_ignored(it["check"].as_str().unwrap()));
-        (outcome.code == code && !checks.is_empty() && findings.map(|it| &it["check"]).eq(expected)).then_some(())
-    });
+        let problems: Vec<Value> = outcome.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+
+        let list = json!(problems);
+        let kinds = BTreeSet::from_iter(problem_kinds(&list).into_iter().filter(|kind| !is_ignored(kind)));
+        if outcome.code != code || kinds != BTreeSet::from_iter(expected.iter().copied()) {
+            return Err(format!("exit code {} with {kinds:?}", outcome.code));
+        }
+        Ok(problems)
+    })
 }
 
 #[test]
@@ -35,7 +43,8 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     let single = cluster.topic_with("-p 3 -r 1");
     let replicated = cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3");
     cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
-    wait_for_findings(&cluster, &["redundancy"], exit::SUCCESS);
+    let notices = ["too_few_replicas", "min_isr_too_high"];
+    wait_for_problems(&cluster, &notices, exit::SUCCESS);
     let leaders = cluster.partitions(&replicated, "leader");
 
     // The commands run right after the kill, so they have to retry until the controller, the partition leaders and the
@@ -44,11 +53,10 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     cluster.kill(victim);
     cluster.run("topic create after-failure -r 2").success();
     cluster.run(&format!("group seek audit --to @latest -t {replicated} --create --yes")).success();
-    wait_for_findings(
-        &cluster,
-        &["brokers", "offline_partitions", "min_isr", "replication", "redundancy"],
-        exit::CHECK_FAILED,
-    );
+    let failures = ["fenced_brokers", "offline_partitions", "under_min_isr", "under_replicated"];
+    let problems = wait_for_problems(&cluster, &[&failures[..], &notices].concat(), exit::CHECK_FAILED);
+    let causes = problems.iter().filter(|problem| failures.iter().any(|kind| problem["kind"] == *kind));
+    assert_eq!(Vec::from_iter(causes.map(|cause| &cause["subjects"])), [&json!([{ "type": "node", "node": victim }])]);
     cluster.await_metadata();
     let lag = &cluster.items("group lag billing")[0];
     assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));

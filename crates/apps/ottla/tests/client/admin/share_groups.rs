@@ -117,7 +117,7 @@ async fn a_poison_record_is_diagnosed_and_comes_back_once_with_its_headers() {
 
     worker.acknowledge(&job, AcknowledgeType::Reject);
     queue.await_verdict("dead_letters_failing");
-    assert!(queue.cluster.run("cluster health").text().contains("dead letters"));
+    assert!(queue.cluster.run("cluster health").text().contains("dead_letters_failing"));
     queue.create_dead_letter_topic();
     queue.await_verdict("caught_up");
 

@@ -10,7 +10,8 @@ use serde_json::json;
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
 use crate::testkit::{
-    CSRF, Client, Console, Node, Process, TempDir, batch, command, exit, free_port, item, proxy, retry, run_json,
+    CSRF, Client, Console, Node, Process, TempDir, batch, command, exit, free_port, item, problem_kinds, proxy, retry,
+    run_json, with_effects,
 };
 
 /// Asserts that a command gives up with the exit code of a timeout, and names `cause`. Returns its output.
@@ -38,7 +39,7 @@ fn killed_broker_and_its_partitions_are_named() {
     let console = Console(first.http);
     create_topic(&mut Client::connect(first.kafka), "shared", &[1, 2]);
     create_topic(&mut Client::connect(first.kafka), "single", &[2]);
-    Console(second.http).until("overview", |it| it["status"] == "notice" && it["topics"] == 2);
+    Console(second.http).until("overview", |it| it["health"]["status"] == "healthy" && it["topics"] == 2);
 
     second.kill();
     // These endpoints respond even before the broker is fenced.
@@ -46,8 +47,11 @@ fn killed_broker_and_its_partitions_are_named() {
     assert_ne!(console.get("brokers")["items"][1]["state"], "up");
     let overview =
         console.until("overview", |it| it["offline_partitions"] == 1 && it["under_replicated_partitions"] == 1);
-    assert_eq!(overview["status"], "failing");
-    assert_eq!(item(&overview["checks"], "check", "brokers")["subjects"], json!(["broker 2"]));
+    assert_eq!(overview["health"]["status"], "failing");
+    let cause = item(&overview["health"]["problems"], "kind", "fenced_brokers");
+    assert_eq!(cause["subjects"], json!([{ "type": "node", "node": 2 }]));
+    let effects = problem_kinds(&cause["effects"]);
+    assert!(effects.contains(&"offline_partitions") && effects.contains(&"under_replicated"), "{effects:?}");
     assert_eq!([0, 1].map(|index| &overview["affected"][index]["topic"]), ["single", "shared"]);
     assert_eq!(
         ["single", "shared"].map(|it| console.get(&format!("topic?name={it}"))["offsets"].as_u64()),
@@ -61,14 +65,6 @@ fn killed_broker_and_its_partitions_are_named() {
         console.until("delays", |it| it.to_string().contains("leader"))["causes"][0],
         "single-0 on broker 2 has no leader"
     );
-    for check in overview["checks"].as_array().unwrap() {
-        let file = format!(
-            "{}/../explorer/scenarios/{}.json",
-            env!("CARGO_MANIFEST_DIR"),
-            check["scenario"].as_str().unwrap()
-        );
-        assert!(std::fs::exists(file).unwrap(), "{check}");
-    }
 }
 
 #[test]
@@ -113,7 +109,10 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
     let second = join_as(&session, &first, &dir, "2");
     let console = Console(first.http);
     create_topic(&mut Client::connect(first.kafka), "shared", &[2, 1]);
-    console.until("overview", |it| it["status"] == "ok" && it["brokers"][1]["state"] == "up" && it["topics"] == 1);
+    console.until("overview", |it| {
+        let is_settled = problem_kinds(&it["health"]["problems"]) == ["too_few_voters"];
+        is_settled && it["brokers"][1]["state"] == "up" && it["topics"] == 1
+    });
     create_topic(&mut Client::connect(first.kafka), "_schemas", &[2]);
     let mut client = Client::connect(first.kafka);
     create_topic(&mut client, "encoded", &[1]);
@@ -156,8 +155,7 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
         assert_eq!([0, 1].map(|index| &brokers[index]["state"]), ["up", "unreachable"]);
     }
     second.signal(Signal::CONT);
-    // Two topics have only one replica.
-    console.until("overview", |it| it["status"] == "notice");
+    console.until("overview", |it| it["health"]["status"] == "healthy");
 }
 
 #[test]
@@ -193,9 +191,13 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
     });
     // The first check leaves requests to the dead controller pending. They must not affect the second check.
     for _ in 0..2 {
-        let checks = &console.get("overview")["checks"];
-        assert_eq!(item(checks, "check", "quorum")["status"], "failing");
-        assert_eq!(item(checks, "check", "connections")["subjects"], json!(["broker 1"]));
+        let problems = &console.get("overview")["health"]["problems"];
+        let cause = item(problems, "kind", "no_controller");
+        assert_eq!(cause["severity"], "failing");
+
+        let silent = with_effects(problems).into_iter().filter(|problem| problem["kind"] == "unresponsive_brokers");
+        let subjects = Vec::from_iter(silent.map(|problem| &problem["subjects"]));
+        assert_eq!(subjects, [&json!([{ "type": "node", "node": 1 }])]);
     }
 }
 

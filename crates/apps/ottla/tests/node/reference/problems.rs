@@ -44,6 +44,18 @@ const fn heading(area: Area) -> &'static str {
     }
 }
 
+#[test]
+fn every_lesson_in_the_explorer_has_its_scenario() {
+    let scenarios = Path::new(env!("CARGO_MANIFEST_DIR")).join("../explorer/scenarios");
+    let names =
+        Vec::from_iter(Kind::ALL.iter().filter_map(|kind| kind.definition().lesson?.strip_prefix("explore/run/")));
+
+    assert!(!names.is_empty());
+    for name in names {
+        assert!(scenarios.join(format!("{name}.json")).exists(), "there is no scenario {name}");
+    }
+}
+
 /// The harness fails a test unless it provokes and clears each kind that its marker names.
 #[test]
 fn every_kind_has_a_test_of_its_remedy() {

@@ -100,7 +100,7 @@ fn schemas_stop_at_their_memory_budget_and_the_health_check_names_the_client() {
 
     assert_eq!(node.metrics().get(r#"ottla_state_rejections_total{kind="schemas"}"#), Some(&1.0));
     let health = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).1.to_string();
-    assert!(health.contains("ottla.registry.memory.max.bytes; the largest recent growth is from User:"), "{health}");
+    assert!(health.contains("ottla.registry.memory.max.bytes. The largest recent growth is from User:"), "{health}");
 
     for path in ["a/versions/1", "a/versions/1?permanent=true"] {
         assert_eq!(registry.send(&format!("DELETE /subjects/{path}"), "").0, 200);

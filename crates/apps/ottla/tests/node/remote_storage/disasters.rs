@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
 
-use super::{RECORDS, Site, TIERED, await_backup, count_records, describe, failed_checks, run};
+use super::{RECORDS, Site, TIERED, await_backup, count_records, describe, problems, run};
 use crate::testkit::{Client, Node, batch, exit, wait_until};
 
 const BACKUPS: &str = "--set=ottla.backup.interval.ms=200";
@@ -27,7 +27,7 @@ fn a_backup_outlasts_an_empty_restart_and_an_abandoned_restore_until_it_is_delet
 
     let same_id = format!("--set=ottla.cluster.id={id}");
     let empty = site.start("empty", &[BACKUPS, &same_id]);
-    wait_until(|| failed_checks(&empty).contains("another cluster with the same id"));
+    wait_until(|| problems(&empty).contains("another cluster with the same id"));
     assert!(empty.stop().success());
     assert!(site.restore("abandoned", &[&same_id]).1.contains("needs an id of its own"));
 
@@ -60,7 +60,7 @@ fn a_backup_outlasts_an_empty_restart_and_an_abandoned_restore_until_it_is_delet
     assert!(site.on_store(&["backup", "verify"], &own).1.contains("wrong checksum"));
     fs::remove_file(segment).unwrap();
     assert_eq!(run(&restored, &["config", "set", "--cluster", "ottla.backup.request=1", "--yes"]).0, 0);
-    wait_until(|| failed_checks(&restored).contains("has disappeared"));
+    wait_until(|| problems(&restored).contains("has disappeared"));
 }
 
 #[test]
@@ -111,12 +111,12 @@ fn a_broker_with_no_store_or_with_another_one_fails_the_health_check() {
     assert_eq!(run(&first, &["config", "set", "--cluster", "ottla.backup.interval.ms=1000"]).0, 0);
     let join = ["--join", &first.join_address()];
     let second = Node::start_empty(&join);
-    wait_until(|| failed_checks(&first).contains("has no store"));
+    wait_until(|| problems(&first).contains("has no store"));
     assert!(second.stop().success());
 
     let elsewhere = Site::new();
     let _third = elsewhere.start("third", &join);
-    wait_until(|| failed_checks(&first).contains("does not write to the store"));
+    wait_until(|| problems(&first).contains("does not write to the store"));
 }
 
 #[test]
@@ -134,6 +134,6 @@ fn a_follower_with_another_store_keeps_its_segments() {
     for value in 0..RECORDS {
         wait_until(|| client.produce("tiered", batch(&[vec![value; 100_000]])).unwrap().is_ok());
     }
-    wait_until(|| failed_checks(&first).contains("names the same store"));
+    wait_until(|| problems(&first).contains("names the same store"));
     assert!(fs::exists(follower.0.join("data/tiered-0/00000000000000000000.log")).unwrap());
 }
