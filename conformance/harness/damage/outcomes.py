@@ -1,12 +1,11 @@
 """Restarts a damaged cluster, and classifies what has become of each cell."""
 
 import dataclasses
-import json
 import struct
 import subprocess
 import time
 
-from .. import brokers
+from .. import brokers, health
 from ..brokers import ENVIRONMENT
 from ..paths import HarnessError
 from . import cells
@@ -43,10 +42,11 @@ def measure(fixture, group):
     try:
         outcomes = watch(fixture, damage)
         if outcomes:
-            findings = [] if all(it.result == REPAIRED for it in outcomes.values()) else health(fixture)
+            is_repaired = all(it.result == REPAIRED for it in outcomes.values())
+            subjects = [] if is_repaired else reported_subjects(fixture)
+            partitions = {f"{it['topic']}-{it['partition']}" for it in subjects if "partition" in it}
             for cell, outcome in outcomes.items():
-                names = {subject.split()[0] for subject in findings}
-                outcome.is_reported = bool(findings) if len(group) == 1 else cell.partition_name in names
+                outcome.is_reported = bool(subjects) if len(group) == 1 else cell.partition_name in partitions
                 outcome.has_copy = damage[cell].has_copy
         return outcomes
     finally:
@@ -153,13 +153,15 @@ def check_replica(fixture, cell, client, is_leader):
     return None
 
 
-def health(fixture):
-    """Returns the subjects of the health checks that fail. The command works with Apache Kafka too."""
+def reported_subjects(fixture):
+    """Returns the subjects of the failures in `ottla cluster health`, which works with Apache Kafka too.
+
+    If no node is running or responds, the subject is the cluster.
+    """
     command = [brokers.ottla_binary(), "cluster", "health", "-b", fixture.cluster.bootstrap, "-o", "json"]
     if all(node.process.poll() is not None for node in fixture.nodes):
-        return ["no node is running"]
+        return [{"type": "cluster"}]
     process = subprocess.run([*command, "--timeout", "10s"], capture_output=True, text=True, env=ENVIRONMENT)
     if not process.stdout:
-        return ["no node responds"]
-    checks = json.loads(process.stdout)["items"]
-    return [subject for it in checks if it["status"] in ("degraded", "failing") for subject in it["subjects"]]
+        return [{"type": "cluster"}]
+    return [subject for problem in health.failures(process.stdout) for subject in problem["subjects"]]

@@ -4,7 +4,7 @@ import json
 import subprocess
 import urllib.request
 
-from .. import brokers
+from .. import brokers, health
 from ..cluster import nodes
 from ..cluster.network import Network
 from ..cluster.nodes import ClusterFailure
@@ -109,9 +109,12 @@ class Cluster(nodes.Cluster):
         self.run("topic", "create", name, "-p", partitions, "-r", replicas, *settings)
 
     def problems(self):
-        """Returns {check: its result as text} for the health checks that do not pass."""
-        checks = self.run("cluster", "health", statuses=(0, 10))
-        return {it["check"]: json.dumps(it) for it in checks if it["status"] != "ok"}
+        """Returns {kind: its problems as text} from the health check."""
+        output = ottla("cluster", "health", "--bootstrap", self.bootstrap, "--output", "json", statuses=(0, 10)).stdout
+        by_kind = {}
+        for problem in health.problems(output):
+            by_kind.setdefault(problem["kind"], []).append(problem | {"effects": []})
+        return {kind: json.dumps(problems) for kind, problems in by_kind.items()}
 
     def await_tiering(self, node, partition, offset):
         """Waits until the node has deleted its local copy of the record at `offset`."""

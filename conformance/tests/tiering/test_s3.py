@@ -36,7 +36,7 @@ SETTINGS = {
     "ottla.registry.security.protocol": "PLAINTEXT",
 }
 ERROR_RATE = 0.05
-STORE_CHECKS = {"remote_storage", "tiered_partitions", "backups"}
+STORE_PROBLEMS = {"remote_storage_failing", "tiering_failing", "backup_overdue"}
 USER, PASSWORD, GROUP = "alice", "correct horse", "billing"
 SCHEMA = '{"type": "record", "name": "Order", "fields": [{"name": "total", "type": "int"}]}'
 
@@ -122,7 +122,7 @@ def inject_faults(cluster, proxy, load):
     print("the store is unreachable")
     proxy.is_down = True
     load.await_commits(cluster, 40, "during the outage")
-    cluster.wait(lambda: [f"the check {it} does not report the outage" for it in STORE_CHECKS - {*cluster.problems()}])
+    cluster.wait(lambda: [f"{it} is not reported during the outage" for it in STORE_PROBLEMS - {*cluster.problems()}])
     load.await_commits(cluster, 4, "during the outage")
     print("a leader with pending uploads is frozen, and the store returns")
     leader = cluster.nodes[cluster.metadata(cluster.nodes[0])[1]["tiered-0"][0] - 1]
@@ -212,7 +212,7 @@ def test_drill(directory, cleanup):
     Writer(copy.bootstrap, history, "writer").write(15)
     copy.run("topic", "trim", "tiered", "--before", 2000, "--yes")
     copy.run("topic", "delete", "tiered", "untiered", "--yes")
-    assert "remote_storage_writable" in copy.problems(), "the health check does not report the read-only store"
+    assert "remote_storage_read_only" in copy.problems(), "the health check does not report the read-only store"
     for _ in range(2):
         await_backup(source)
     writes = [request for request in proxy.requests if request[0] not in ("GET", "HEAD")]
@@ -227,9 +227,9 @@ def test_credentials(directory, cleanup):
     cluster.create_topic("tiered", 1, 1, TIERED)
     history = History([("tiered", 0)])
     Writer(cluster.bootstrap, history, "writer").write(25)
-    cluster.wait(lambda: [f"the check {it} passes" for it in STORE_CHECKS - {*cluster.problems()}])
+    cluster.wait(lambda: [f"{it} is not reported" for it in STORE_PROBLEMS - {*cluster.problems()}])
     problems, node = cluster.problems(), cluster.nodes[0]
-    assert "403" in problems["remote_storage"], f"the health check does not name the cause: {problems}"
+    assert "403" in problems["remote_storage_failing"], f"the health check does not name the cause: {problems}"
     history.compare(cluster.bootstrap)
     texts = {
         "the health check": json.dumps(problems),
@@ -288,9 +288,9 @@ def test_damage(directory, cleanup):
     assert [loss[:2] for loss in losses] == [("tiered", "1"), ("untiered", "1")], f"the output is:\n{output}"
     gap_end, log_end = int(losses[0][3]) + 1, int(losses[1][2])
     # Consumers cannot pass a gap between remote segments until an operator moves them, or trims the topic.
-    copy.start().wait(lambda: "tiered_partitions" not in copy.problems() and "the health check omits the gap")
+    copy.start().wait(lambda: "tiering_failing" not in copy.problems() and "the health check omits the gap")
     copy.run("topic", "trim", "tiered", "--partition", 1, "--before", gap_end, "--yes")
-    copy.wait(lambda: copy.problems().get("tiered_partitions"))
+    copy.wait(lambda: copy.problems().get("tiering_failing"))
     for known in (writer.history.written, writer.history.committed):
         known["tiered", 1] = [it for it in known["tiered", 1] if it.offset >= gap_end]
         known["untiered", 1] = [it for it in known["untiered", 1] if it.offset < log_end]
