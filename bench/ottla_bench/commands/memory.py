@@ -172,7 +172,7 @@ class Experiment:
             node.kill()
         self.running = [node.start() for node in self.cluster.nodes]
         self.cluster.wait()
-        wait_until(lambda: "under-replicated" not in self.health(), "the replicas are behind", self.options.timeout, 1)
+        wait_until(lambda: "under_replicated" not in self.health(), "the replicas are behind", self.options.timeout, 1)
 
     def health(self):
         command = [brokers.Ottla.binary(), "cluster", "health", "-b", self.running[0].bootstrap, "--output", "json"]

@@ -12,7 +12,6 @@ Requires root, nftables, loop devices, a C compiler, librdkafka, Java and Maven.
 import contextlib
 import functools
 import itertools
-import json
 import math
 import statistics
 import subprocess
@@ -20,6 +19,7 @@ import threading
 import time
 
 from harness import paths
+from harness.health import failures
 from harness.paths import HarnessError
 
 from .. import brokers, clients, clusters, faults, partitions
@@ -120,11 +120,10 @@ def describe_latency(acks, until):
 
 
 def check_health(node):
-    """Returns the checks that report a problem, each with its subjects."""
+    """Returns the problems that make the cluster degraded or failing."""
     command = [brokers.Ottla.binary(), "cluster", "health", "--bootstrap", node.bootstrap, "--output", "json"]
     process = subprocess.run(command, capture_output=True, text=True, timeout=120)
-    checks = json.loads(process.stdout)["items"]
-    return {it["check"]: it["subjects"] for it in checks if it["status"] in ("degraded", "failing")}
+    return failures(process.stdout)
 
 
 def measure(kind, fault, position, options):
@@ -143,13 +142,13 @@ def measure(kind, fault, position, options):
                 began = time.monotonic()
                 time.sleep(options.seconds)
                 ended = time.monotonic()
-                health = check_health(healthy) if kind == "ottla" else {}
+                problems = check_health(healthy) if kind == "ottla" else []
         stalls = [f"{node}: {it}" for node in cluster.nodes for it in clusters.search_log(node, r"stall\.began .*")]
     outages = [describe_outage(read_acks(client), began, ended) for client in CLIENTS]
     latencies = [describe_latency(read_acks("Java"), until) for until in (began, ended)]
-    print_row(fault, position, kind, *outages, *latencies, ", ".join(health))
+    print_row(fault, position, kind, *outages, *latencies, ", ".join(dict.fromkeys(it["kind"] for it in problems)))
     if options.verbose:
-        print(f"sick node: {sick}", *stalls, *(f"{check}: {it[:3]}" for check, it in health.items()), sep="\n")
+        print(f"sick node: {sick}", *stalls, *(it["sentence"] for it in problems), sep="\n")
     if fault == "none" and stalls:
         raise HarnessError(f"a healthy cluster has reported a stall: {stalls[0]}")
 
@@ -159,7 +158,7 @@ def add_options(parser):
     add_selection(parser, "--on", ["controller", "other"])
     add_selection(parser, "--brokers", clusters.KINDS)
     add_shared(parser, seconds=60, warmup=20)
-    parser.add_argument("--verbose", action="store_true", help="print Ottla's stalls and the subjects of its checks")
+    parser.add_argument("--verbose", action="store_true", help="print Ottla's stalls and problems")
 
 
 def run(options):
