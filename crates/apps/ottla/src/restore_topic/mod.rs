@@ -168,9 +168,9 @@ async fn complete(
         // A concurrent command may have finished the same topic.
         if !admin.describe_topic(name).await.is_ok_and(|topic| topic.id == Some(hidden.id)) {
             bail!(
-                "{error:#}. Clients cannot see the topic {name} until it is complete. Run the command again to \
-                 continue, or give up with `ottla topic delete {name}`. After that, --accept-loss leaves out damaged \
-                 objects"
+                "{error:#}. Clients cannot see the topic {name} until it is complete. Run the command again without \
+                 --at to continue, or give up with `ottla topic delete {name}`. After that, --accept-loss leaves out \
+                 damaged objects"
             );
         }
     }
@@ -252,8 +252,8 @@ impl Attempt<'_> {
             Err(error) => error.to_string(),
         };
         bail!(
-            "cannot continue the unfinished restore of the topic {name} ({id}): {reason}. Repeat its command, or start \
-             over after `ottla topic delete {name}`"
+            "cannot continue the unfinished restore of the topic {name} ({id}): {reason}. Repeat its command without \
+             --at, or start over after `ottla topic delete {name}`"
         )
     }
 

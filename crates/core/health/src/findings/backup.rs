@@ -82,8 +82,8 @@ pub(crate) struct TieringFailing {
 impl Finding for TieringFailing {
     const TITLE: &str = "Tiering failing";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A partition's [remote segments](../tiered-storage.md) cannot be uploaded, read or deleted. If \
-        an object is lost for good, `ottla topic trim` gives up the records up to its end.";
+    const DOCS: &str = "A partition's [remote segments](../tiered-storage.md) cannot be uploaded, read or deleted. A \
+        consumer waits at a missing or damaged object, and skips no records.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![self.replica.subject()]
@@ -97,6 +97,10 @@ impl Finding for TieringFailing {
         Remedy::advise(
             "Fix that cause; the broker keeps trying. Put a missing or damaged object back from the bucket's \
              versions.",
+        )
+        .then(
+            "If it is lost for good, give up its records and all earlier ones with `ottla topic trim`. The first \
+             offset to keep is at the start of the next object's name.",
         )
     }
 
@@ -187,7 +191,7 @@ impl Finding for UnfinishedRestores {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise("If the restore was interrupted, run the same command again.")
+        Remedy::advise("If the restore was interrupted, run the same command again, but without --at.")
             .then_run("Or give it up:", Command::new("topic delete").arg(&self.topic))
     }
 

@@ -45,8 +45,7 @@ impl Finding for FullDisks {
     const TITLE: &str = "Disk full";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A log directory rejects writes with KAFKA_STORAGE_ERROR for lack of space. Reads continue. \
-        `ottla topic trim` and `ottla topic delete` work on a full disk, if you can do without the records. See [A \
-        disk is full](../operating.md#a-disk-is-full).";
+        See [A disk is full](../operating.md#a-disk-is-full).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -58,8 +57,8 @@ impl Finding for FullDisks {
 
     fn remedy(&self) -> Remedy {
         Remedy::advise(
-            "Enlarge the volume, or delete other programs' files from it. Do not delete files in the log \
-             directory by hand. The broker needs no restart.",
+            "Enlarge the volume, delete other programs' files from it, or give up records with `ottla topic trim` or \
+             `ottla topic delete`. Do not delete files in the log directory by hand. The broker needs no restart.",
         )
     }
 

@@ -214,7 +214,8 @@ impl Finding for UncleanableLogs {
     const TITLE: &str = "Compaction stopped";
     const SEVERITY: Severity = Severity::Warning;
     const DOCS: &str = "Compaction has found records that it cannot read, so the replica keeps growing. The broker's \
-        log has the cause, in the event `log.uncleanable`.";
+        log has the cause, in the event `log.uncleanable`. Records that are malformed although their checksum is valid \
+        are not repaired.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![self.replica.subject()]
@@ -225,9 +226,7 @@ impl Finding for UncleanableLogs {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise(
-            "Keep the partition's other replicas running. Compaction continues once the records are repaired.",
-        )
+        Remedy::advise("Follow the remedy for its damaged records. Compaction continues once they are repaired.")
     }
 
     fn explained_by(&self) -> Vec<Component> {
