@@ -1,0 +1,220 @@
+"""The remedies for tiered storage and backups."""
+
+import contextlib
+
+import pytest
+
+from harness.paths import HarnessError
+from harness.remedies.drill import ALTERNATIVE, RUN
+from harness.remedies.nodes import DrillCluster
+from harness.remedies.samples import Sample
+from harness.remedies.store import Store
+
+pytestmark = pytest.mark.remedies
+URL = "ottla.remote.storage.url"
+
+
+@pytest.fixture
+def store(drill):
+    return Store(drill)
+
+
+def back_up(cluster):
+    cluster.ottla("backup", "now", "--max-wait", "100s")
+
+
+def restore(cluster, topic, *flags):
+    cluster.ottla("restore", "--topic", topic, *flags)
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("remote_storage_failing", "tiering_failing", "backup_overdue", "incomplete_deleted_topics")
+def test_failing_store_is_one_problem(drill, store):
+    cluster = drill.start(1, store.settings(backup_interval_ms=3000))
+    events, orders = store.tiered_sample("events"), Sample(drill, "orders")
+
+    store.unmount()
+    events.write(10)
+    orders.write(1)
+    cluster.ottla("topic", "delete", "orders", "--yes")
+    for effect in ("tiering_failing", "backup_overdue", "incomplete_deleted_topics"):
+        drill.expect(effect, cause="remote_storage_failing")
+
+    drill.follow(drill.expect("remote_storage_failing"), ("Check the store", store.mount))
+    drill.expect_cleared()
+
+    events.verify()
+    restore(cluster, "orders")
+    orders.verify()
+
+
+@pytest.mark.provokes("remote_storage_read_only")
+def test_store_is_read_only(drill, store):
+    cluster = drill.start(1, store.settings())
+    cluster.ottla("config", "set", "--cluster", "ottla.remote.storage.read.only=true", "--yes")
+
+    drill.follow(drill.expect("remote_storage_read_only"), RUN)
+    drill.expect_cleared()
+    back_up(cluster)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("fault", ["missing", "damaged"])
+@pytest.mark.provokes("tiering_failing")
+def test_remote_segment_cannot_be_read(drill, store, fault):
+    drill.start(1, store.settings(backup_interval_ms=0))
+    events = store.tiered_sample("events")
+    segment = store.segments("events")[1]
+    intact = segment.read_bytes()
+
+    if fault == "missing":
+        segment.unlink()
+    else:
+        segment.write_bytes(bytes(len(intact)))
+    with contextlib.closing(events.consumer()):
+        problem = drill.expect("tiering_failing", saying=segment.stem)
+
+    drill.follow(problem, ("Put a missing or damaged object back", lambda: segment.write_bytes(intact)), ALTERNATIVE)
+    drill.expect_cleared()
+    events.verify()
+
+
+@pytest.mark.provokes("tiering_failing")
+def test_remote_segment_is_lost_for_good(drill, store):
+    cluster = drill.start(1, store.settings(backup_interval_ms=0))
+    events = store.tiered_sample("events")
+    lost, following, *_ = store.segments("events")
+
+    lost.unlink()
+    with contextlib.closing(events.consumer()):
+        problem = drill.expect("tiering_failing", saying=lost.stem)
+
+    def trim():
+        cluster.ottla("topic", "trim", "events", "--before", int(following.name.split("-")[0]), "--yes")
+
+    drill.follow(problem, ALTERNATIVE, ("`ottla topic trim`.* at the start of the next object's name", trim))
+    drill.expect_cleared()
+
+    events.give_up(range(3))
+    events.verify()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("backup_overdue")
+def test_backup_has_lost_an_object(drill, store):
+    cluster = drill.start(1, store.settings())
+    events = store.tiered_sample("events")
+    back_up(cluster)
+    segment, version = store.segments("events")[0], drill.dir / "version"
+
+    segment.rename(version)
+    with pytest.raises(HarnessError, match="the backup is failing"):
+        back_up(cluster)
+    problem = drill.expect("backup_overdue", saying=f"{segment.name} has disappeared. Put it back")
+
+    drill.follow(problem, ("Fix that cause", lambda: version.rename(segment)), RUN)
+    drill.expect_cleared()
+    events.verify()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("backup_overdue")
+def test_one_broker_has_no_store(drill, store):
+    cluster = DrillCluster(drill.dir, 3, store.settings(backup_interval_ms=0))
+    node = cluster.nodes[2]
+    node.configure({key: value for key, value in node.properties.items() if key != URL})
+    drill.start(cluster=cluster)
+    cluster.ottla("config", "set", "--cluster", "ottla.backup.interval.ms=60000", "--yes")
+    problem = drill.expect("backup_overdue", saying="Broker 3 .* has no store")
+
+    def name_the_store():
+        cluster.restart(node, {URL: store.path})
+
+    drill.follow(problem, (f"All brokers need the same {URL}", name_the_store), RUN)
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("backup_overdue")
+def test_partition_without_a_leader_holds_back_the_backup(drill, store):
+    cluster = drill.start(3, store.settings(backup_interval_ms=3000))
+    orders = Sample(drill, "orders", [3])
+    cluster.nodes[2].kill()
+    problem = drill.expect("backup_overdue", saying="orders-0 has no leader.* Start one of its replicas")
+
+    drill.follow(problem, ("Fix that cause", cluster.nodes[2].start), RUN)
+    drill.expect_cleared()
+
+    copy = "orders-copy"
+    restore(cluster, "orders", "--as", copy)
+    assert cluster.ottla("consume", copy, "--exit-at-end", "--quiet").encode().split() == [
+        *orders.acknowledged.values()
+    ]
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("incomplete_deleted_topics")
+def test_topic_is_deleted_while_its_only_replica_is_down(drill, store):
+    cluster = drill.start(3, store.settings())
+    back_up(cluster)
+    orders = Sample(drill, "orders", [3])
+
+    cluster.nodes[2].kill()
+    drill.expect("fenced_brokers")
+    cluster.ottla("topic", "delete", "orders", "--yes")
+    problem = drill.expect("incomplete_deleted_topics", saying="broker 3 is down")
+
+    drill.follow(problem, ("If a broker or the object store is down, bring it back", cluster.nodes[2].start), RUN)
+    drill.expect_cleared()
+
+    restore(cluster, "orders")
+    orders.verify()
+
+
+def start_with_backup(drill, store):
+    """Returns a tiered sample that is backed up."""
+    cluster = drill.start(1, store.settings())
+    orders = store.tiered_sample("orders")
+    back_up(cluster)
+    return orders
+
+
+def interrupt_restore(drill, store, *flags):
+    """Lets a restore fail halfway, at an object that is repaired afterwards."""
+    segment = store.segments("orders")[1]
+    intact = segment.read_bytes()
+
+    segment.write_bytes(bytes(len(intact)))
+    with pytest.raises(HarnessError, match="Run the command again"):
+        restore(drill.cluster, "orders", *flags)
+    segment.write_bytes(intact)
+
+
+@pytest.mark.provokes("unfinished_restores")
+def test_interrupted_restore_is_continued(drill, store):
+    orders = start_with_backup(drill, store)
+    flags = ["--replace", "--yes"]
+    interrupt_restore(drill, store, *flags, "--at", "now")
+
+    # That time now selects another restore point.
+    back_up(drill.cluster)
+
+    run_again = ("run the same command again, but without --at", lambda: restore(drill.cluster, "orders", *flags))
+    drill.follow(drill.expect("unfinished_restores"), run_again, ALTERNATIVE)
+    drill.expect_cleared()
+    orders.verify()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("unfinished_restores")
+def test_interrupted_restore_is_given_up(drill, store):
+    orders = start_with_backup(drill, store)
+    drill.cluster.ottla("topic", "delete", "orders", "--yes")
+    interrupt_restore(drill, store)
+
+    drill.follow(drill.expect("unfinished_restores"), ALTERNATIVE, RUN)
+    drill.expect_cleared()
+
+    # The backup still has the records.
+    restore(drill.cluster, "orders")
+    orders.verify()

@@ -1,0 +1,126 @@
+"""The remedies for log directories."""
+
+import pytest
+
+from harness.remedies.nodes import DrillCluster
+from harness.remedies.samples import Sample
+from harness.remedies.tmpfs import MIB, Tmpfs
+
+pytestmark = pytest.mark.remedies
+ENLARGE, DELETE_FILES = "Enlarge the volume", "delete other programs' files"
+
+
+def start_on_volume(drill, size):
+    """Starts a cluster whose last node has its data on a small volume. Returns that volume."""
+    volume = Tmpfs(drill.dir / "volume", drill.cleanup)
+    cluster = DrillCluster(drill.dir, size, {"log.retention.check.interval.ms": 100, "log.segment.delete.delay.ms": 0})
+    node = cluster.nodes[-1]
+    node.data = volume.path / "data"
+    cluster.configure(node)
+
+    drill.start(cluster=cluster)
+    return volume
+
+
+def write_large_topic(drill, name):
+    Sample(drill, name, configs={"segment.bytes": MIB}, count=0).write(20, size=MIB // 2)
+
+
+def free_space(volume, advice):
+    return advice, {ENLARGE: volume.enlarge, DELETE_FILES: volume.delete_other_files}[advice]
+
+
+@pytest.mark.provokes("failed_log_dirs", "offline_replicas")
+def test_log_directory_has_failed(drill):
+    cluster = DrillCluster(drill.dir)
+    node = cluster.nodes[0]
+    log_dir, unmounted = node.dir / "second", node.dir / "unmounted"
+    node.configure(node.properties | {"log.dirs": f"{node.data},{log_dir}"})
+    drill.start(cluster=cluster)
+
+    # The node gets an I/O error when it next creates a log there.
+    log_dir.rename(unmounted)
+    log_dir.touch()
+    cluster.ottla("topic", "create", "orders", "--partitions", 4)
+    drill.expect("offline_replicas", cause="failed_log_dirs")
+    problem = drill.expect("failed_log_dirs")
+    assert str(log_dir) in problem["sentence"]
+
+    def repair_and_restart():
+        log_dir.unlink()
+        unmounted.rename(log_dir)
+        cluster.restart(node)
+
+    drill.follow(problem, ("Repair the device or its file system, and restart broker 1", repair_and_restart))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.needs("linux", "root")
+@pytest.mark.parametrize("advice", [ENLARGE, DELETE_FILES])
+@pytest.mark.provokes("full_disks", "offline_replicas")
+def test_only_disk_is_full(drill, advice):
+    volume = start_on_volume(drill, 1)
+    volume.fill()
+    problem = drill.expect("full_disks")
+    drill.cluster.ottla("topic", "create", "orders")
+    drill.expect("offline_replicas", cause="full_disks")
+
+    drill.follow(problem, free_space(volume, advice))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.needs("linux", "root")
+@pytest.mark.parametrize("command", ["topic trim clicks --before @latest", "topic delete clicks"])
+@pytest.mark.provokes("full_disks")
+def test_records_are_given_up_on_a_full_disk(drill, command):
+    volume = start_on_volume(drill, 1)
+    write_large_topic(drill, "clicks")
+    volume.fill()
+
+    words = command.split()
+    advice = f"give up records with .*`ottla {words[0]} {words[1]}`"
+    drill.follow(drill.expect("full_disks"), (advice, lambda: drill.cluster.ottla(*words, "--yes")))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.needs("linux", "root")
+@pytest.mark.provokes("full_disks", "withdrawn_replicas")
+def test_replicas_leave_a_full_disk(drill):
+    volume = start_on_volume(drill, 3)
+    volume.fill()
+
+    problem = drill.expect("withdrawn_replicas", cause="full_disks", saying="the disk is full")
+    drill.expect("full_disks")
+    drill.writer.await_writes()
+
+    drill.follow(problem, ("Fix that cause", volume.enlarge))
+    drill.expect_cleared()
+
+
+@pytest.mark.needs("linux", "root")
+@pytest.mark.parametrize("advice", [ENLARGE, DELETE_FILES])
+@pytest.mark.provokes("low_disk_space")
+def test_other_program_has_nearly_filled_the_disk(drill, advice):
+    volume = start_on_volume(drill, 1)
+    volume.fill(free_bytes=5 * MIB)
+
+    drill.follow(drill.expect("low_disk_space"), free_space(volume, advice))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.needs("linux", "root")
+@pytest.mark.provokes("low_disk_space")
+def test_topic_has_nearly_filled_the_disk(drill):
+    volume = start_on_volume(drill, 1)
+    write_large_topic(drill, "clicks")
+    volume.fill(free_bytes=5 * MIB)
+
+    def shorten_retention():
+        drill.cluster.ottla("config", "set", "--topic", "clicks", "retention.bytes=1MiB", "--yes")
+
+    drill.follow(drill.expect("low_disk_space"), ("shorten the retention of large topics", shorten_retention))
+    drill.expect_cleared()
