@@ -84,6 +84,7 @@ async fn list(cx: &Context, with_old: bool) -> Result<Report> {
             (&client.client_id).into(),
             (&client.user).into(),
             state(client),
+            client.connections.into(),
             Cell::list(&client.libraries),
             Cell::bytes(rounded(client.produced_bytes_per_second())),
             Cell::bytes(rounded(client.consumed_bytes_per_second())),
@@ -92,7 +93,8 @@ async fn list(cx: &Context, with_old: bool) -> Result<Report> {
             findings(client),
         ]
     });
-    let header = ["CLIENT", "USER", "STATE", "LIBRARY", "WRITE/S", "READ/S", "REQUESTS/S", "TOPICS", "FINDINGS"];
+    let header =
+        ["CLIENT", "USER", "STATE", "CONNECTIONS", "LIBRARY", "WRITE/S", "READ/S", "REQUESTS/S", "TOPICS", "FINDINGS"];
     let report = Report::new("Client", &listing.items).table(Table::new(header, rows)).text(rejections(&listing));
     Ok(report.with_warnings(&listing.warnings).if_empty("No clients."))
 }

@@ -161,7 +161,8 @@ fn voters(quorum: &ottla_client::admin::Quorum) -> Vec<Voter> {
     let mut voters = Vec::new();
     for (voter, status) in quorum.voters.iter().zip(statuses) {
         let is_behind = status.role == Role::Follower && status.is_behind();
-        voters.push(Voter { node: voter.id, is_behind, has_hung_disk: voter.has_hung_disk });
+        let is_static = voter.directory_id.is_none();
+        voters.push(Voter { node: voter.id, is_behind, has_hung_disk: voter.has_hung_disk, is_static });
     }
     voters
 }

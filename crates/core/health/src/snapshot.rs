@@ -86,6 +86,8 @@ pub struct Voter {
     pub is_behind: bool,
     /// Whether its metadata log hangs.
     pub has_hung_disk: bool,
+    /// Whether it is in a static quorum, whose voters cannot change at runtime (KIP-853).
+    pub is_static: bool,
 }
 
 /// A partition and its replicas.

@@ -75,8 +75,12 @@ impl Finding for ConnectionLimits {
 
     fn remedy(&self) -> Remedy {
         Remedy::run(
-            "Stop the application that leaks connections, or raise the limit. This shows who has them:",
+            "Stop the application that leaks connections. This shows who has them:",
             Command::new("client list"),
+        )
+        .then(
+            "Or raise the lowest of the node's limits: max.connections, ottla.connection.memory.max.bytes and the \
+                 open file limit.",
         )
     }
 }
@@ -103,10 +107,8 @@ impl Finding for ExpiringCertificates {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise(
-            "Replace its files, which needs no restart. A node that runs with --secure renews its certificate \
-             when it restarts.",
-        )
+        Remedy::advise("Replace its files, which needs no restart.")
+            .then("If the node runs with --secure, restart it instead. It then renews its certificate.")
     }
 
     fn severity(&self) -> Severity {

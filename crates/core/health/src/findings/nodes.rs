@@ -3,6 +3,7 @@
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 
+use super::quorum::make_quorum_dynamic;
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::remedy::Remedy;
@@ -15,6 +16,7 @@ pub(crate) struct FencedBrokers {
     pub(crate) has_replicas: bool,
     /// Whether each of its partitions has a leader, and another broker that could take the replica.
     pub(crate) is_replaceable: bool,
+    pub(crate) is_static_voter: bool,
 }
 
 impl Finding for FencedBrokers {
@@ -39,11 +41,20 @@ impl Finding for FencedBrokers {
             return Remedy::advise("Check its CPU limit, and its link to the active controller. It returns by itself.");
         }
 
-        let start = Remedy::advise(format!("Start broker {}.", self.node));
+        // A broker that is still starting does not respond either.
+        let start = Remedy::advise(format!("Start broker {}, or read its log if it is running.", self.node));
         if !self.is_replaceable {
             return start;
         }
-        start.then_run("If it will not return, remove it:", Command::new("broker remove").arg(self.node))
+
+        let remove = Command::new("broker remove").arg(self.node);
+        if self.is_static_voter {
+            start
+                .then_run("If it will not return, make the static quorum dynamic:", make_quorum_dynamic())
+                .then_run("Then remove the broker:", remove)
+        } else {
+            start.then_run("If it will not return, remove it:", remove)
+        }
     }
 
     fn severity(&self) -> Severity {
@@ -69,7 +80,8 @@ impl Finding for UnresponsiveBrokers {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "The cluster considers a broker live, but it does not respond to the command or the console. A \
         broker that has just crashed is in this state until the controller fences it. If the state lasts, clients \
-        probably cannot reach its advertised address.";
+        probably cannot reach its advertised address. The command and the console each check only the listener that \
+        they use.";
     const LESSON: Option<&str> = Some("explore/run/broker-crash");
     const IS_VISIBLE_TO_NODES: bool = false;
 

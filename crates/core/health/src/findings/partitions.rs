@@ -205,7 +205,10 @@ impl Finding for Reassignments {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::run("Wait for the moves:", wait_for_moves())
+        Remedy::run(
+            "A move ends only if its brokers work, and any throttle is above the write rate. Wait for the moves:",
+            wait_for_moves(),
+        )
     }
 }
 

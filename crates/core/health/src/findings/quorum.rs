@@ -43,11 +43,12 @@ impl Finding for NoController {
                 .then_run("This shows the active controller, if there is one:", Command::new("cluster quorum"));
         }
 
-        let mut text = "Start a majority of the voters".to_owned();
+        // A majority is not always enough, because a voter that is recovering waits for all others (ADR 0010).
+        let mut text = "Start the voters that are down.".to_owned();
         if !self.silent.is_empty() {
-            text += &format!(", beginning with {}", name_nodes("node", &self.silent));
+            text += &format!(" There is no response from {}.", name_nodes("node", &self.silent));
         }
-        Remedy::advise(text + ". If they are running, check the links between them, and read their logs.")
+        Remedy::advise(text + " If all voters are running, check the links between them, and read their logs.")
     }
 
     fn disrupts(&self) -> Vec<Component> {
@@ -90,7 +91,9 @@ impl Finding for RecoveringVoters {
     const TITLE: &str = "Voter recovering";
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "A voter has lost part of its metadata log, and may not vote until it has fetched it again. \
-        The quorum tolerates one failure fewer meanwhile. See [The metadata log is \
+        The quorum tolerates one failure fewer meanwhile. Start all other voters, and keep them running. The node \
+        serves no clients yet, so usually only its alert shows this, while the commands and the console report \
+        `no_controller` or `lagging_voters`. See [The metadata log is \
         damaged](../operating.md#the-metadata-log-is-damaged).";
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
 
@@ -144,6 +147,7 @@ impl Finding for LaggingVoters {
 
 pub(crate) struct TooFewVoters {
     pub(crate) nodes: Vec<NodeId>,
+    pub(crate) is_static: bool,
 }
 
 impl Finding for TooFewVoters {
@@ -163,6 +167,15 @@ impl Finding for TooFewVoters {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise("Start further nodes with --controller-port and --join, until there are three voters.")
+        let join = "Start further nodes with --controller-port and --join, until there are three voters.";
+        if self.is_static {
+            Remedy::run("Make the static quorum dynamic, so that it accepts voters:", make_quorum_dynamic()).then(join)
+        } else {
+            Remedy::advise(join)
+        }
     }
+}
+
+pub(super) fn make_quorum_dynamic() -> Command {
+    Command::new("cluster features upgrade").arg("kraft.version=1")
 }

@@ -46,7 +46,12 @@ fn fenced_broker(snapshot: &Snapshot, node: NodeId, liveness: Liveness) -> Probl
         is_replaceable &= partition.leader.is_some() && live.iter().any(|other| !partition.replicas.contains(other));
     }
 
-    Problem::new(FencedBrokers { node, is_running: liveness == Liveness::Fenced, has_replicas, is_replaceable })
+    let is_running = liveness == Liveness::Fenced;
+    let is_static_voter = match &snapshot.quorum {
+        Quorum::Active(voters) => voters.iter().any(|voter| voter.node == node && voter.is_static),
+        Quorum::Unknown | Quorum::Leaderless => false,
+    };
+    Problem::new(FencedBrokers { node, is_running, has_replicas, is_replaceable, is_static_voter })
 }
 
 fn check_log_dir(snapshot: &Snapshot, node: NodeId, log_dir: &LogDir) -> Option<Problem> {
@@ -81,7 +86,7 @@ fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Proble
     let caught_up = voters.iter().filter(|voter| !voter.is_behind).count();
     let majority = voters.len() / 2 + 1;
 
-    for &Voter { node, is_behind, has_hung_disk } in voters {
+    for &Voter { node, is_behind, has_hung_disk, .. } in voters {
         if is_behind {
             problems.push(Problem::new(LaggingVoters { node, is_majority_at_risk: caught_up <= majority }));
         }
@@ -95,7 +100,8 @@ fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Proble
     }
 
     if (1..MIN_VOTERS).contains(&voters.len()) && snapshot.brokers.len() > 1 {
-        problems.push(Problem::new(TooFewVoters { nodes: voters.iter().map(|voter| voter.node).collect() }));
+        let nodes = voters.iter().map(|voter| voter.node).collect();
+        problems.push(Problem::new(TooFewVoters { nodes, is_static: voters.iter().any(|voter| voter.is_static) }));
     }
 }
 

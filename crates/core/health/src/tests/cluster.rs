@@ -26,7 +26,12 @@ impl Cluster {
     }
 
     fn voters(mut self, count: i32) -> Self {
-        let voters = (1..=count).map(|id| Voter { node: NodeId::new(id), is_behind: false, has_hung_disk: false });
+        let voters = (1..=count).map(|id| Voter {
+            node: NodeId::new(id),
+            is_behind: false,
+            has_hung_disk: false,
+            is_static: false,
+        });
         self.0.quorum = Quorum::Active(voters.collect());
         self
     }
