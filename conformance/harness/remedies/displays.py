@@ -46,11 +46,12 @@ class Displays:
         self.cluster = cluster
         self.silent = []  # the nodes that are running, but cannot respond
 
-    def check_shown(self, kind, subject):
+    def check_shown(self, kind, subject, saying=""):
         """Checks that all displays show a problem of `kind` alike. Returns it as a command has printed it."""
         printed = self.printed(subject)
-        require(of_kind(printed, kind), f"the command shows only {[it['sentence'] for it in with_effects(printed)]}")
-        problem = of_kind(printed, kind)[0]
+        matches = [problem for problem in of_kind(printed, kind) if re.search(saying, problem["sentence"])]
+        require(matches, f"the command shows only {[problem['sentence'] for problem in with_effects(printed)]}")
+        problem = matches[0]
 
         # Only the command about a group or a client lists its notices.
         if not subject or problem["severity"] != "notice":

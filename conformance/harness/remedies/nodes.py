@@ -15,10 +15,25 @@ SETTINGS = {
 }
 
 
+class JoiningNode(nodes.Node):
+    """A broker that is started with --join, and without a properties file."""
+
+    def __init__(self, cluster, is_voter):
+        super().__init__(cluster.dir, "ottla", len(cluster.brokers) + 1, cluster.network)
+        self.http_port = free_port()
+        self.flags = ["--no-registry", "--join", cluster.bootstrap]
+        if is_voter:
+            self.flags += ["--controller-port", str(self.controller_port)]
+
+    def command(self):
+        return self.ottla_command(brokers.ottla_binary(), {"node.id": self.number}, *self.flags)
+
+
 class DrillCluster(nodes.Cluster):
     """Brokers that are also controllers, unless there are dedicated ones. Each has a fixed HTTP port."""
 
     def __init__(self, directory, size=1, settings=(), controllers=0, network=None):
+        self.dir = directory
         self.replication_factor = min(size, 3)
         replication = {
             "default.replication.factor": self.replication_factor,
@@ -37,10 +52,38 @@ class DrillCluster(nodes.Cluster):
             node.http_port = free_port()
             self.configure(node)
 
+    def listener_settings(self, node):
+        return {"ottla.http.listener": f"{node.host}:{node.http_port}"}
+
     def start(self):
         for node in self.nodes:
             node.start()
-        wait_until(lambda: not self.check_balanced(), self.check_balanced)
+        self.await_state(self.check_balanced)
+
+    def await_state(self, find_problem):
+        """Waits until `find_problem` returns None. Fails at once if a node exits."""
+
+        def is_reached():
+            for node in self.nodes:
+                node.check()
+            return not find_problem()
+
+        wait_until(is_reached, find_problem)
+
+    def restart(self, node, settings=()):
+        """Restarts a node with `settings` added to its properties, and waits until it has caught up."""
+        node.stop()
+        node.configure(node.properties | dict(settings))
+        node.start()
+        self.await_state(self.check_in_sync)
+
+    def join(self, is_voter=False):
+        """Adds a broker with --join, and waits until it is ready."""
+        node = JoiningNode(self, is_voter)
+        # These lists may be the same object as `controllers`.
+        self.nodes, self.brokers = [*self.nodes, node], [*self.brokers, node]
+        node.start()
+        node.wait_for(node.ready_file.exists, "has not joined")
 
     def command(self, *args):
         return [str(word) for word in (brokers.ottla_binary(), *args, "--bootstrap", self.bootstrap, *self.flags)]

@@ -47,19 +47,19 @@ class Authority:
         self.root = self.create("ca", f"/CN={name}", algorithm, extensions, [])
         self.cert = self.root.cert
 
-    def issue(self, name, algorithm="EC", host=None):
+    def issue(self, name, algorithm="EC", host=None, days=2):
         """Issues a certificate for a client, or for a node if `host` is its IP address."""
         extensions = ["extendedKeyUsage=clientAuth"]
         if host:
             extensions = ["extendedKeyUsage=serverAuth,clientAuth", f"subjectAltName=IP:{host}"]
         subject = f"/O=Conformance/OU={'Nodes' if host else 'Clients'}/CN={name}"
         signer = ["-CA", self.root.cert, "-CAkey", self.root.key]
-        return self.create(name, subject, algorithm, extensions, signer)
+        return self.create(name, subject, algorithm, extensions, signer, days)
 
-    def create(self, name, subject, algorithm, extensions, signer):
+    def create(self, name, subject, algorithm, extensions, signer, days=2):
         identity = Identity(self.dir / f"{name}.crt", self.dir / f"{name}.key")
         run(
-            *("openssl", "req", "-x509", "-config", self.config, "-subj", subject, "-days", 2, *signer),
+            *("openssl", "req", "-x509", "-config", self.config, "-subj", subject, "-days", days, *signer),
             *("-set_serial", secrets.randbits(63), "-newkey", *KEY_OPTIONS[algorithm], "-noenc"),
             *("-keyout", identity.key, "-out", identity.cert),
             *(part for extension in extensions for part in ("-addext", extension)),

@@ -1,6 +1,9 @@
 """The remedies for leaders, ISRs and replication factors."""
 
+import functools
+
 import pytest
+from confluent_kafka import Producer
 
 from harness.remedies.drill import RUN
 
@@ -26,10 +29,78 @@ def test_stopped_broker_is_one_problem(drill):
     cluster.ottla("topic", "create", "strict", "--set", "min.insync.replicas=3")
     cluster.nodes[2].stop()
 
-    for effect in ("offline_partitions", "under_min_isr", "under_replicated", "at_min_isr"):
-        drill.expect(effect, cause="fenced_brokers")
+    kinds = "offline_partitions", "under_min_isr", "under_replicated", "at_min_isr"
+    offline, *out_of_sync = (drill.expect(kind, cause="fenced_brokers") for kind in kinds)
     problem = drill.expect("fenced_brokers")
     assert problem["severity"] == "failing"
 
-    drill.follow(problem, ("Start broker 3", cluster.nodes[2].start))
+    # The remedies of the effects ask for the same as that of their cause.
+    start = functools.cache(cluster.nodes[2].start)
+    drill.follow(problem, ("Start broker 3", start))
+    drill.follow(offline, ("Bring the replicas on broker 3 back", start))
+    for effect in out_of_sync:
+        drill.follow(effect, ("Make sure that broker 3 can fetch", start))
+    drill.expect_cleared()
+
+
+@pytest.mark.provokes("too_few_replicas")
+def test_topic_has_one_replica(drill):
+    cluster = drill.start(3)
+    cluster.ottla("topic", "create", "single", "--replication-factor", 1)
+    cluster.ottla("produce", "single", "written before")
+
+    drill.follow(drill.expect("too_few_replicas", saying="single"), RUN)
+    drill.expect_cleared()
+
+    cluster.nodes[2].stop()
+    cluster.ottla("produce", "single", "survives the loss of a node")
+    assert "written before" in cluster.ottla("consume", "single", "--from", "@earliest", "--limit", 1)
+
+
+@pytest.mark.provokes("too_few_replicas")
+def test_cluster_is_too_small_for_min_isr(drill):
+    cluster = drill.start(2, {"min.insync.replicas": 2}, controllers=1)
+
+    drill.follow(drill.expect("too_few_replicas", saying="ledger"), ("grow the cluster to 3 brokers", cluster.join))
+    drill.expect_cleared()
+
+
+@pytest.mark.provokes("misplaced_leaders")
+def test_restarted_broker_leads_nothing(drill):
+    cluster = drill.start(3, {"auto.leader.rebalance.enable": "false"})
+    cluster.restart(cluster.nodes[2])
+
+    drill.follow(drill.expect("misplaced_leaders"), RUN)
+    drill.expect_cleared()
+
+
+def start_endless_move(cluster):
+    """Adds a replica to a topic that has one, with a throttle under which the copy would take months."""
+    cluster.ottla("topic", "create", "large", "--replication-factor", 1)
+    cluster.ottla("partition", "move", "large", "--partition", 0, "--to", 1, "--yes")
+
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for _ in range(20):
+        producer.produce("large", bytes(500_000))
+    assert producer.flush(60) == 0
+
+    cluster.ottla("partition", "move", "large", "--partition", 0, "--to", "1,2", "--throttle", 1, "--no-wait", "--yes")
+
+
+def lift_throttle(cluster):
+    rates = [f"{side}.replication.throttled.rate={1 << 30}" for side in ("leader", "follower")]
+    for node in cluster.brokers:
+        cluster.ottla("config", "set", "--broker", node.number, *rates, "--yes")
+
+
+@pytest.mark.provokes("reassignments", "under_min_isr")
+def test_move_is_in_progress(drill):
+    cluster = drill.start(3)
+    start_endless_move(cluster)
+
+    moving = drill.expect("reassignments", saying="large-0")
+    rejecting = drill.expect("under_min_isr", saying="large-0")
+
+    drill.follow(moving, ("throttle is above the write rate", lambda: lift_throttle(cluster)))
+    drill.follow(rejecting, RUN)
     drill.expect_cleared()
