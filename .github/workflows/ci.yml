@@ -44,7 +44,7 @@ jobs:
             cache: lints
           - xtask: tests simulation simulator
             cache: tests
-          - xtask: conformance registry security
+          - xtask: conformance registry security remedies
             cache: tests
             # For network partitions.
             prefix: .ci/as-root

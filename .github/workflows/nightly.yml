@@ -49,6 +49,8 @@ jobs:
             apt: busybox-static
           - xtask: monitoring
             apt: prometheus
+          - xtask: remedies
+            prefix: .ci/as-root
           - xtask: rustdoc msrv
           - xtask: macos
           - xtask: portable

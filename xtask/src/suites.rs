@@ -55,6 +55,8 @@ pub(crate) const CHECK: Suite = Suite {
             .needs(&[CC, PYTHON]),
         Step::pytest("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands")
             .needs(&[CC, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
+        Step::pytest("remedies", "the printed remedies of the problems that are quick to provoke")
+            .needs(&[CC, OPENSSL, PYTHON]),
         Step::new("browser", "a selection of the web pages' tests in Chromium", |it| web::test(it, "smoke"))
             .needs(&[CC, CHROMIUM, NODE]),
         Step::new("licenses", "licenses, bans and sources of dependencies", lints::licenses),
@@ -94,6 +96,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(CLIENT_TOOLS),
         Step::pytest("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults")
             .needs(&[CC, PROMETHEUS, PYTHON]),
+        Step::pytest("remedies", "each kind of problem, and the remedy that Ottla prints for it")
+            .needs(&[CC, OPENSSL, PYTHON]),
         Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
         Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
