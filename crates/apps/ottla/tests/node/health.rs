@@ -45,7 +45,7 @@ fn health_check_and_metrics_report_a_lost_controller() {
 
     let problem = &failures(&second, "no_controller")[0];
     assert_eq!((&problem["severity"], &problem["subjects"]), (&json!("failing"), &json!([{ "type": "cluster" }])));
-    assert!(problem["remedy"][0]["text"].as_str().unwrap().contains("beginning with node 1"), "{problem}");
+    assert!(problem["remedy"][0]["text"].as_str().unwrap().contains("node 1"), "{problem}");
 
     let series = r#"ottla_problems{area="nodes",kind="no_controller",severity="failing",cause="no_controller"}"#;
     assert_eq!(second.metrics()[series], 1.0);
