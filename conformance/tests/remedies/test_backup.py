@@ -6,7 +6,6 @@ import pytest
 
 from harness.paths import HarnessError
 from harness.remedies.drill import ALTERNATIVE, RUN
-from harness.remedies.nodes import DrillCluster
 from harness.remedies.samples import Sample
 from harness.remedies.store import Store
 
@@ -120,11 +119,13 @@ def test_backup_has_lost_an_object(drill, store):
 @pytest.mark.soak
 @pytest.mark.provokes("backup_overdue")
 def test_one_broker_has_no_store(drill, store):
-    cluster = DrillCluster(drill.dir, 3, store.settings(backup_interval_ms=0))
-    node = cluster.nodes[2]
-    node.configure({key: value for key, value in node.properties.items() if key != URL})
-    drill.start(cluster=cluster)
+    # A node whose own file turns backups on does not start without a store.
+    cluster = drill.start(3, store.settings(backup_interval_ms=0))
     cluster.ottla("config", "set", "--cluster", "ottla.backup.interval.ms=60000", "--yes")
+
+    node = cluster.nodes[2]
+    del node.properties[URL]
+    cluster.restart(node)
     problem = drill.expect("backup_overdue", saying="Broker 3 .* has no store")
 
     def name_the_store():
