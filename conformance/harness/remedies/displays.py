@@ -98,8 +98,8 @@ class Displays:
         pages = "".join(self.get(node, "metrics") for node in self.responding(self.cluster.nodes))
         return set(re.findall(r'(?m)^ottla_problems\{.*?kind="(\w+)"', pages))
 
-    def command(self, *args):
-        command = self.cluster.command(*args, "--output", "json")
+    def command(self, *args, **options):
+        command = self.cluster.command(*args, "--output", "json", **options)
         process = subprocess.run(command, env=self.cluster.environment, capture_output=True, text=True, timeout=120)
         require(process.returncode in (0, CHECK_FAILED), f"{args} fails: {process.stderr}")
         return process.returncode, json.loads(process.stdout)["items"]
@@ -111,9 +111,16 @@ class Displays:
         return [node for node in nodes if node.is_up and node not in self.silent]
 
     def get(self, node, path):
-        url = f"http://{node.host}:{node.http_port}/{path}"
+        tls = self.cluster.http_tls
+        url = f"{'https' if tls else 'http'}://{node.host}:{node.http_port}/{path}"
+        request = urllib.request.Request(url, headers=self.cluster.http_headers)
+
+        opener = HTTP
+        if tls:
+            handlers = urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls)
+            opener = urllib.request.build_opener(*handlers)
         try:
-            with HTTP.open(urllib.request.Request(url, headers=self.cluster.http_headers), timeout=TIMEOUT) as response:
+            with opener.open(request, timeout=TIMEOUT) as response:
                 return response.read().decode()
         except OSError as error:
             raise Mismatch(f"{url}: {error}") from None

@@ -46,6 +46,7 @@ class DrillCluster(nodes.Cluster):
         # What the commands, the console and the drill's own clients need to log in.
         self.environment = brokers.ENVIRONMENT | {"XDG_CONFIG_HOME": str(directory)}
         self.flags, self.http_headers, self.client_properties = [], {}, {}
+        self.http_tls = None  # an ssl.SSLContext
         # With the short timeouts, a busy machine would cause problems of its own.
         self.uses_short_timeouts = False
         for node in self.nodes:
@@ -85,8 +86,9 @@ class DrillCluster(nodes.Cluster):
         node.start()
         node.wait_for(node.ready_file.exists, "has not joined")
 
-    def command(self, *args):
-        return [str(word) for word in (brokers.ottla_binary(), *args, "--bootstrap", self.bootstrap, *self.flags)]
+    def command(self, *args, bootstrap=None):
+        words = brokers.ottla_binary(), *args, "--bootstrap", bootstrap or self.bootstrap, *self.flags
+        return [str(word) for word in words]
 
     def ottla(self, *args):
         """Runs a command that must succeed, and returns its output."""

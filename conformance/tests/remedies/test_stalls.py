@@ -116,6 +116,11 @@ def test_link_to_the_controller(namespaces, drill):
     isolated = drill.expect("no_controller", saying="Node 3")
     fenced = drill.expect("fenced_brokers", cause="no_controller", saying="Broker 3 is running")
 
+    # The isolated broker is the first to respond, but must not be the one that is asked for the controller.
+    for _ in range(5):
+        problems = drill.displays.command("cluster", "health", bootstrap=drill.cluster.brokers[2].bootstrap)[1]
+        assert problems[0]["sentence"] == isolated["sentence"]
+
     drill.follow(isolated, ("Check DNS, firewalls", repair), Diagnose("the active controller", "7 +leader"))
     drill.follow(fenced, ("its link to the active controller", repair))
     drill.expect_cleared()

@@ -24,8 +24,8 @@ const SLOW_DIVISOR: u32 = 3;
 /// The result of [`Admin::probe`].
 #[derive(Debug, Clone, Default)]
 pub struct Probe {
-    /// The broker that responded first, which serves the requests that any broker can serve. The least loaded broker
-    /// might be a frozen one, because its connection is idle.
+    /// The unfenced broker that responded first, which serves the requests that any broker can serve. The least loaded
+    /// broker might be a frozen one, because its connection is idle.
     fastest: Option<NodeId>,
     /// Each with the failure of its connection, if it had one.
     unresponsive: BTreeMap<NodeId, Option<ConnectionError>>,
@@ -66,8 +66,15 @@ impl Admin {
                     let others = live.into_iter().filter(|it| *it != id);
                     unresponsive = others.map(|it| (it, unresponsive.remove(&it).flatten())).collect();
                 }
-                Ok(_) => {
-                    unresponsive.remove(&id);
+                Ok(cluster) => {
+                    let is_live = unresponsive.remove(&id).is_some();
+                    // A broker that cannot reach the controller does not know that it is fenced. Its metadata is out
+                    // of date, and it cannot forward requests.
+                    let is_fastest_fenced = !cluster.brokers.iter().any(|broker| Some(broker.id) == fastest);
+                    if is_live && is_fastest_fenced {
+                        fastest = Some(id);
+                    }
+
                     if started_at.elapsed() > prompt {
                         slow.insert(id);
                     }
