@@ -37,7 +37,12 @@ def test_static_voter_does_not_return(drill):
     cluster = drill.start(4)
     stop_broker_with_replicas(cluster)
 
-    drill.follow(drill.expect("fenced_brokers", saying="Broker 4 is down"), ALTERNATIVE, RUN, RUN)
+    def replace():
+        cluster.brokers[3].lose_disk()
+        cluster.brokers[3].start()
+
+    problem = drill.expect("fenced_brokers", saying="Broker 4 is down")
+    drill.follow(problem, ALTERNATIVE, ("start a replacement .* an empty data directory", replace))
     drill.expect_cleared()
 
 

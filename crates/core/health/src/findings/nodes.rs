@@ -3,7 +3,6 @@
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 
-use super::quorum::make_quorum_dynamic;
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::remedy::Remedy;
@@ -47,14 +46,14 @@ impl Finding for FencedBrokers {
             return start;
         }
 
-        let remove = Command::new("broker remove").arg(self.node);
+        // A static quorum cannot be made dynamic either, unless its leader has heard from every voter.
         if self.is_static_voter {
-            start
-                .then_run("If it will not return, make the static quorum dynamic:", make_quorum_dynamic())
-                .then_run("Then remove the broker:", remove)
-        } else {
-            start.then_run("If it will not return, remove it:", remove)
+            return start.then(
+                "If it will not return, start a replacement with the same settings and address, and an empty data \
+                 directory. A static voter cannot be removed.",
+            );
         }
+        start.then_run("If it will not return, remove it:", Command::new("broker remove").arg(self.node))
     }
 
     fn severity(&self) -> Severity {

@@ -168,14 +168,11 @@ impl Finding for TooFewVoters {
 
     fn remedy(&self) -> Remedy {
         let join = "Start further nodes with --controller-port and --join, until there are three voters.";
-        if self.is_static {
-            Remedy::run("Make the static quorum dynamic, so that it accepts voters:", make_quorum_dynamic()).then(join)
-        } else {
-            Remedy::advise(join)
+        if !self.is_static {
+            return Remedy::advise(join);
         }
-    }
-}
 
-pub(super) fn make_quorum_dynamic() -> Command {
-    Command::new("cluster features upgrade").arg("kraft.version=1")
+        let upgrade = Command::new("cluster features upgrade").arg("kraft.version=1");
+        Remedy::run("Make the static quorum dynamic, so that it accepts voters:", upgrade).then(join)
+    }
 }
