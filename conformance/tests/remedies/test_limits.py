@@ -9,6 +9,7 @@ from harness.connection import Connection, string
 from harness.paths import free_port, wait_until
 from harness.remedies.drill import ALTERNATIVE, RUN, Diagnose
 from harness.remedies.nodes import DrillCluster
+from harness.remedies.secure import SecureDrillCluster
 from harness.security import certificates
 
 pytestmark = pytest.mark.remedies
@@ -115,4 +116,18 @@ def test_certificate_expires_soon(drill):
     drill.follow(
         problem, ("Replace its files, which needs no restart", lambda: install_certificate(days=365)), ALTERNATIVE
     )
+    drill.expect_cleared()
+
+
+@pytest.mark.needs("openssl")
+@pytest.mark.provokes("expiring_certificates")
+def test_certificate_of_a_secure_node_expires_soon(drill):
+    cluster = drill.start(cluster=SecureDrillCluster(drill.dir))
+    cluster.install_certificate(days=29)
+
+    def restart():
+        cluster.node.stop()
+        cluster.start()
+
+    drill.follow(drill.expect("expiring_certificates"), ALTERNATIVE, ("with --secure, restart it", restart))
     drill.expect_cleared()
