@@ -204,7 +204,7 @@ fn possibly_stored_batch_is_not_resequenced() {
         assert_eq!(events!(it, ProducerEvent::Failed { tokens, .. } => tokens[0]), [token]);
     }
     it.advance(1_000);
-    assert_eq!(events!(it, ProducerEvent::Sent { attempt, .. } => attempt), []);
+    assert!(events!(it, ProducerEvent::Sent { attempt, .. } => attempt).is_empty());
 }
 
 #[test]
