@@ -1,10 +1,13 @@
 //! How the clients that `ottla start` runs reach the nodes of the same process.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_client::transport::Connector;
-use ottla_client::{Admin, AdminConfig, Builder, Settings};
+use ottla_client::{Admin, AdminConfig, Builder, ProducerConfig, Settings};
+use ottla_operations::contents::Contents;
 use ottla_operations::registry::{Location, Registry};
+use ottla_protocol::ids::TopicId;
 
 use crate::error::{Error, Result};
 
@@ -23,6 +26,33 @@ pub struct OwnCluster<'a> {
 }
 
 impl OwnCluster<'_> {
+    /// Runs [`Contents::create`]. Empty contents need no connection.
+    ///
+    /// # Errors
+    /// Names the first entry that the cluster rejects.
+    pub async fn create(self, contents: &Contents, registry: Option<Registry>) -> Result<(), String> {
+        if contents.is_empty() {
+            return Ok(());
+        }
+
+        let admin = self.admin().await.map_err(|error| error.to_string())?;
+        let result = contents.create(admin, registry, self.builder::<ProducerConfig>()).await;
+        result.map_err(|error| Error::from(error).to_string())
+    }
+
+    /// Runs [`Contents::topic_ids`]. Empty contents need no connection.
+    ///
+    /// # Errors
+    /// The cluster does not respond.
+    pub async fn topic_ids(self, contents: &Contents) -> Result<BTreeMap<String, TopicId>, String> {
+        if contents.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+
+        let admin = self.admin().await.map_err(|error| error.to_string())?;
+        contents.topic_ids(&admin).await.map_err(|error| error.to_string())
+    }
+
     pub(crate) fn builder<C: Settings>(self) -> Builder<C> {
         let security = self.properties.iter().filter(|(key, _)| Connector::is_property(key));
         Builder::new(self.bootstrap).set("client.id", self.client_id).set_all(security.cloned())

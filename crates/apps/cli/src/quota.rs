@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey, Quotas};
+use ottla_operations::quotas::{flag, parse_byte_rate, parse_key, parse_number};
 use serde::Serialize;
 
 use crate::confirm::{Confirm, DryRun};
@@ -13,7 +14,7 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table, shell_flag};
-use crate::units::{format_bytes, parse_bytes, parse_count, plural};
+use crate::units::{format_bytes, plural};
 use crate::watch::Watch;
 
 #[derive(Debug, Args)]
@@ -263,47 +264,12 @@ impl SetArgs {
     }
 }
 
-const fn flag(key: QuotaKey) -> &'static str {
-    match key {
-        QuotaKey::ProducerByteRate => "produce",
-        QuotaKey::ConsumerByteRate => "fetch",
-        QuotaKey::RequestPercentage => "request-percentage",
-        QuotaKey::ControllerMutationRate => "mutations",
-        QuotaKey::ConnectionCreationRate => "connections",
-    }
-}
-
 fn cell(key: &str, value: f64) -> Cell {
     let text = value.to_string();
     match text.parse() {
         Ok(bytes) if key.ends_with("_byte_rate") => Cell::from(text).annotated(&format!("{}/s", format_bytes(bytes))),
         Ok(_) | Err(_) => text.into(),
     }
-}
-
-fn parse_key(text: &str) -> Result<QuotaKey, String> {
-    let key = QuotaKey::ALL.iter().copied().find(|key| flag(*key) == text).or_else(|| QuotaKey::from_name(text));
-    key.ok_or_else(|| "expected produce, fetch, request-percentage, mutations or connections".to_owned())
-}
-
-/// Parses the name and the value of a quota.
-pub(crate) fn parse_limit(name: &str, value: &str) -> Result<(QuotaKey, f64), String> {
-    let names = Vec::from_iter(QuotaKey::ALL.iter().map(|key| key.name())).join(", ");
-    let key = parse_key(name).map_err(|_| format!("\"{name}\" is not one of {names}"))?;
-    let value = if key.name().ends_with("_byte_rate") { parse_byte_rate(value) } else { parse_number(value) };
-    Ok((key, value.map_err(|why| format!("{name} is invalid: {why}"))?))
-}
-
-fn parse_byte_rate(text: &str) -> Result<f64, String> {
-    positive(parse_bytes(text.strip_suffix("/s").unwrap_or(text))? as f64)
-}
-
-fn parse_number(text: &str) -> Result<f64, String> {
-    positive(text.parse().or_else(|_| parse_count(text).map(|count| count as f64))?)
-}
-
-fn positive(rate: f64) -> Result<f64, String> {
-    if rate > 0.0 && rate.is_finite() { Ok(rate) } else { Err("expected a rate above 0".to_owned()) }
 }
 
 /// Validates an IP address without normalizing it, because Apache Kafka compares entity names as text.
@@ -314,13 +280,6 @@ fn parse_ip(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn rates_are_positive_and_may_have_units() {
-        assert_eq!(["1MiB", "1MiB/s"].map(parse_byte_rate), [Ok(1_048_576.0), Ok(1_048_576.0)]);
-        assert_eq!(["0.5", "2k"].map(parse_number), [Ok(0.5), Ok(2000.0)]);
-        assert!(["0", "-1", "inf", "NaN", "x"].into_iter().all(|text| parse_number(text).is_err()));
-    }
 
     #[test]
     fn undo_restores_old_values_and_deletes_new_ones() {

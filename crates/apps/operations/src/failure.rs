@@ -1,5 +1,8 @@
 //! Classifies errors by what the user can do about them.
 
+use std::path::Path;
+use std::{fmt, io};
+
 use ottla_client::ErrorCode;
 
 /// Why an operation that checks its preconditions has failed.
@@ -31,6 +34,11 @@ impl Rejection {
         Self { failure, message: message.into(), why: None, hint: None, code: None }
     }
 
+    pub(crate) fn unreadable_file(path: &Path, error: &io::Error) -> Self {
+        let failure = if error.kind() == io::ErrorKind::NotFound { Failure::NotFound } else { Failure::Other };
+        Self::new(failure, format!("cannot read {}", path.display())).why(error.to_string())
+    }
+
     pub(crate) fn why(self, why: impl Into<String>) -> Self {
         Self { why: Some(why.into()), ..self }
     }
@@ -41,6 +49,16 @@ impl Rejection {
 
     pub(crate) fn code(self, code: ErrorCode) -> Self {
         Self { code: Some(code), ..self }
+    }
+}
+
+/// The message and its cause, on one line.
+impl fmt::Display for Rejection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.why {
+            Some(why) => write!(f, "{}: {why}", self.message),
+            None => f.write_str(&self.message),
+        }
     }
 }
 

@@ -14,8 +14,9 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use anyhow::Context as _;
-use ottla_cli::{Contents, NodeAction, TemporaryMembers};
+use ottla_cli::{NodeAction, TemporaryMembers};
 use ottla_console::Console;
+use ottla_operations::contents::Contents;
 use ottla_server::config::NodeConfig;
 use ottla_server::faults::Faults;
 use ottla_server::http::AllowedHosts;

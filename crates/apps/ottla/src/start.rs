@@ -7,8 +7,8 @@ use std::slice;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use ottla_cli::Contents;
 use ottla_console::Console;
+use ottla_operations::contents::Contents;
 use ottla_server::config::{NodeConfig, Settings, SoleVoter, Sources, resolve};
 use ottla_server::{ListenError, NodeError, RunningNode, TempDir, cluster_configs};
 use rustix::process::getppid;

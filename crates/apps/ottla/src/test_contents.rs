@@ -7,7 +7,8 @@ use anyhow::Context as _;
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use ottla_cli::{Contents, TemporaryMembers};
+use ottla_cli::TemporaryMembers;
+use ottla_operations::contents::Contents;
 use ottla_operations::registry::{InProcess, Registry};
 use ottla_server::Cluster;
 
@@ -36,7 +37,7 @@ impl TestContents<'_> {
 
     /// Returns a declared topic that has been created again under an open consumer, and that consumer's client id.
     async fn track_topics(&self, cluster: &Cluster) -> anyhow::Result<Option<(String, String)>> {
-        let ids = Box::pin(self.declared.topic_ids(self.own.cluster())).await.map_err(anyhow::Error::msg)?;
+        let ids = Box::pin(self.own.cluster().topic_ids(self.declared)).await.map_err(anyhow::Error::msg)?;
         let mut positions = cluster.faults().positions().expect("test mode tracks the positions");
         let mut recreated = None;
         for (topic, id) in ids {
@@ -51,7 +52,7 @@ impl TestContents<'_> {
     async fn apply(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let registry = cluster.configs().keys().find_map(|id| cluster.node(*id)?.registry());
         let registry = registry.map(|registry| Registry::in_process(Box::new(OwnRegistry(registry))));
-        Box::pin(self.declared.create(self.own.cluster(), registry)).await.map_err(anyhow::Error::msg)
+        Box::pin(self.own.cluster().create(self.declared, registry)).await.map_err(anyhow::Error::msg)
     }
 
     /// Removes the rules and the records, and keeps all state that open clients share with the cluster.

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ottla_access::SecurityProtocol;
-use ottla_cli::{Contents, OwnCluster};
+use ottla_cli::OwnCluster;
+use ottla_operations::contents::Contents;
 use ottla_server::config::{NodeConfig, Origin, Sources, resolve};
 use ottla_server::faults::{EXEMPT_CLIENT_ID, Effect, Faults, Rule};
 use ottla_server::{Addresses, TempDir, cluster_configs, local_address};
@@ -73,7 +74,8 @@ pub(crate) fn check_no_directory(sources: &Sources) -> Result<(), Vec<String>> {
 
 /// Reads the file of `--init`, and [`CREATE_TOPICS`].
 pub(crate) fn read_contents(args: &StartArgs) -> Result<Contents, String> {
-    let mut contents = args.init.as_deref().map(Contents::read).transpose()?.unwrap_or_default();
+    let mut contents =
+        args.init.as_deref().map(Contents::read).transpose().map_err(|error| error.to_string())?.unwrap_or_default();
     let topics = std::env::var_os(CREATE_TOPICS).unwrap_or_default();
     contents.add_topics(&topics.to_string_lossy()).map_err(|error| format!("{CREATE_TOPICS}: {error}"))?;
     Ok(contents)

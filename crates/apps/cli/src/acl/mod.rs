@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand};
 use ottla_access::Principal;
 use ottla_access::acl::{Acl, AclFilter, PatternType, Permission, ResourceType, WILDCARD};
-use ottla_operations::access::{AclChange, Loss};
+use ottla_operations::access::{AclChange, Loss, describe_losses, locked_out};
 use ottla_operations::acls::{self, command, exactly, parse_host, parse_principal, pattern_filter, spelling};
 use serde::Serialize;
 
@@ -207,14 +207,14 @@ async fn check_change(added: &[Acl], removed: &[Acl], cx: &Context) -> Result<()
     let mut own = caller.own_losses(&change);
     own.retain(Loss::prevents_undo);
     if !own.is_empty() {
-        let error = lockout::locked_out(&caller, &own);
+        let error = Error::lockout(locked_out(&caller, &own));
         if !caller.has_hidden_super_users {
             return Err(error);
         }
         cx.warn(format!("unless it is a super user, {error}"));
     }
 
-    for loss in lockout::describe_losses(&caller.all_losses(&change)) {
+    for loss in describe_losses(&caller.all_losses(&change)) {
         cx.warn(loss);
     }
     Ok(())

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::Args;
 use futures_util::future::join;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_operations::configs::ConfigChange;
+use ottla_operations::configs::{ConfigChange, find_entry};
 use ottla_operations::impact::Impact;
 use ottla_operations::responsive::missing_controller;
 use ottla_protocol::config::Cost;
 use serde::Serialize;
 
-use super::{ResourceArgs, describe, find, parse_setting, readable};
+use super::{ResourceArgs, describe, parse_setting, readable};
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -87,7 +87,7 @@ async fn apply(
     // no effect.
     if !options.force {
         for (key, _) in &values {
-            find(&entries, key, resource)?;
+            find_entry(&entries, key, resource)?;
         }
     }
     let explain = |error: ottla_client::Error| {

@@ -6,7 +6,7 @@ mod values;
 use clap::{Args, Subcommand};
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, ErrorCode, NodeId};
-use ottla_operations::configs::scope;
+use ottla_operations::configs::{find_entry, read_entries, scope};
 use ottla_protocol::config::Cost;
 use serde::Serialize;
 
@@ -114,7 +114,7 @@ async fn list(cx: &Context, resource: &ConfigResource, keys: &[String], all: boo
     let shown: Vec<_> = if keys.is_empty() {
         entries.iter().filter(|it| all || it.source != ConfigSource::Default).collect()
     } else {
-        keys.iter().map(|key| find(&entries, key, resource)).collect::<Result<_>>()?
+        keys.iter().map(|key| find_entry(&entries, key, resource)).collect::<Result<_, _>>()?
     };
     let table = Table::new(
         ["KEY", "SOURCE", "VALUE"],
@@ -138,7 +138,7 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
 
     let resource = args.resource.into();
     let entries = describe(cx, &cx.responsive_admin().await?, &resource, std::slice::from_ref(&args.key)).await?;
-    let entry = find(&entries, &args.key, &resource)?;
+    let entry = find_entry(&entries, &args.key, &resource)?;
     let synonyms = entry
         .synonyms
         .iter()
@@ -197,73 +197,6 @@ async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: 
         }
         (Err(error), _) => Err(Error::from(error).context(format!("cannot read the configs of {resource}"))),
     }
-}
-
-/// Returns all configs of a resource, sorted by name. They include the `keys` that are described only on request.
-pub(crate) async fn read_entries(
-    admin: &Admin,
-    resource: &ConfigResource,
-    keys: &[String],
-) -> ottla_client::Result<Vec<ConfigEntry>> {
-    let mut resources = vec![resource.clone()];
-    // Describing the cluster returns only the configs that are set, so take the remaining configs from a broker.
-    if *resource == ConfigResource::Cluster {
-        let mut brokers = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id);
-        resources.extend(brokers.find(|id| !admin.avoided_brokers().any(|it| it == *id)).map(ConfigResource::Broker));
-    }
-    let mut described = admin.describe_configs(resources).await;
-    let mut entries = described.remove(resource).transpose()?.unwrap_or_default();
-    for entry in described.into_values().next().transpose()?.unwrap_or_default() {
-        if !entries.iter().any(|it| it.name == entry.name) {
-            entries.push(built_in_default(entry));
-        }
-    }
-    // Request the missing keys by name, because the full list omits Ottla-specific topic configs that are not set.
-    let missing: Vec<_> = keys.iter().filter(|key| !entries.iter().any(|it| it.name == **key)).cloned().collect();
-    if matches!(resource, ConfigResource::Topic(_)) && !missing.is_empty() {
-        let named = admin.describe_named_configs([resource.clone()], &missing).await;
-        entries.extend(named.into_values().next().transpose()?.unwrap_or_default());
-    }
-    if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
-        entries.extend(missing.into_iter().filter(|key| THROTTLES.contains(&key.as_str())).map(unset_throttle));
-    }
-    entries.sort_by(|a, b| a.name.cmp(&b.name));
-    Ok(entries)
-}
-
-/// The broker configs that Apache Kafka and Ottla describe only while they are set.
-const THROTTLES: [&str; 3] = [
-    "follower.replication.throttled.rate",
-    "leader.replication.throttled.rate",
-    "replica.alter.log.dirs.io.max.bytes.per.second",
-];
-
-const fn unset_throttle(name: String) -> ConfigEntry {
-    ConfigEntry {
-        name,
-        value: None,
-        source: ConfigSource::Default,
-        is_read_only: false,
-        is_sensitive: false,
-        type_name: Some("long"),
-        documentation: None,
-        synonyms: Vec::new(),
-    }
-}
-
-/// Turns a broker's entry into the config's built-in default, by removing the values that are set for that broker.
-fn built_in_default(mut entry: ConfigEntry) -> ConfigEntry {
-    entry.synonyms.retain(|it| it.source == ConfigSource::Default);
-    if entry.source != ConfigSource::Default {
-        entry.value = entry.synonyms.iter().find(|it| it.name == entry.name).and_then(|it| it.value.clone());
-    }
-    ConfigEntry { source: ConfigSource::Default, ..entry }
-}
-
-pub(crate) fn find<'a>(entries: &'a [ConfigEntry], key: &str, resource: &ConfigResource) -> Result<&'a ConfigEntry> {
-    let entry = entries.iter().find(|it| it.name == key);
-    let error = || Error::new(Exit::NotFound, format!("{resource} has no config \"{key}\""));
-    entry.ok_or_else(|| error().suggest(key, entries.iter().map(|it| &it.name)))
 }
 
 fn item(entry: &ConfigEntry) -> Item<'_> {

@@ -8,15 +8,9 @@ use ottla_access::Principal;
 use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramMechanism;
 use ottla_client::Producer;
-use ottla_operations::impact::Impact;
+use ottla_operations::contents::{Contents, Difference, Passwords, Plan, Scope, Scopes};
 
-use super::Contents;
-use super::access::Passwords;
 use super::endpoints::{Endpoints, RegistryArgs};
-use super::plan::{Action, Difference, Plan, Target};
-use super::schemas::needs_registry;
-use super::scope::{Scope, Scopes};
-use super::topics::ExistingTopics;
 use crate::confirm::Confirm;
 use crate::connection::{ClientKind, connector};
 use crate::context::Context;
@@ -58,12 +52,12 @@ pub(crate) struct ApplyArgs {
 }
 
 pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
-    let contents = Contents::try_read(&args.file)?;
+    let contents = Contents::read(&args.file)?;
     let scopes = Scopes { list: args.prune };
 
     let mut endpoints = Endpoints::of_cluster(cx).await?;
     let mut registry = None;
-    if needs_registry(&contents.file, &scopes) {
+    if contents.needs_registry(&scopes) {
         registry = Some(endpoints.add_registry(args.registry, cx).await?);
     }
     let mut caller = crate::lockout::caller(cx).await?;
@@ -74,15 +68,14 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
 
     let passwords = if args.reset_passwords { Passwords::Replace } else { compare_passwords(cx)? };
     let producer = Producer::builder("").set_all(cx.properties(ClientKind::Producer)?);
-    let mut target = Target::new(&contents.file, cx.admin().await?, registry, producer)?;
-    target.caller = Some(caller);
+    let mut target = contents.target(caller, cx.admin().await?, registry, producer)?;
     let plan = {
         let _progress = cx.progress("Comparing", None);
-        contents.plan(&mut target, &scopes, &passwords, ExistingTopics::Compare).await?
+        contents.plan(&mut target, &scopes, &passwords).await?
     };
     cx.print(&report(&plan, cx).await?)?;
     let changes = plural(plan.differences.len(), "change");
-    if plan.steps.is_empty() {
+    if plan.step_count() == 0 {
         return Ok(());
     }
     if args.check {
@@ -96,7 +89,7 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
     if args.confirm.dry_run.stops(cx) || (needs_confirmation && !args.confirm.ask(cx, question)?) {
         return Ok(());
     }
-    let progress = cx.progress("Applying", Some(plan.steps.len() as u64));
+    let progress = cx.progress("Applying", Some(plan.step_count() as u64));
     plan.execute(&mut target, |done| progress.set_position(done)).await?;
     drop(progress);
     cx.note(format!("Made {changes}."));
@@ -135,20 +128,9 @@ async fn report(plan: &Plan<'_>, cx: &Context) -> Result<Report> {
     if !plan.is_destructive() {
         return Ok(report);
     }
-    let admin = cx.responsive_admin().await?;
-    let mut deleted = Vec::new();
-    for step in &plan.steps {
-        if let Action::DeleteTopic(name) = &step.action {
-            deleted.push(name.as_str());
-        } else if let Action::AlterConfigs { resource, effects, .. } = &step.action
-            && let Some(mut impact) = Impact::of_configs(&admin, resource, effects).await?
-        {
-            impact.summary.insert(0, format!("For {resource}:"));
-            report = with_impact(report, &impact);
-        }
-    }
-    if !deleted.is_empty() {
-        report = with_impact(report, &Impact::of_deletion(&admin, &deleted).await?);
+
+    for impact in plan.impacts(&cx.responsive_admin().await?).await? {
+        report = with_impact(report, &impact);
     }
     Ok(report)
 }

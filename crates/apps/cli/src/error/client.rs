@@ -1,6 +1,7 @@
-//! Translates the client library's errors.
+//! Translates the errors of the client library and of the operations.
 
 use ottla_client::{Admin, ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
+use ottla_operations::contents::{self, Cause};
 use ottla_operations::failure::{self, Failure, Rejection};
 use ottla_operations::responsive::missing_controller;
 use ottla_protocol::ErrorCode;
@@ -42,6 +43,11 @@ impl Error {
         Self::new(Exit::TimedOut, message).hint(TIMEOUT_HINT)
     }
 
+    /// Converts the rejection of a change that would lock out the caller or a super user.
+    pub(crate) fn lockout(rejection: Rejection) -> Self {
+        Self::from(rejection).code("LOCKOUT")
+    }
+
     /// Converts the error of a request to the controller, which `forwarder` has sent.
     pub(crate) fn of_controller(forwarder: &Admin, error: ClientError) -> Self {
         match missing_controller(forwarder, &error) {
@@ -71,15 +77,41 @@ impl From<&ConnectionError> for Error {
 
 impl From<failure::Error> for Error {
     fn from(error: failure::Error) -> Self {
-        let Rejection { failure, message, why, hint, code } = match error {
-            failure::Error::Client(error) => return error.into(),
-            failure::Error::Rejected(rejection) => *rejection,
-        };
+        match error {
+            failure::Error::Client(error) => error.into(),
+            failure::Error::Rejected(rejection) => (*rejection).into(),
+        }
+    }
+}
+
+impl From<Rejection> for Error {
+    fn from(Rejection { failure, message, why, hint, code }: Rejection) -> Self {
         let mut error = Self::new(failure.into(), message);
         error.0.why = why;
         error.0.hints = Vec::from_iter(hint);
         error.0.kafka = code;
         error
+    }
+}
+
+impl From<contents::Error> for Error {
+    fn from(contents::Error { cause, why, tasks, hints, is_partial }: contents::Error) -> Self {
+        let mut error = match *cause {
+            Cause::Client(error) => Self::from(error),
+            Cause::Registry(error) => Self::from(error),
+            Cause::Rejected(rejection) => Self::from(rejection),
+            Cause::Lockout(rejection) => Self::lockout(rejection),
+        };
+
+        if let Some(why) = why {
+            error = error.why(why);
+        }
+        for task in tasks {
+            error = error.context(task);
+        }
+        error.0.hints.extend(hints);
+
+        if is_partial { error.with_exit(Exit::Partial) } else { error }
     }
 }
 

@@ -5,6 +5,7 @@ mod client;
 use std::fmt::{Display, Write as _};
 use std::io;
 
+use ottla_operations::suggestion::with_suggestion;
 use ottla_protocol::ErrorCode;
 use serde_json::json;
 
@@ -130,9 +131,7 @@ impl Error {
 
     /// Appends "did you mean" to the message, if one of the `candidates` resembles `name`.
     pub(crate) fn suggest(mut self, name: &str, candidates: impl IntoIterator<Item: AsRef<str>>) -> Self {
-        if let Some(similar) = most_similar(name, candidates) {
-            self.0.message = format!("{}; did you mean \"{similar}\"?", self.0.message);
-        }
+        self.0.message = with_suggestion(self.0.message, name, candidates);
         self
     }
 
@@ -233,29 +232,11 @@ impl From<Signal> for Error {
     }
 }
 
-/// Returns the candidate with the smallest edit distance to `name`, if at most a third of the characters differ.
-fn most_similar(name: &str, candidates: impl IntoIterator<Item: AsRef<str>>) -> Option<String> {
-    let lowercase = name.to_lowercase();
-    let scored = candidates.into_iter().filter(|candidate| candidate.as_ref() != name).map(|candidate| {
-        (strsim::osa_distance(&lowercase, &candidate.as_ref().to_lowercase()), candidate.as_ref().to_owned())
-    });
-    scored.min().filter(|(edits, _)| *edits <= name.chars().count() / 3).map(|(_, candidate)| candidate)
-}
-
 #[cfg(test)]
 mod tests {
     use anstream::adapter::strip_str;
 
     use super::*;
-
-    #[test]
-    fn only_similar_names_are_suggested() {
-        let suggestion = |name| most_similar(name, ["orders", "orders-eu", "payments", "b"]);
-        for typo in ["order", "odrers", "ORDERS"] {
-            assert_eq!(suggestion(typo).as_deref(), Some("orders"));
-        }
-        assert_eq!(["invoices", "a", ""].map(suggestion), [None, None, None]);
-    }
 
     #[test]
     fn text_and_json_have_the_same_parts() {

@@ -6,13 +6,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ottla_client::admin::{ConfigResource, ConfigSource, Metadata, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Offset, Timestamp, TopicPartition};
+use ottla_operations::contents::{Contents, is_reserved};
 use ottla_protocol::ids::TopicId;
 use tokio::time::{Instant, sleep};
 
 use super::action::within_timeout;
 use super::partitions::{POLL_INTERVAL, all, list_offsets};
 use super::rebalance::TemporaryMembers;
-use crate::contents::{Contents, is_reserved};
 use crate::error::{Error, Result};
 use crate::own_cluster::OwnCluster;
 

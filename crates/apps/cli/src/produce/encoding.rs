@@ -5,12 +5,14 @@ use std::borrow::Cow;
 use clap::Args;
 use ottla_client::Header;
 use ottla_operations::records::DataFormat;
-use ottla_operations::registry::{self, Definition, Normalize, Registry, SubjectVersion, unexpected_response};
+use ottla_operations::registry::{
+    self, Definition, Normalize, Registry, SubjectVersion, read_schema_file, unexpected_response,
+};
 use ottla_schema::wire::SchemaKey;
 
 use crate::context::Context;
 use crate::error::{Error, Result};
-use crate::schema::{Source, read_file, register_or_explain};
+use crate::schema::{Source, register_or_explain};
 
 #[derive(Debug, Args)]
 pub(super) struct EncodingArgs {
@@ -91,7 +93,7 @@ impl Encoder {
                 return Err(Error::usage("the schema cannot be read from standard input"));
             }
             Source::File(path) => {
-                return Self::register(&read_file(path, None)?, message, &subject, registry, cx).await;
+                return Self::register(&read_schema_file(path, None)?, message, &subject, registry, cx).await;
             }
             Source::Id(id) => registry.schema(SchemaKey::Id(*id)).await?,
             Source::Subject(name) if name.subject == "latest" && name.version.is_none() => {

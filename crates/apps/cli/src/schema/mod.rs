@@ -12,7 +12,6 @@ use clap::{Args, Subcommand};
 use ottla_operations::registry::Registry;
 use ottla_operations::responsive::registry_outage;
 
-pub(crate) use self::file::{parse_format, read as read_file};
 pub(crate) use self::register::register_or_explain;
 pub(crate) use self::source::Source;
 use crate::context::Context;

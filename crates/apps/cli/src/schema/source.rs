@@ -3,9 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use ottla_operations::registry::SubjectVersion;
-
-use super::file::format_of;
+use ottla_operations::registry::{SubjectVersion, format_of};
 
 /// `FILE`, `id:N` or `SUBJECT[:VERSION]`.
 ///

@@ -11,7 +11,6 @@ use ottla_sasl::client::Login;
 use serde::Serialize;
 
 use self::password::PasswordArgs;
-pub(crate) use self::password::from_line as password_from_line;
 use crate::confirm::Confirm;
 use crate::connection::connector;
 use crate::context::Context;

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::io::{self, IsTerminal as _, stderr, stdin};
 
 use clap::Args;
+use ottla_operations::access::password_from_line;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
 use crate::context::Context;
@@ -29,14 +30,14 @@ impl PasswordArgs {
             return Ok(format!("{:032x}", u128::from_be_bytes(bytes)));
         }
         if self.password_stdin {
-            return from_line(&io::read_to_string(stdin()).map_err(unreadable)?);
+            return Ok(password_from_line(&io::read_to_string(stdin()).map_err(unreadable)?)?);
         }
         if !stdin().is_terminal() || !stderr().is_terminal() {
             return Err(Error::usage("there is no terminal on which to ask for the password")
                 .hint("add --password-stdin or --generate"));
         }
-        let password = from_line(&prompt(cx, "Password: ").await?)?;
-        if from_line(&prompt(cx, "Repeat the password: ").await?)? != password {
+        let password = password_from_line(&prompt(cx, "Password: ").await?)?;
+        if password_from_line(&prompt(cx, "Repeat the password: ").await?)? != password {
             return Err(Error::usage("the passwords differ; nothing was changed"));
         }
         Ok(password)
@@ -76,30 +77,6 @@ impl Drop for HiddenInput {
     }
 }
 
-/// Removes the line break. Spaces are part of the password.
-pub(crate) fn from_line(text: &str) -> Result<String> {
-    match text.lines().collect::<Vec<_>>()[..] {
-        [] | [""] => Err(Error::usage("the password is empty")),
-        [password] => Ok(password.to_owned()),
-        _ => Err(Error::usage("the password has more than one line")),
-    }
-}
-
 fn unreadable(error: impl Display) -> Error {
     Error::new(Exit::Failure, "cannot read the password").why(error)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn password_is_exactly_one_line() {
-        for text in [" a b ", " a b \n", " a b \r\n"] {
-            assert_eq!(from_line(text).unwrap(), " a b ");
-        }
-        for text in ["", "\n", "a\nb"] {
-            assert!(from_line(text).is_err(), "{text:?}");
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! Config values, their changes and their documentation.
 
 mod change;
+mod entries;
 mod layers;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
@@ -9,6 +10,7 @@ use ottla_protocol::config::Owner;
 
 pub use self::change::ConfigChange;
 pub(crate) use self::change::parse_limit;
+pub use self::entries::{find_entry, read_entries};
 pub use self::layers::{inherited_value, related_names, scope};
 use crate::units::{parse_bytes, parse_duration};
 

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use ottla_engine::api::ListenerType::{Broker, Controller};
 use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, UpdateMode, Validator, broker, topic};
+use ottla_operations::contents::Contents;
 use ottla_protocol::api::ApiKey;
 use ottla_server::http::Metric;
 
@@ -207,5 +208,5 @@ fn openapi_description_is_current() {
 
 #[test]
 fn json_schema_of_the_cluster_file_is_current() {
-    assert_file_current("cluster.schema.json", &format!("{:#}\n", ottla_cli::Contents::json_schema()));
+    assert_file_current("cluster.schema.json", &format!("{:#}\n", Contents::json_schema()));
 }

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use ottla_client::admin::{ConfigResource, NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
-use ottla_operations::reassign::Move;
 
 use super::configs::line_of;
+use super::error::{Error, Result};
 use super::file::{ClusterFile, Topic};
 use super::located::Located;
 use super::plan::{Action, Plan, Target};
 use super::records;
 use super::scope::{Kind, Scopes};
-use crate::error::{Error, Exit, Result};
-use crate::units::plural;
+use crate::reassign::Move;
+use crate::text::plural;
 
 /// As a partition count or a replication factor, selects the broker's default.
 const BROKER_DEFAULT: i16 = -1;
@@ -29,7 +29,8 @@ pub(super) enum ExistingTopics {
 
 /// Returns whether a topic belongs to the brokers or to a tool such as the schema registry. Such a topic is neither
 /// exported nor pruned.
-pub(crate) fn is_reserved(topic: &TopicDescription) -> bool {
+#[must_use]
+pub fn is_reserved(topic: &TopicDescription) -> bool {
     topic.is_internal || topic.name.starts_with('_')
 }
 
@@ -104,7 +105,7 @@ impl<'a> Plan<'a> {
         if validated.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists)) {
             let problem = format!("the topic \"{name}\" exists, but the brokers do not list it for this user");
             let hint = "this user needs DESCRIBE and DESCRIBE_CONFIGS on it; if it has just been created, try again";
-            return Err(self.invalid(topic.line, problem).with_exit(Exit::Conflict).hint(hint));
+            return Err(self.conflict(topic.line, problem).hint(hint));
         }
 
         let failed = |error| self.failed(line_of(&topic.configs, &error).or(topic.line), &task, error);
@@ -170,7 +171,7 @@ impl<'a> Plan<'a> {
             if let Some((partition, count)) = record.partition.zip(partitions)
                 && !(0..count).contains(&partition)
             {
-                return Err(failed(Error::usage(format!("the topic has no partition {partition}"))));
+                return Err(failed(Error::invalid(format!("the topic has no partition {partition}"))));
             }
         }
         Ok(())
@@ -191,7 +192,7 @@ impl<'a> Plan<'a> {
         }
         if total < count {
             let problem = format!("the topic \"{name}\" has {count} partitions, and partitions cannot be removed");
-            return Err(self.invalid(topic.line, problem).with_exit(Exit::Conflict));
+            return Err(self.conflict(topic.line, problem));
         }
 
         let task = format!("add partitions to the topic \"{name}\"");
@@ -220,13 +221,13 @@ impl<'a> Plan<'a> {
             return Ok(());
         }
         let name = &topic.name;
-        let error = self.invalid(topic.line, format!("the topic \"{name}\" has {}", plural(count, "replica")));
+        let error = self.conflict(topic.line, format!("the topic \"{name}\" has {}", plural(count, "replica")));
         let hint = if i16::try_from(count).is_ok_and(|count| count < declared) {
             format!("first run `ottla partition replicate --topic {name} --replication-factor {declared}`")
         } else {
             "first remove replicas with `ottla partition move`".to_owned()
         };
-        Err(error.with_exit(Exit::Conflict).hint(hint))
+        Err(error.hint(hint))
     }
 }
 

@@ -4,24 +4,26 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use ottla_access::acl::Acl;
-use ottla_access::quota::{QuotaEntity, QuotaKey};
+use ottla_client::access::acl::Acl;
+use ottla_client::access::quota::{QuotaEntity, QuotaKey};
 use ottla_client::admin::{ConfigResource, NewTopic, ScramUser};
 use ottla_client::{Admin, Builder, Producer, ProducerConfig};
-use ottla_operations::access::Caller;
-use ottla_operations::acls::exactly;
-use ottla_operations::configs::ConfigChange;
-use ottla_operations::registry::{Deletion, Registry};
 use serde::Serialize;
 
+use super::error::{Error, Result};
 use super::file::{ClusterFile, Topic};
 use super::located::Located;
 use super::records::{self, Encoders};
 use super::registration::Registration;
-use crate::error::{Error, Exit, Result};
+use crate::access::Caller;
+use crate::acls::exactly;
+use crate::configs::ConfigChange;
+use crate::failure::Failure;
+use crate::impact::Impact;
+use crate::registry::{Deletion, Registry};
 
 /// The clients of the cluster that a file is applied to.
-pub(super) struct Target {
+pub struct Target {
     pub(super) admin: Admin,
     registry: Option<Registry>,
     /// Only if the file has records.
@@ -56,24 +58,29 @@ pub(super) struct Step<'a> {
 
 /// One line of the diff.
 #[derive(Debug, Serialize)]
-pub(super) struct Difference {
-    pub(super) kind: &'static str,
-    pub(super) name: String,
+pub struct Difference {
+    /// The kind of thing, such as `topic`.
+    pub kind: &'static str,
+    /// The thing's name.
+    pub name: String,
     /// What differs, unless it is the whole thing.
-    pub(super) field: Option<String>,
+    pub field: Option<String>,
     /// `None` if the cluster lacks it.
-    pub(super) old_value: Option<String>,
+    pub old_value: Option<String>,
     /// `None` if it is deleted.
-    pub(super) new_value: Option<String>,
+    pub new_value: Option<String>,
 }
 
-pub(super) struct Plan<'a> {
+/// The validated changes that make a cluster match a file.
+pub struct Plan<'a> {
     path: &'a Path,
     pub(super) steps: Vec<Step<'a>>,
-    pub(super) differences: Vec<Difference>,
-    pub(super) warnings: Vec<String>,
+    /// The changes, for the user to review.
+    pub differences: Vec<Difference>,
+    /// What the plan leaves undone, or cannot verify.
+    pub warnings: Vec<String>,
     /// The warnings that need a confirmation.
-    pub(super) risks: Vec<String>,
+    pub risks: Vec<String>,
     /// Why the plan must not be executed. It can still be shown.
     pub(super) lockouts: Vec<Error>,
     pub(super) caller: Option<Caller>,
@@ -94,7 +101,7 @@ impl Target {
     }
 
     pub(super) fn registry(&mut self) -> Result<&mut Registry> {
-        self.registry.as_mut().ok_or_else(|| Error::usage("schemas need the schema registry"))
+        self.registry.as_mut().ok_or_else(|| Error::invalid("schemas need the schema registry"))
     }
 }
 
@@ -132,7 +139,12 @@ impl<'a> Plan<'a> {
 
     /// Returns the error for a mistake in this line of the file.
     pub(super) fn invalid(&self, line: Option<u64>, problem: impl Display) -> Error {
-        Error::usage(self.locate(line, problem))
+        Error::invalid(self.locate(line, problem))
+    }
+
+    /// Returns the error for a line of the file that the cluster's state rules out.
+    pub(super) fn conflict(&self, line: Option<u64>, problem: impl Display) -> Error {
+        Error::new(Failure::Conflict, self.locate(line, problem))
     }
 
     /// Explains why the `task` for this line of the file fails.
@@ -149,13 +161,46 @@ impl<'a> Plan<'a> {
         self.path.parent().unwrap_or(self.path).join(path)
     }
 
+    /// Returns the number of requests that [`Self::execute`] sends.
+    #[must_use]
+    pub const fn step_count(&self) -> usize {
+        self.steps.len()
+    }
+
+    /// Measures what the changed configs and the deleted topics would remove.
+    ///
+    /// # Errors
+    /// The cluster does not respond.
+    pub async fn impacts(&self, admin: &Admin) -> ottla_client::Result<Vec<Impact>> {
+        let mut impacts = Vec::new();
+        let mut deleted = Vec::new();
+        for step in &self.steps {
+            if let Action::DeleteTopic(name) = &step.action {
+                deleted.push(name.as_str());
+            } else if let Action::AlterConfigs { resource, effects, .. } = &step.action
+                && let Some(mut impact) = Impact::of_configs(admin, resource, effects).await?
+            {
+                impact.summary.insert(0, format!("For {resource}:"));
+                impacts.push(impact);
+            }
+        }
+
+        if !deleted.is_empty() {
+            impacts.push(Impact::of_deletion(admin, &deleted).await?);
+        }
+        Ok(impacts)
+    }
+
     /// Makes the changes, and stops at the first that fails. `on_progress` receives the number of completed steps.
-    pub(super) async fn execute(mut self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
+    ///
+    /// # Errors
+    /// Names the line of the change that failed.
+    pub async fn execute(mut self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
         for (index, Step { action, task, line }) in std::mem::take(&mut self.steps).into_iter().enumerate() {
             if let Err(error) = self.perform(action, target).await {
                 let error = self.failed(line, &task, error);
                 let hint = "the earlier changes have been made; apply the file again to continue";
-                return Err(if index == 0 { error } else { error.with_exit(Exit::Partial).hint(hint) });
+                return Err(if index == 0 { error } else { Error { is_partial: true, ..error.hint(hint) } });
             }
             on_progress(index as u64 + 1);
         }
@@ -203,7 +248,8 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns whether the plan deletes something, or makes a change that cannot be undone.
-    pub(super) fn is_destructive(&self) -> bool {
+    #[must_use]
+    pub fn is_destructive(&self) -> bool {
         let is_final = |step: &Step<'_>| {
             matches!(&step.action, Action::AddPartitions { .. })
                 || matches!(&step.action, Action::AlterConfigs { effects, .. }

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use ottla_operations::registry::{
-    Definition, Reference, Registry, SubjectVersion, Unregistered, Version, escape, if_found, qualified_subject,
-};
 use ottla_schema::{Budget, Comparison, Direction, Policy, Schema, Strictness};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::error::{Error, Exit, Result};
+use super::error::Result;
+use crate::failure::{Failure, Rejection};
+use crate::registry::{
+    Definition, Reference, Registry, SubjectVersion, Unregistered, Version, escape, if_found, qualified_subject,
+};
 
 /// A qualified subject and a version number.
 pub(super) type VersionKey = (String, i32);
@@ -106,7 +107,7 @@ impl Subject {
         new: &Schema,
         registry: &mut Registry,
         unregistered: &Unregistered,
-    ) -> Result<Option<Error>> {
+    ) -> Result<Option<Rejection>> {
         let directions: &[Direction] = match self.level.trim_end_matches("_transitive") {
             "backward" => &[Direction::Backward],
             "forward" => &[Direction::Forward],
@@ -132,7 +133,7 @@ impl Subject {
                 // The registry decides about a schema that is too complex to compare here.
                 if let Some(first) = found.unwrap_or_default().first() {
                     let message = format!("it is not {} compatible with version {version}", self.level);
-                    return Ok(Some(Error::new(Exit::Conflict, message).why(first)));
+                    return Ok(Some(Rejection::new(Failure::Conflict, message).why(first.to_string())));
                 }
             }
         }

@@ -2,30 +2,32 @@
 
 use std::collections::BTreeSet;
 
-use ottla_access::Principal;
-use ottla_access::acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
-use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey};
-use ottla_access::scram::{ITERATIONS, ScramMechanism};
+use ottla_client::access::Principal;
+use ottla_client::access::acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use ottla_client::access::quota::{EntityName, QuotaEntity, QuotaKey};
+use ottla_client::access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
 use ottla_client::{Admin, ConnectionFailure};
-use ottla_operations::access::{AclChange, Resource};
-use ottla_operations::acls::{self, parse_host, parse_principal, spelling};
 
+use super::error::{Cause, Error, Result};
 use super::file::{ClusterFile, DEFAULT_ENTITY, Grant, Quota, User};
 use super::located::Located;
 use super::plan::{Action, Plan};
 use super::scope::{Kind, Scopes};
-use crate::error::{Error, Exit, Result};
-use crate::outcome::abbreviate;
-use crate::properties::Properties;
-use crate::quota::parse_limit;
-use crate::user::password_from_line;
+use crate::access::{AclChange, Resource, password_from_line};
+use crate::acls::{self, parse_host, parse_principal, spelling};
+use crate::failure::{Failure, Rejection};
+use crate::quotas::parse_limit;
+use crate::text::abbreviate;
 
 /// What to do with the password of a user that exists. The cluster does not reveal even its hash.
-pub(super) enum Passwords {
+#[allow(missing_debug_implementations, reason = "the properties can include a password")]
+pub enum Passwords {
     /// Log in with it, over a connection with these properties and this mechanism, and replace it if that fails.
-    Verify(Properties, ScramMechanism),
+    Verify(Vec<(String, String)>, ScramMechanism),
+    /// Set it without comparing it.
     Replace,
+    /// Leave it as it is.
     Keep,
 }
 
@@ -123,10 +125,9 @@ impl Plan<'_> {
     /// Rejects a new password for the caller or a super user, which a wrong variable would lock out.
     fn check_rotation(&mut self, user: &Located<User>, task: &str) {
         let Some(reason) = self.protection(&user.name) else { return self.require_known_super_users(user.line, task) };
-        let error = Error::new(Exit::Unsafe, format!("it differs from the current one, and {reason}"))
-            .code("LOCKOUT")
+        let rejection = Rejection::new(Failure::Unsafe, format!("it differs from the current one, and {reason}"))
             .hint("if you mean to change it, pass --reset-passwords");
-        self.lockouts.push(self.failed(user.line, task, error));
+        self.lockouts.push(self.failed(user.line, task, Cause::Lockout(rejection)));
     }
 
     fn prune_user(&mut self, user: ScramUser) {
@@ -144,16 +145,16 @@ impl Plan<'_> {
 
     fn read_password(&self, user: &Located<User>) -> Result<Option<String>> {
         let text = match (&user.password_env, &user.password_file) {
-            _ if user.name.is_empty() => return Err(Error::usage("the name is empty")),
+            _ if user.name.is_empty() => return Err(Error::invalid("the name is empty")),
             (None, None) => return Ok(None),
-            (Some(name), None) => std::env::var(name).map_err(|error| Error::usage(format!("{name}: {error}")))?,
+            (Some(name), None) => std::env::var(name).map_err(|error| Error::invalid(format!("{name}: {error}")))?,
             (None, Some(path)) => {
                 let path = self.resolve(path);
-                std::fs::read_to_string(&path).map_err(|error| Error::file("read", &path, &error))?
+                std::fs::read_to_string(&path).map_err(|error| Rejection::unreadable_file(&path, &error))?
             }
-            (Some(_), Some(_)) => return Err(Error::usage("a user has either `password_env` or `password_file`")),
+            (Some(_), Some(_)) => return Err(Error::invalid("a user has either `password_env` or `password_file`")),
         };
-        password_from_line(&text).map(Some)
+        Ok(Some(password_from_line(&text)?))
     }
 
     pub(super) async fn add_quotas(&mut self, file: &ClusterFile, admin: &Admin, scopes: &Scopes) -> Result<()> {

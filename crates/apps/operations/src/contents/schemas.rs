@@ -3,13 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_operations::registry::{
-    Definition, Deletion, Encoder, ErrorKind, LEVELS, Normalize, Reference, Registry, SubjectVersion, Unregistered,
-    Version, escape, if_found, qualified_subject, unexpected_response,
-};
 use ottla_schema::{Format, Strictness};
 use serde_json::Value;
 
+use super::error::{Error, Result};
 use super::file::{ClusterFile, Schema, SchemaReference};
 use super::located::Located;
 use super::plan::{Action, Plan, Target};
@@ -17,9 +14,12 @@ use super::records::SubjectEncoder;
 use super::registration::Registration;
 use super::scope::{Kind, Scopes};
 use super::subject::{Config, Subject, is_in_default_context, own_level, read_versions, target_of};
-use crate::error::{Error, Exit, Result};
-use crate::schema::{parse_format, read_file};
-use crate::units::plural;
+use crate::failure::Failure;
+use crate::registry::{
+    Definition, Deletion, Encoder, ErrorKind, LEVELS, Normalize, Reference, Registry, SubjectVersion, Unregistered,
+    Version, escape, if_found, parse_format, qualified_subject, read_schema_file, unexpected_response,
+};
+use crate::text::plural;
 
 /// The registry as it will be after the changes that have been planned so far. All subjects are qualified.
 struct Draft<'r> {
@@ -156,7 +156,7 @@ impl<'a> Plan<'a> {
         if let Some(label) = &schema.label
             && draft.labels.insert((name.clone(), label.clone()), number).is_some()
         {
-            return Err(Error::usage(format!("the label \"{label}\" is declared twice")));
+            return Err(Error::invalid(format!("the label \"{label}\" is declared twice")));
         }
 
         if is_encoding {
@@ -182,7 +182,7 @@ impl<'a> Plan<'a> {
         let conflict = subject.find_conflict(&name, parsed, draft.registry, &draft.unregistered).await?;
         let is_breaking = conflict.is_some();
         match conflict {
-            Some(conflict) if !schema.breaking => return Err(conflict),
+            Some(conflict) if !schema.breaking => return Err(conflict.into()),
             Some(conflict) if subject.is_in_use => {
                 self.risks.push(format!("a new version of {name} can break its clients: {conflict}"));
             }
@@ -203,13 +203,13 @@ impl<'a> Plan<'a> {
 
     /// Returns the schema without its references.
     fn read_definition(&self, schema: &Schema) -> Result<Definition> {
-        let format = schema.format.as_deref().map(parse_format).transpose().map_err(Error::usage)?;
+        let format = schema.format.as_deref().map(parse_format).transpose().map_err(Error::invalid)?;
         match (&schema.file, &schema.text) {
-            (Some(file), None) => read_file(&self.resolve(file), format),
+            (Some(file), None) => Ok(read_schema_file(&self.resolve(file), format)?),
             (None, Some(text)) => {
                 Ok(Definition { format: format.unwrap_or(Format::Avro), text: text.clone(), references: Vec::new() })
             }
-            (Some(_), Some(_)) | (None, None) => Err(Error::usage("a schema has either `file` or `schema`")),
+            (Some(_), Some(_)) | (None, None) => Err(Error::invalid("a schema has either `file` or `schema`")),
         }
     }
 
@@ -226,7 +226,7 @@ impl<'a> Plan<'a> {
             let name = unreferenced.unwrap_or(first).clone();
             let task = format!("delete the subject \"{name}\"");
             if let Some(referrer) = referrers.get(&name).and_then(BTreeSet::first) {
-                let error = Error::new(Exit::Conflict, format!("\"{referrer}\" references it"))
+                let error = Error::new(Failure::Conflict, format!("\"{referrer}\" references it"))
                     .hint("add it to the file, or first delete the referencing versions with `ottla schema delete`");
                 return Err(self.failed(None, &task, error));
             }
@@ -255,11 +255,11 @@ impl Draft<'_> {
             (None, Some(label)) => match self.labels.get(&(qualified_subject(subject, referrer), label.clone())) {
                 Some(version) => *version,
                 None => {
-                    return Err(Error::usage(format!("no earlier entry of \"{subject}\" has the label \"{label}\"")));
+                    return Err(Error::invalid(format!("no earlier entry of \"{subject}\" has the label \"{label}\"")));
                 }
             },
             (Some(_), Some(_)) | (None, None) => {
-                return Err(Error::usage("a reference has either `label` or `version`"));
+                return Err(Error::invalid("a reference has either `label` or `version`"));
             }
         };
         Ok(Reference { name: name.clone(), subject: subject.clone(), version })
@@ -358,7 +358,9 @@ async fn check_mode(registry: &mut Registry, subject: Option<&str>) -> Result<()
     };
 
     if let Some(mode @ ("READONLY" | "READONLY_OVERRIDE" | "IMPORT")) = response["mode"].as_str() {
-        return Err(Error::new(Exit::Conflict, format!("the mode is {mode}")).hint("`ottla schema config` changes it"));
+        return Err(
+            Error::new(Failure::Conflict, format!("the mode is {mode}")).hint("`ottla schema config` changes it")
+        );
     }
     Ok(())
 }

@@ -1,13 +1,13 @@
 //! Keeps a plan from locking out the caller or a super user, and reports the access that others lose.
 
-use ottla_access::Principal;
-use ottla_access::acl::{Acl, CLUSTER_NAME, Operation, ResourceType};
-use ottla_access::quota::{Limit, QuotaKey, Quotas};
-use ottla_operations::access::{AclChange, Caller};
+use ottla_client::access::Principal;
+use ottla_client::access::acl::{Acl, CLUSTER_NAME, Operation, ResourceType};
+use ottla_client::access::quota::{Limit, QuotaKey, Quotas};
 
+use super::error::{Cause, Error, Result};
 use super::plan::{Action, Plan};
-use crate::error::{Error, Exit, Result};
-use crate::lockout::{describe_losses, locked_out};
+use crate::access::{AclChange, Caller, describe_losses, locked_out};
+use crate::failure::Failure;
 
 const SUPER_USERS_HINT: &str =
     "the brokers do not reveal super.users; pass its value, as in --super-users 'User:admin;User:broker'";
@@ -26,7 +26,7 @@ impl Plan<'_> {
     /// Rejects the `task` if the cluster hides its super users, because it might affect one.
     pub(super) fn require_known_super_users(&mut self, line: Option<u64>, task: &str) {
         if self.caller.as_ref().is_some_and(|caller| caller.has_hidden_super_users) {
-            let error = Error::new(Exit::Unsafe, "it may be a super user").hint(SUPER_USERS_HINT);
+            let error = Error::new(Failure::Unsafe, "it may be a super user").hint(SUPER_USERS_HINT);
             self.lockouts.push(self.failed(line, task, error));
         }
     }
@@ -50,7 +50,7 @@ impl Plan<'_> {
         let mut own = caller.own_losses(change);
         own.retain(|loss| loss.prevents_administration());
         if !own.is_empty() {
-            let error = locked_out(caller, &own);
+            let error = Error::from(Cause::Lockout(locked_out(caller, &own)));
             self.lockouts.push(if caller.has_hidden_super_users { error.hint(SUPER_USERS_HINT) } else { error });
         }
 
@@ -86,8 +86,11 @@ impl Plan<'_> {
             .sort_by_key(|step| matches!(&step.action, Action::SetPassword { user, .. } if user.name == own_name));
     }
 
-    /// Fails if the plan locks out the caller or a super user, or the caller is known to lack a permission for it.
-    pub(super) fn check_access(&self) -> Result<()> {
+    /// Checks that the caller can safely execute the plan.
+    ///
+    /// # Errors
+    /// The plan locks out the caller or a super user, or the caller is known to lack a permission for it.
+    pub fn check_access(&self) -> Result<()> {
         if let Some(lockout) = self.lockouts.first() {
             return Err(lockout.clone());
         }
@@ -95,7 +98,7 @@ impl Plan<'_> {
         let Some(caller) = &self.caller else { return Ok(()) };
         for step in &self.steps {
             if let Some(permission) = missing_permission(caller, &step.action) {
-                let error = Error::new(Exit::NotAuthorized, format!("{} lacks {permission}", caller.principal))
+                let error = Error::new(Failure::NotAuthorized, format!("{} lacks {permission}", caller.principal))
                     .hint("grant it before this run, because the ACLs of a file take effect last");
                 return Err(self.failed(step.line, &step.task, error));
             }

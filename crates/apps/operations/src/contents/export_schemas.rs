@@ -2,21 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_operations::registry::{Reference, Registry, Unregistered};
 use ottla_schema::Strictness;
 
+use super::error::{Error, Result};
 use super::file::{ClusterFile, Schema, SchemaReference};
 use super::located::Located;
 use super::subject::{Config, Subject, VersionKey, is_in_default_context, own_level, read_versions, target_of};
-use crate::context::Context;
-use crate::error::{Error, Exit, Result};
-use crate::outcome::abbreviate;
+use crate::failure::Failure;
+use crate::registry::{Reference, Registry, Unregistered};
+use crate::text::abbreviate;
 
 /// The compatibility level of a registry without any setting.
 const DEFAULT_LEVEL: &str = "backward";
 
 /// Fills in `schemas` and `schema_compatibility`.
-pub(super) async fn export_schemas(file: &mut ClusterFile, registry: &mut Registry, cx: &Context) -> Result<()> {
+pub(super) async fn export_schemas(
+    file: &mut ClusterFile,
+    registry: &mut Registry,
+    warnings: &mut Vec<String>,
+) -> Result<()> {
     file.schema_compatibility = Config::global(registry).await?.level().map(Located::from);
 
     let mut incomplete = BTreeSet::new();
@@ -65,7 +69,8 @@ pub(super) async fn export_schemas(file: &mut ClusterFile, registry: &mut Regist
 
     if !incomplete.is_empty() {
         let names = abbreviate(&Vec::from_iter(incomplete));
-        cx.warn(format!("metadata, rules or settings of {names} are left out, because a file cannot declare them"));
+        warnings
+            .push(format!("metadata, rules or settings of {names} are left out, because a file cannot declare them"));
     }
     file.schemas = Some(schemas);
     Ok(())
@@ -90,7 +95,7 @@ fn by_label(reference: &Reference, referrer: &str, labels: &BTreeMap<VersionKey,
     let Reference { name, subject, version } = reference.clone();
     let Some(label) = labels.get(&target_of(reference, referrer)) else {
         let message = format!("\"{referrer}\" references version {version} of \"{subject}\"");
-        return Err(Error::new(Exit::Conflict, message).why("that version is deleted, or this user may not read it"));
+        return Err(Error::new(Failure::Conflict, message).why("that version is deleted, or this user may not read it"));
     };
     Ok(SchemaReference { name, subject, version: None, label: Some(label.clone()) })
 }

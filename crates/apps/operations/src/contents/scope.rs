@@ -2,13 +2,11 @@
 
 use std::str::FromStr;
 
-use clap::ValueEnum;
-
+use super::error::{Error, Result};
 use super::file::ClusterFile;
-use crate::error::{Error, Result};
 
 /// A kind of thing that the file declares.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     ClusterConfigs,
     Schemas,
@@ -21,15 +19,17 @@ pub(super) enum Kind {
 
 /// The things of one kind whose name matches a pattern.
 #[derive(Debug, Clone)]
-pub(super) struct Scope {
+pub struct Scope {
     kind: Kind,
     /// A name, or a prefix followed by `*`.
     pattern: String,
 }
 
+/// What a plan may delete because the file lacks it.
 #[derive(Debug, Default)]
-pub(super) struct Scopes {
-    pub(super) list: Vec<Scope>,
+pub struct Scopes {
+    /// Empty if nothing is pruned.
+    pub list: Vec<Scope>,
 }
 
 impl Scopes {
@@ -58,7 +58,7 @@ impl Scopes {
                 Kind::Quotas => ("quotas", file.quotas.is_some()),
             };
             if !is_present {
-                let error = Error::usage(format!("--prune needs a section `{section}` in the file"));
+                let error = Error::invalid(format!("--prune needs a section `{section}` in the file"));
                 return Err(error.hint("to delete everything in the scope, add the section with no entries"));
             }
         }
@@ -89,7 +89,17 @@ impl FromStr for Scope {
     fn from_str(text: &str) -> Result<Self, String> {
         let (kind, pattern) = text.split_once('=').ok_or("expected KIND=PATTERN, such as 'topics=billing.*'")?;
         let kinds = "cluster-configs, schemas, topics, topic-configs, users, acls or quotas";
-        let kind = ValueEnum::from_str(kind, false).map_err(|_| format!("the kind must be {kinds}"))?;
+        let kind = match kind {
+            "cluster-configs" => Kind::ClusterConfigs,
+            "schemas" => Kind::Schemas,
+            "topics" => Kind::Topics,
+            "topic-configs" => Kind::TopicConfigs,
+            "users" => Kind::Users,
+            "acls" => Kind::Acls,
+            "quotas" => Kind::Quotas,
+            _ => return Err(format!("the kind must be {kinds}")),
+        };
+
         if pattern.is_empty() || pattern.strip_suffix('*').unwrap_or(pattern).contains('*') {
             return Err("the pattern must be a name, or a prefix followed by *".to_owned());
         }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_operations::configs::{ConfigChange, overrides, parse_value, required_cluster_config, scope};
 use ottla_protocol::config::{Owner, Scope, cost, topic};
 
+use super::error::{Error, Result};
 use super::file::{ClusterFile, Configs};
 use super::plan::{Action, Plan};
 use super::scope::{Kind, Scopes};
-use crate::config::{find, read_entries};
-use crate::error::{Error, Exit, Result};
+use crate::configs::{ConfigChange, find_entry, overrides, parse_value, read_entries, required_cluster_config, scope};
+use crate::failure::Failure;
 
 const HIDDEN: &str = "(hidden)";
 
@@ -28,7 +28,7 @@ impl Plan<'_> {
         let entries = entries.map_err(|error| self.failed(None, "read the configs of the cluster", error))?;
         // Apache Kafka accepts any name, so a misspelled one would silently have no effect.
         for (name, value) in configs.iter().filter(|(name, _)| !name.starts_with("listener.name.")) {
-            find(&entries, name, &resource).map_err(|error| self.invalid(value.line, error))?;
+            find_entry(&entries, name, &resource).map_err(|error| self.invalid(value.line, error))?;
         }
 
         let required = required_cluster_config(admin).await?;
@@ -138,7 +138,7 @@ impl Plan<'_> {
             return Ok(());
         };
         let message = format!("cannot change {default} of the cluster and {name} of {topic} in one run");
-        Err(Error::new(Exit::Unsafe, message)
+        Err(Error::new(Failure::Unsafe, message)
             .why("the state between the two changes could delete records")
             .hint("apply them one after the other, beginning with the one that keeps more"))
     }

@@ -1,10 +1,11 @@
 //! Registers a planned version of a subject.
 
-use ottla_operations::registry::{Definition, Normalize, Registry, escape};
 use serde::de::IgnoredAny;
 
+use super::error::{Error, Result};
 use super::subject::own_level;
-use crate::error::{Error, Exit, Result};
+use crate::failure::Failure;
+use crate::registry::{Definition, Normalize, Registry, escape};
 
 pub(super) struct Registration {
     pub(super) subject: String,
@@ -25,7 +26,7 @@ impl Registration {
             let registered = registry.look_up(&self.subject, &self.definition, Normalize::AsConfigured).await?;
             if registered.version != Some(required) {
                 let message = format!("it has not become version {required}, so the planned references would be wrong");
-                return Err(Error::new(Exit::Conflict, message));
+                return Err(Error::new(Failure::Conflict, message));
             }
         }
         Ok(id)

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use crate::records::json::{self, JsonRecord};
 use ottla_client::admin::{ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{
     Admin, Compression, ErrorCode, IsolationLevel, Producer, ProducerConfig, Record, RecordHeader, Timestamp,
 };
-use ottla_operations::records::json::{self, JsonRecord};
-use ottla_operations::registry::Encoder;
 use ottla_schema::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 use serde_json::value::RawValue;
 
+use super::error::{Error, Result};
 use super::file::Topic;
 use super::json_text::JsonText;
 use super::located::Located;
-use crate::error::{Error, Result};
+use crate::registry::Encoder;
 
 /// The last declared version of each subject that encodes records.
 pub(super) type Encoders = BTreeMap<String, SubjectEncoder>;
@@ -74,16 +74,18 @@ pub(super) async fn count_appended(topic: &TopicDescription, admin: &Admin) -> R
 pub(super) fn check(record: &JsonRecord, configs: &[(String, String)], producer: &ProducerConfig) -> Result<()> {
     let size_bytes: usize = record.key.iter().chain(&record.value).map(|data| data.len()).sum();
     if size_bytes > producer.max_request_size as usize {
-        return Err(Error::usage("it is larger than max.request.size").hint("raise it with -X max.request.size=BYTES"));
+        return Err(
+            Error::invalid("it is larger than max.request.size").hint("raise it with -X max.request.size=BYTES")
+        );
     }
 
     let is_uncompressed = producer.compression == Compression::None;
     for (name, value) in configs {
         if name == "cleanup.policy" && value.contains("compact") && record.key.is_none() {
-            return Err(Error::usage("a record of a compacted topic needs a key"));
+            return Err(Error::invalid("a record of a compacted topic needs a key"));
         }
         if name == "max.message.bytes" && is_uncompressed && value.parse().is_ok_and(|max: usize| size_bytes > max) {
-            return Err(Error::usage("it is larger than max.message.bytes"));
+            return Err(Error::invalid("it is larger than max.message.bytes"));
         }
     }
     Ok(())
@@ -97,12 +99,12 @@ pub(super) async fn check_retention(topic: &Topic, admin: &Admin) -> Result<()> 
         let entries = entries?;
         let value = |name: &str| entries.iter().find(|it| it.name == name)?.value.as_deref();
         let retention_ms = value("retention.ms").and_then(|it| it.parse().ok()).unwrap_or(-1);
-        let age_ms = ottla_operations::now_ms().saturating_sub(oldest_ms);
+        let age_ms = crate::now_ms().saturating_sub(oldest_ms);
         if (0..age_ms).contains(&retention_ms)
             && value("cleanup.policy").is_some_and(|policy| policy.contains("delete"))
             && value("message.timestamp.type") == Some("CreateTime")
         {
-            return Err(Error::usage(format!(
+            return Err(Error::invalid(format!(
                 "a declared record of the topic \"{}\" is older than its retention.ms of {retention_ms}, so it could \
                  vanish during a test; remove the record's timestamp, or declare retention.ms as -1",
                 topic.name
@@ -123,7 +125,7 @@ pub(super) fn encode(
 ) -> Result<JsonRecord> {
     let mut fields = BTreeMap::from_iter(fields.iter().map(|(name, json)| (name.as_str(), &*json.0)));
     let is_consumed = ["offset", "decoded_key", "decoded_value"].iter().any(|name| fields.contains_key(name));
-    let mismatch = |part: &str, why| Error::usage(format!("its {part} does not match the schema: {why}"));
+    let mismatch = |part: &str, why| Error::invalid(format!("its {part} does not match the schema: {why}"));
     let mut take = |part: &str| {
         let Some(json) = fields.get(part).copied().map(RawValue::get).filter(|json| *json != "null") else {
             return Ok(None);
@@ -139,7 +141,7 @@ pub(super) fn encode(
     let key = take("key")?;
     let value = take("value")?;
     let line = serde_json::to_vec(&fields).expect("all keys are strings");
-    let mut record = json::parse(&line).map_err(|error| Error::usage(error.to_string()))?;
+    let mut record = json::parse(&line).map_err(|error| Error::invalid(error.to_string()))?;
     for (part, id_header, data) in [("key", KEY_HEADER, &mut record.key), ("value", VALUE_HEADER, &mut record.value)] {
         let header = record.headers.iter().rfind(|it| it.key == id_header).and_then(|it| it.value.as_deref());
         if let Some(subject) = encoders.get(&format!("{topic}-{part}"))
