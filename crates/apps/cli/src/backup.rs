@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use ottla_client::{Admin, ErrorCode};
-use ottla_operations::backup::{BackupRequest, BackupStatus, DeletedTopic, DeletedTopicState};
+use ottla_operations::backup::{BackupRequest, BackupStatus, DeletedTopic, DeletedTopicState, backup_status};
 use ottla_operations::undo::undo_command;
 use tokio::time::{Instant, sleep};
 
@@ -110,7 +110,7 @@ async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) 
     let deadline = Instant::now() + max_wait;
     let mut next_note_at = Instant::now() + SILENCE_MAX;
     loop {
-        let obstacle = match BackupStatus::read(&admin).await {
+        let obstacle = match backup_status(&admin).await {
             Ok(Some(status)) if request.completed(&status) >= number => {
                 drop(progress);
                 cx.print(&report(&status))?;
@@ -143,7 +143,7 @@ async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) 
 }
 
 async fn read(admin: &Admin) -> Result<BackupStatus> {
-    match BackupStatus::read(admin).await {
+    match backup_status(admin).await {
         Ok(status) => status.ok_or_else(backups_are_off),
         Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {
             Err(Error::new(Exit::Unsupported, "only Ottla's brokers make backups, and this cluster has none"))

@@ -1,10 +1,10 @@
 //! The clients and the events of a cluster, which only Ottla's brokers report (ADR 0035). Neither needs a controller.
 
-use ottla_client::admin::Diagnostic;
 use ottla_client::{Admin, Result};
+use ottla_protocol::extension::report::{ClientsRequest, EventsRequest};
 pub use ottla_timeline::{Category, Id, Incident, Level, Query as EventQuery, Timeline, TimelineEvent};
 pub use ottla_usage::{Client, Query as ClientQuery};
-use ottla_usage::{Report, merge, shorten};
+use ottla_usage::{merge, shorten};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -32,7 +32,7 @@ pub struct ClientListing {
 /// Fails if no broker responds.
 pub async fn clients(admin: &Admin, query: &ClientQuery) -> Result<ClientListing> {
     let query = ClientQuery { client_id: query.client_id.as_deref().map(shorten), ..query.clone() };
-    let reports = read_all::<Report>(admin, Diagnostic::Clients(&to_json(&query))).await?;
+    let reports = read_all(admin, &ClientsRequest(query.clone())).await?;
     if !reports.is_supported()? {
         return Ok(ClientListing::default());
     }
@@ -63,15 +63,11 @@ pub async fn clients(admin: &Admin, query: &ClientQuery) -> Result<ClientListing
 /// # Errors
 /// Fails without DESCRIBE on the cluster, or if no broker responds.
 pub async fn timeline(admin: &Admin, query: &EventQuery) -> Result<Timeline> {
-    let reports = read_all(admin, Diagnostic::Events(&to_json(query))).await?;
+    let reports = read_all(admin, &EventsRequest(query.clone())).await?;
     if !reports.is_supported()? {
         return Ok(Timeline::default());
     }
     let warnings = reports.warnings("latest events", UNSUPPORTED);
     let records = reports.items.into_iter().map(|(_, record)| record).collect();
     Ok(Timeline { warnings, ..Timeline::build(records, query) })
-}
-
-fn to_json(query: &impl Serialize) -> String {
-    serde_json::to_string(query).expect("a query has no maps")
 }

@@ -10,7 +10,7 @@ use ottla_health::snapshot;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::reassign::BalancerStatus;
+use crate::reassign::balancer_status;
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
 const RESTRICTIONS_TIMEOUT: Duration = Duration::from_millis(300);
@@ -72,7 +72,7 @@ pub enum Restriction {
 pub async fn add_restrictions(brokers: &mut [BrokerSummary], forwarder: &Admin) {
     // The list of brokers is needed most while there is no controller.
     let forwarder = forwarder.limited_to(RESTRICTIONS_TIMEOUT);
-    let Ok(Some(status)) = BalancerStatus::read(&forwarder).await else { return };
+    let Ok(Some(status)) = balancer_status(&forwarder).await else { return };
     for broker in brokers {
         if status.decommissioning.contains(&broker.id) {
             broker.restriction = Some(Restriction::Removing);

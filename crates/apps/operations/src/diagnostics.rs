@@ -1,90 +1,21 @@
-//! Recent denials and rebalances, and the sizes of tiered partitions, which only Ottla's brokers report (ADR 0018).
+//! Recent denials and rebalances, and the sizes of tiered partitions, which only Ottla's brokers report (ADR 0038).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use futures_util::future::{join, join_all};
-use ottla_client::admin::Diagnostic;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
-use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+pub use ottla_protocol::extension::access::DeniedAction;
+pub use ottla_protocol::extension::rebalance::{PollTimeout, Rebalance};
+use ottla_protocol::extension::remote::TieredSize;
+use ottla_protocol::extension::report::{DenialsRequest, RebalancesRequest, Report, TieredSizesRequest};
 
 use crate::{DETAIL_TIMEOUT, Listing};
-
-/// An action that one broker has denied at least once.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct DeniedAction {
-    /// The time of the latest attempt, in milliseconds since the Unix epoch.
-    pub last_seen_ms: i64,
-    /// The number of attempts.
-    pub count: u64,
-    /// Such as `User:alice`.
-    pub principal: String,
-    /// The client's IP address.
-    pub host: String,
-    /// The Kafka API or the HTTP port of the latest attempt.
-    pub api: String,
-    /// Such as `READ`.
-    pub operation: String,
-    /// Such as `TOPIC`.
-    pub resource_type: String,
-    /// The name of the resource, truncated if it is long.
-    pub resource_name: String,
-    /// The rule that decided the latest attempt.
-    pub reason: String,
-}
-
-/// One rebalance of a group.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-pub struct Rebalance {
-    /// Milliseconds since the Unix epoch.
-    pub began_at_ms: i64,
-    /// Such as `member_joined` or `session_expired`.
-    pub trigger: String,
-    /// The member that joined, left or changed, if known.
-    pub member_id: Option<String>,
-    /// `None` while the rebalance is in progress. The counts are then 0.
-    pub duration_ms: Option<i64>,
-    /// The number of partitions that changed their owner.
-    pub moved_partitions: usize,
-    /// The number of members afterwards.
-    pub members: usize,
-    /// The reason that the member gave for leaving (KIP-800).
-    pub leave_reason: Option<String>,
-    /// A member that caused the rebalance, or left during it, by not polling in time.
-    pub poll_timeout: Option<PollTimeout>,
-}
-
-/// A member that left its group because it exceeded `max.poll.interval.ms`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PollTimeout {
-    /// The id of the member that left.
-    pub member_id: String,
-    /// Its `client.id`, truncated if it is long.
-    pub client_id: String,
-    /// Its IP address.
-    pub host: String,
-    /// The limit that it exceeded.
-    pub max_poll_interval_ms: i32,
-    /// Whether the coordinator inferred the cause, because the member stated none.
-    pub is_guess: bool,
-}
-
-/// The size of a tiered partition.
-#[derive(Debug, Clone, Deserialize)]
-pub(crate) struct TieredSize {
-    topic: String,
-    partition: i32,
-    pub(crate) remote_bytes: u64,
-    /// Counts the records that are in both tiers once.
-    pub(crate) total_bytes: u64,
-}
 
 /// Returns the sizes of the tiered partitions whose leaders report them.
 pub(crate) async fn tiered_sizes(admin: &Admin) -> BTreeMap<TopicPartition, TieredSize> {
     let brokers = admin.describe_cluster().await.map(|cluster| cluster.brokers).unwrap_or_default();
-    let reports = join_all(brokers.iter().map(|it| read::<TieredSize>(admin, it.id, Diagnostic::TieredSizes))).await;
+    let reports = join_all(brokers.iter().map(|it| read(admin, it.id, &TieredSizesRequest))).await;
     reports.into_iter().flatten().flatten().map(|it| (TopicPartition::new(&*it.topic, it.partition), it)).collect()
 }
 
@@ -93,7 +24,7 @@ pub(crate) async fn tiered_sizes(admin: &Admin) -> BTreeMap<TopicPartition, Tier
 /// # Errors
 /// Fails without DESCRIBE on the cluster, or if no broker returns the metadata.
 pub async fn denials(admin: &Admin) -> Result<Listing<(NodeId, DeniedAction)>> {
-    let mut reports = read_all::<DeniedAction>(admin, Diagnostic::Denials).await?;
+    let mut reports = read_all(admin, &DenialsRequest).await?;
     reports.items.sort_by_key(|(_, it)| Reverse(it.last_seen_ms));
     let warnings = reports.warnings("denials", "not supported; see the authorizer's log");
     Ok(Listing { items: reports.items, warnings })
@@ -102,20 +33,19 @@ pub async fn denials(admin: &Admin) -> Result<Listing<(NodeId, DeniedAction)>> {
 /// Lists a group's recent rebalances, oldest first.
 ///
 /// # Errors
-/// See [`Admin::diagnostic`].
+/// NOT_COORDINATOR if the broker does not coordinate the group, and the errors of [`Admin::report`].
 pub async fn rebalances(admin: &Admin, coordinator: NodeId, group: &str) -> Result<Vec<Rebalance>> {
-    read(admin, coordinator, Diagnostic::Rebalances(group)).await
+    read(admin, coordinator, &RebalancesRequest { group: group.to_owned() }).await
 }
 
-pub(crate) async fn read<T: DeserializeOwned>(admin: &Admin, broker: NodeId, report: Diagnostic<'_>) -> Result<Vec<T>> {
-    let json = admin.limited_to(DETAIL_TIMEOUT).diagnostic(broker, report).await?;
-    serde_json::from_slice(&json).map_err(|_| ErrorCode::CorruptMessage.into())
+pub(crate) async fn read<R: Report>(admin: &Admin, broker: NodeId, request: &R) -> Result<Vec<R::Entry>> {
+    admin.limited_to(DETAIL_TIMEOUT).report(broker, request).await
 }
 
 /// Reads a report from every broker. Fails without DESCRIBE on the cluster if the report needs it.
-pub(crate) async fn read_all<T: DeserializeOwned>(admin: &Admin, report: Diagnostic<'_>) -> Result<Reports<T>> {
+pub(crate) async fn read_all<R: Report>(admin: &Admin, request: &R) -> Result<Reports<R::Entry>> {
     let brokers = admin.describe_cluster().await?.brokers;
-    let results = join_all(brokers.iter().map(|it| read(admin, it.id, report)));
+    let results = join_all(brokers.iter().map(|it| read(admin, it.id, request)));
     let (results, fenced) = join(results, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
     let fenced = fenced.map(|brokers| brokers.iter().map(|it| it.id).collect());
     let has_response = results.iter().any(Result::is_ok);

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
-use crate::reassign::BalancerStatus;
+use crate::reassign::balancer_status;
 use crate::text::{abbreviate, plural};
 use crate::topics::min_insync_replicas;
 use crate::voters;
@@ -41,7 +41,7 @@ impl Maintenance {
     /// Fails if there is no such broker, or if the active controller runs Apache Kafka.
     pub async fn read(admin: &Admin, broker: i32) -> Result<Self, Error> {
         let (status, quorum, fenced) =
-            try_join3(BalancerStatus::read(admin), admin.describe_quorum(), admin.list_fenced_brokers()).await?;
+            try_join3(balancer_status(admin), admin.describe_quorum(), admin.list_fenced_brokers()).await?;
         let status = status.ok_or_else(|| {
             Rejection::new(Failure::Unsupported, "only a controller that runs Ottla has maintenance")
                 .hint("stop the broker with SIGTERM, which hands its partitions over")

@@ -1,12 +1,13 @@
-//! The problems that Ottla's brokers report about themselves, and that no Kafka API reveals (ADR 0018).
+//! The problems that Ottla's brokers report about themselves, and that no Kafka API reveals (ADR 0038).
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ottla_client::admin::{Diagnostic, Metadata};
+use ottla_client::admin::Metadata;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
 use ottla_health::snapshot::{Broker, Liveness, Partition, Snapshot};
 use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::extension::report::ProblemsRequest;
 use tokio::time::timeout;
 
 use crate::diagnostics;
@@ -68,5 +69,5 @@ pub(crate) async fn read_fenced(
 }
 
 async fn request(admin: &Admin, broker: NodeId) -> Result<Vec<NodeProblem>> {
-    diagnostics::read(admin, broker, Diagnostic::Problems).await
+    diagnostics::read(admin, broker, &ProblemsRequest).await
 }

@@ -12,7 +12,7 @@ use ottla_protocol::balancer::DECOMMISSIONING_BROKERS;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::log_dirs::{ALL_LOG_DIRS, cordon};
-use crate::reassign::{BalancerStatus, Layout, Move, Plan, PlanError};
+use crate::reassign::{BalancerStatus, Layout, Move, Plan, PlanError, balancer_status};
 use crate::text::abbreviate;
 use crate::voters;
 
@@ -114,7 +114,7 @@ impl Removal {
 /// # Errors
 /// Fails without ALTER_CONFIGS on the cluster.
 pub async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
-    if BalancerStatus::read(admin).await?.is_some() {
+    if balancer_status(admin).await?.is_some() {
         admin.edit_config_list(&ConfigResource::Cluster, DECOMMISSIONING_BROKERS, &broker.to_string(), false).await?;
     }
     if admin.brokers().await?.iter().any(|it| it.id.get() == broker) {

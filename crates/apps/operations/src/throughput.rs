@@ -6,28 +6,15 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::future::{join, join_all};
-use ottla_client::admin::{Diagnostic, OffsetSpec};
+use ottla_client::admin::OffsetSpec;
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Result, TopicPartition};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use ottla_protocol::extension::report::TrafficRequest;
+pub use ottla_protocol::extension::traffic::ThroughputSample;
 
 use crate::{DETAIL_TIMEOUT, Listing, diagnostics, topics};
 
 /// A broker whose history starts this much later than another's has restarted or joined in the meantime.
 const LATE_START_MS: i64 = 60_000;
-
-/// The mean rates since the previous sample.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ThroughputSample {
-    /// Milliseconds since the Unix epoch.
-    pub time_ms: i64,
-    /// The records that were written.
-    pub records_per_second: Option<f64>,
-    /// The bytes that were written, after compression and without replication.
-    pub bytes_per_second: Option<f64>,
-    /// The bytes that consumers have fetched.
-    pub fetched_bytes_per_second: Option<f64>,
-}
 
 /// Returns up to an hour of the cluster's rates, including those of internal topics, oldest first. Returns `None` if a
 /// broker cannot report them, or if the user lacks DESCRIBE on the cluster.
@@ -35,7 +22,7 @@ pub struct ThroughputSample {
 /// # Errors
 /// Fails if no broker returns the metadata.
 pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>> {
-    let read = async |id| (id, diagnostics::read(admin, id, Diagnostic::Traffic).await);
+    let read = async |id| (id, diagnostics::read(admin, id, &TrafficRequest).await);
     let reports = join_all(admin.describe_cluster().await?.brokers.into_iter().map(|broker| read(broker.id)));
     let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
     let mut histories = BTreeMap::new();
@@ -57,7 +44,7 @@ fn add_up(histories: &BTreeMap<NodeId, Vec<ThroughputSample>>) -> Listing<Throug
     let end_ms = histories.values().filter_map(|it| Some(it.last()?.time_ms)).min().unwrap_or(0);
     let mut totals = BTreeMap::new();
     for sample in histories.values().flatten().filter(|it| it.time_ms <= end_ms) {
-        totals.entry(sample.time_ms).and_modify(|total: &mut ThroughputSample| total.add(sample)).or_insert(*sample);
+        totals.entry(sample.time_ms).and_modify(|total| add_rates(total, sample)).or_insert(*sample);
     }
     let start_ms = totals.keys().next().map_or(end_ms, |first| first.saturating_add(LATE_START_MS));
     let late = histories.iter().filter(|(_, samples)| samples.first().map_or(end_ms, |it| it.time_ms) > start_ms);
@@ -65,13 +52,11 @@ fn add_up(histories: &BTreeMap<NodeId, Vec<ThroughputSample>>) -> Listing<Throug
     Listing { items: totals.into_values().collect(), warnings }
 }
 
-impl ThroughputSample {
-    fn add(&mut self, other: &Self) {
-        let sum = |own: Option<f64>, other: Option<f64>| Some(own? + other?);
-        self.records_per_second = sum(self.records_per_second, other.records_per_second);
-        self.bytes_per_second = sum(self.bytes_per_second, other.bytes_per_second);
-        self.fetched_bytes_per_second = sum(self.fetched_bytes_per_second, other.fetched_bytes_per_second);
-    }
+fn add_rates(total: &mut ThroughputSample, other: &ThroughputSample) {
+    let sum = |own: Option<f64>, other: Option<f64>| Some(own? + other?);
+    total.records_per_second = sum(total.records_per_second, other.records_per_second);
+    total.bytes_per_second = sum(total.bytes_per_second, other.bytes_per_second);
+    total.fetched_bytes_per_second = sum(total.fetched_bytes_per_second, other.fetched_bytes_per_second);
 }
 
 /// A snapshot of the end offsets and sizes of all logs, excluding internal topics.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ottla_client::{Admin, ErrorCode};
 
-use crate::backup::BackupStatus;
+use crate::backup::backup_status;
 use crate::shell::shell_flag;
 use crate::units::format_duration;
 
@@ -24,7 +24,7 @@ pub enum Undo {
 impl Undo {
     /// Reads the status of the backup.
     pub async fn read(admin: &Admin) -> Self {
-        match BackupStatus::read(admin).await {
+        match backup_status(admin).await {
             Ok(Some(status)) if status.retention_ms == 0 => Self::Impossible,
             Ok(Some(status)) if status.is_failing => Self::Delayed,
             Ok(Some(status)) => Self::Possible(status.retention_ms),

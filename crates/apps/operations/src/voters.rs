@@ -6,7 +6,7 @@ use ottla_protocol::ids::Uuid;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::quorum::{QuorumStatus, Role};
-use crate::reassign::BalancerStatus;
+use crate::reassign::balancer_status;
 use crate::text::abbreviate;
 
 /// Returns the directory id of the voter `node`, or `None` if the node is no voter.
@@ -14,7 +14,7 @@ use crate::text::abbreviate;
 /// # Errors
 /// Fails if the quorum is static, or if the other voters could not form a majority without those in maintenance.
 pub async fn check_removal(admin: &Admin, quorum: &Quorum, node: i32) -> Result<Option<Uuid>, Error> {
-    let in_maintenance = BalancerStatus::read(admin).await?.map(|it| it.maintenance);
+    let in_maintenance = balancer_status(admin).await?.map(|it| it.maintenance);
     check_majority(quorum, node, &in_maintenance.unwrap_or_default())
 }
 

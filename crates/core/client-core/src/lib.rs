@@ -20,7 +20,6 @@ mod config;
 mod consumer;
 mod coordinator;
 mod description;
-mod diagnostic;
 mod driver;
 mod error;
 mod group;
@@ -39,7 +38,6 @@ pub use consumer::{
     PositionReason, SeekTo, WantsPoll,
 };
 pub use description::{DescribedGroups, GroupDescription, GroupListing, GroupType, MemberDescription, Tasks};
-pub use diagnostic::Diagnostic;
 pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;

@@ -6,12 +6,6 @@ pub const STALL_THRESHOLD_MS: i64 = 30_000;
 /// The client id of a node's lag monitor. Fetches with this id do not count as consumer activity.
 pub const LAG_CLIENT_ID: &str = "ottla-lag";
 
-/// A tagged field of ListGroups that only Ottla knows (ADR 0012).
-///
-/// In a request, it selects the groups that the coordinator monitors. It is empty, or a big-endian `u32` that lowers
-/// the limit on groups without members. In the response, it is the number of other groups, as a big-endian `u64`.
-pub const MONITORED_GROUPS_TAG: u32 = 20_300;
-
 /// Whether a consumer has received records from a partition in the last 30 s.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fetching {

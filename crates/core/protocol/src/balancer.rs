@@ -1,4 +1,6 @@
-//! The configs and tagged fields with which nodes and commands manage the placement of replicas (ADR 0034).
+//! The configs with which nodes and commands manage the placement of replicas (ADR 0034).
+
+use crate::extension::tags::WRITE_RATE_TAG;
 
 /// The cluster-wide config that lists the brokers in maintenance.
 pub const MAINTENANCE_BROKERS: &str = "ottla.maintenance.brokers";
@@ -10,13 +12,6 @@ pub const REMOVED_LOG_DIRS: &str = "ottla.removed.log.dirs";
 pub const FILLING_BROKERS: &str = "ottla.balancer.filling.brokers";
 /// The topic config that lists the partitions that the balancer is moving.
 pub const MOVING_PARTITIONS: &str = "ottla.balancer.moving.partitions";
-
-/// A tagged field of ListPartitionReassignments. In a request, it is empty. In the response, it is the state of the
-/// balancer as a JSON object.
-pub const STATUS_TAG: u32 = 20_300;
-/// A tagged field of DescribeLogDirs. In a request, it is empty. In a partition of the response, it is the bytes per
-/// second that producers have recently written to the replica, as a big-endian `u64`.
-pub const WRITE_RATE_TAG: u32 = 20_300;
 
 /// Returns the value of a [`WRITE_RATE_TAG`] among a partition's tagged fields, or 0.
 #[must_use]

@@ -1,11 +1,5 @@
 //! The conditions of partitions and voters. Brokers, metrics, commands and the console all use these definitions.
 
-/// Ottla's tagged field for a member of the quorum whose metadata log hangs (ADR 0032).
-///
-/// In the `ReplicaState` of that member's Fetch requests, which have no replica id, the field holds its node id as an
-/// INT32. In the `ReplicaState` of a DescribeQuorum response, it is empty.
-pub const HUNG_DISK_TAG: u32 = 20_300;
-
 /// The counts that decide whether a partition is fully replicated.
 ///
 /// A partition without a leader is offline. It counts as neither under-replicated nor under its minimum ISR, because

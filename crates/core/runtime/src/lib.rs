@@ -5,12 +5,14 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+pub mod admin_changes;
 pub mod connection;
 pub mod discovery;
 pub mod disk;
 pub mod faults;
 mod inbox;
 pub mod registry;
+pub mod reports;
 pub mod validation;
 pub mod versions;
 

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::id::Id;
+use ottla_protocol::extension::event::{Id, Level, Record, RecordKey, Trigger};
+
 use crate::index::{Index, SKEW_MS};
-use crate::record::{Level, Record, RecordKey, Trigger};
 
 /// The longest time that one operation of the controller takes, including an election.
 const OPERATION_MS: i64 = 60_000;

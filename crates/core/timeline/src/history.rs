@@ -3,11 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use crate::id::Id;
-use crate::record::{Category, OMITTED, Record, RecordKey};
+use ottla_protocol::extension::event::{Category, Id, OMITTED, Query, Record, RecordKey};
 
 /// The estimated memory of a record, besides its JSON and its subject's name.
 const ENTRY_BYTES: usize = 160;
@@ -15,17 +11,6 @@ const ENTRY_BYTES: usize = 160;
 const MAX_SELECTED: usize = 3_000;
 /// A query also returns the records of this long before and after its range, because incidents extend beyond it.
 const MARGIN_MS: i64 = 120_000;
-
-/// Selects incidents. Times are in milliseconds since the Unix epoch.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-pub struct Query {
-    /// Only the incidents that ended at or after this time.
-    pub since_ms: Option<i64>,
-    /// Only the incidents that started at or before this time.
-    pub until_ms: Option<i64>,
-    /// Only the incidents that involve this entity: `topic:orders`, `part:orders/0`, `group:billing` or `broker:2`.
-    pub about: Option<Id>,
-}
 
 /// Records within a memory limit. At the limit, the category that takes the most memory loses its oldest record.
 #[derive(Debug)]

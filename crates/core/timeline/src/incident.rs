@@ -6,14 +6,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use ottla_protocol::extension::event::{Category, Id, Level, Record, Requester};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::causes::{Cause, STALL_MS};
-use crate::id::Id;
 use crate::index::Index;
-use crate::record::{Category, Level, Record, Requester};
 use crate::sentences::{count, sentence, summary};
 
 /// Similar events are folded if no longer pause lies between them.

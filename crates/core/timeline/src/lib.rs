@@ -9,17 +9,16 @@
 
 mod causes;
 mod history;
-mod id;
 mod incident;
 mod index;
-mod record;
 mod sentences;
 #[cfg(test)]
 mod tests;
 mod timeline;
 
-pub use history::{History, Query};
-pub use id::{Id, Name, Part};
+pub use history::History;
 pub use incident::{EventCause, Incident, TimelineEvent};
-pub use record::{Category, Level, Record, RecordKey, Requester, Trigger};
+pub use ottla_protocol::extension::event::{
+    Category, Id, Level, Name, Part, Query, Record, RecordKey, Requester, Trigger,
+};
 pub use timeline::{Gap, Timeline};

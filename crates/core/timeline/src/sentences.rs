@@ -1,9 +1,7 @@
 //! Describes events in words. As in the explorer, each sentence also reads correctly after "because".
 
+use ottla_protocol::extension::event::{Id, Record, Requester, Trigger};
 use serde_json::Value;
-
-use crate::id::Id;
-use crate::record::{Record, Requester, Trigger};
 
 /// The events that a summary counts, and its noun for them.
 const COUNTED: [(&[&str], &str); 17] = [

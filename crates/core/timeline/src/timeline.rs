@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use ottla_protocol::extension::event::{Category, DROPPED, Id, OMITTED, Query, Record};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::causes::add_implied_events;
-use crate::history::Query;
-use crate::id::Id;
 use crate::incident::{Incident, fold};
 use crate::index::Index;
-use crate::record::{Category, DROPPED, OMITTED, Record};
 
 /// What has happened in a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]

@@ -30,13 +30,10 @@ const ROUTINE_ERRORS: [ErrorCode; 4] = [
     ErrorCode::ConcurrentTransactions,
 ];
 
-/// Decides what the reader of a report may see.
+/// Resolves the topics in a report. The engine's permissions then redact that report for its reader.
 pub trait Viewer {
-    /// Returns a topic's name, unless the topic is hidden or its id is unknown.
+    /// Returns a topic's name, unless its id is unknown.
     fn topic_name(&self, topic: &TopicKey) -> Option<String>;
-
-    /// Returns whether the reader may describe a group.
-    fn sees_group(&self, group: &str) -> bool;
 }
 
 /// A batch that the broker has rejected, and that a retry cannot deliver.
@@ -241,7 +238,7 @@ impl Activity {
         let is_complete = self.addresses.is_complete_since(since_ms)
             && self.libraries.is_complete_since(since_ms)
             && self.groups.is_complete_since(since_ms);
-        let groups = self.groups.since(since_ms).filter(|it| viewer.sees_group(&it.value));
+        let groups = self.groups.since(since_ms);
         let mut client = Client {
             addresses: self.addresses.since(since_ms).map(|it| it.value.to_canonical().to_string()).collect(),
             libraries: self.libraries.since(since_ms).map(|it| it.value.clone()).collect(),

@@ -10,7 +10,6 @@ mod findings;
 mod merge;
 mod rate;
 mod recent;
-mod report;
 mod request;
 #[cfg(test)]
 mod tests;
@@ -19,6 +18,7 @@ mod tracker;
 
 pub use activity::{Rejection, Viewer};
 pub use merge::merge;
+use ottla_protocol::extension::clients as report;
 pub use report::{Client, ClientError, ClientFinding, ConsumedTopic, ProducedTopic, Query, Report};
 pub use request::{MAX_NAME_BYTES, Outcome, RequestSummary, TopicKey, shorten};
 pub use tracker::{Sender, Snapshot, Tracker, TrackerStats};

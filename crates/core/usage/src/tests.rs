@@ -14,19 +14,15 @@ use crate::*;
 const MAX_BYTES: usize = 64 << 10;
 const ORDERS_ID: TopicId = TopicId::from_u128(7);
 
-/// Sees everything but the topic and the group `secret`.
+/// Knows only the id of `orders`.
 struct Reader;
 
 impl Viewer for Reader {
     fn topic_name(&self, topic: &TopicKey) -> Option<String> {
         match topic {
-            TopicKey::Name(name) => (name != "secret").then(|| name.clone()),
+            TopicKey::Name(name) => Some(name.clone()),
             TopicKey::Id(id) => (*id == ORDERS_ID).then(|| "orders".to_owned()),
         }
-    }
-
-    fn sees_group(&self, group: &str) -> bool {
-        group != "secret"
     }
 }
 
@@ -131,18 +127,6 @@ fn a_fixed_mistake_disappears_even_if_another_broker_remembers_it() {
     brokers[0].produce("shop", "orders", 1, &[ErrorCode::None]);
     let [client] = &merge([brokers[0].clients(1), brokers[1].clients(2)].concat())[..] else { panic!() };
     assert_eq!((findings(client), client.connections, client.produces[0].records), (vec!["acks_1"], 1, 3));
-}
-
-#[test]
-fn a_report_names_no_hidden_topic_or_group() {
-    let mut broker = Broker::new();
-    for name in ["open", "secret"] {
-        broker.produce("shop", name, 1, &[ErrorCode::None, ErrorCode::InvalidRecord]);
-        broker.heartbeat("shop", name);
-    }
-    let client = broker.client("shop").unwrap();
-    assert_eq!((client.produces.len(), client.groups.len()), (1, 1));
-    assert!(!format!("{client:?}").contains("secret"));
 }
 
 #[test]

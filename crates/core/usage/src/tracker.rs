@@ -223,12 +223,6 @@ impl Tracker {
 }
 
 impl Snapshot {
-    /// Returns the client's principal.
-    #[must_use]
-    pub fn user(&self) -> &str {
-        &self.names.user
-    }
-
     /// Describes the client of `broker`. `epoch_ms` is the wall-clock time at which the tracker's clock was 0.
     #[must_use]
     pub fn describe(&self, broker: i32, viewer: &dyn Viewer, now_ms: i64, epoch_ms: i64) -> Client {

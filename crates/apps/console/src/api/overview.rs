@@ -7,7 +7,7 @@ use ottla_client::admin::{Metadata, TopicDescription};
 use ottla_client::{ErrorCode, NodeId, TopicPartition};
 use ottla_health::{Health, Kind, Subject};
 use ottla_operations::Listing;
-use ottla_operations::backup::BackupStatus;
+use ottla_operations::backup::{BackupStatus, backup_status};
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::health::{self, Reader};
 use ottla_operations::topics::PartitionState;
@@ -131,7 +131,7 @@ async fn backup(user: &User) -> ottla_client::Result<Option<BackupStatus>> {
     if !user.may_on_cluster(Operation::Describe) {
         return Ok(None);
     }
-    match BackupStatus::read(user.admin()).await {
+    match backup_status(user.admin()).await {
         Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Ok(None),
         result => result,
     }

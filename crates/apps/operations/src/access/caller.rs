@@ -6,11 +6,12 @@ use std::net::{IpAddr, Ipv4Addr};
 use futures_util::future::select_ok;
 use ottla_client::access::Principal;
 use ottla_client::access::acl::{Acl, Acls, Action, Authorizer, CLUSTER_NAME, Operation, ResourceType};
-use ottla_client::admin::{BrokerDescription, ConfigEntry, ConfigResource, Diagnostic};
+use ottla_client::admin::{BrokerDescription, ConfigEntry, ConfigResource};
 use ottla_client::{Admin, Connector, ErrorCode, Result};
 use ottla_client_core::Target;
+use ottla_protocol::extension::access::CallerIdentity;
+use ottla_protocol::extension::report::{CallerRequest, Report as _};
 use ottla_protocol::messages::DescribeClusterRequest;
-use serde::Deserialize;
 use tokio::time::timeout;
 
 use super::login;
@@ -50,19 +51,9 @@ enum Source {
     Derived,
 }
 
-/// The entry of [`Diagnostic::Caller`].
-#[derive(Deserialize)]
-struct Report {
-    principal: String,
-    host: IpAddr,
-    has_authorizer: bool,
-    allows_if_no_acl_found: bool,
-    super_users: Option<Vec<String>>,
-}
-
 struct Response<'a> {
     broker: &'a BrokerDescription,
-    report: Option<Report>,
+    report: Option<CallerIdentity>,
     cluster_operations: Option<i32>,
 }
 
@@ -148,7 +139,7 @@ impl Caller {
         change.losses(authorizer)
     }
 
-    fn from_report(report: Report, cluster_operations: Option<i32>) -> Result<Self> {
+    fn from_report(report: CallerIdentity, cluster_operations: Option<i32>) -> Result<Self> {
         let authorizer = Authorizer {
             super_users: report.super_users.iter().flatten().filter_map(|name| Principal::parse(name)).collect(),
             allows_if_no_acl_found: report.allows_if_no_acl_found,
@@ -231,8 +222,7 @@ impl Caller {
 }
 
 async fn describe<'a>(admin: &Admin, broker: &'a BrokerDescription) -> Result<Response<'a>> {
-    let request =
-        DescribeClusterRequest { include_cluster_authorized_operations: true, ..Diagnostic::Caller.request() };
+    let request = DescribeClusterRequest { include_cluster_authorized_operations: true, ..CallerRequest.to_request() };
     let response = match admin.call(Target::Broker(broker.id), request).await {
         // Kafka has had DescribeCluster since 2.8.
         Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {
@@ -241,9 +231,9 @@ async fn describe<'a>(admin: &Admin, broker: &'a BrokerDescription) -> Result<Re
         response => response?,
     };
 
-    let report = match Diagnostic::Caller.read(&response) {
+    let report = match CallerRequest::read(&response) {
         Err(ErrorCode::UnsupportedVersion) => None,
-        json => serde_json::from_slice::<Vec<Report>>(&json?).map_err(|_| ErrorCode::CorruptMessage)?.pop(),
+        entries => entries?.pop(),
     };
     // The field is 0 without DESCRIBE on the cluster, and negative if it is omitted.
     let bits = response.cluster_authorized_operations;

@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::retention::{Sizes, deleted_bytes};
-use crate::backup::BackupStatus;
+use crate::backup::backup_status;
 use crate::configs::{ConfigChange, TIERING};
 use crate::diagnostics::tiered_sizes;
 use crate::groups::Offsets;
@@ -165,7 +165,7 @@ impl Impact {
     }
 
     async fn add_restore_points(&mut self, admin: &Admin, changes: &[ConfigChange]) {
-        match BackupStatus::read(&admin.limited_to(DETAIL_TIMEOUT)).await {
+        match backup_status(&admin.limited_to(DETAIL_TIMEOUT)).await {
             Ok(Some(backup)) => {
                 for sentence in changes.iter().filter_map(|change| restore_points::describe(change, &backup, now_ms()))
                 {

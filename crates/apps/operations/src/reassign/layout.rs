@@ -6,8 +6,9 @@ use futures_util::future::join;
 use ottla_client::admin::{LogDir, Metadata, Reassignment};
 use ottla_client::{Admin, ErrorCode, TopicPartition};
 use ottla_planner::{self as planner, Blocked, Broker, Disk, Goals, Mobility, Obstacle, Placement, Replica};
+use ottla_protocol::extension::balancer::BalancerStatus;
 
-use super::balancer::{BalancerStatus, read_moves};
+use super::balancer::read_moves;
 use super::plan::{BrokerLoad, Move, Plan, PlanError};
 use crate::failure::{Error, Failure, Rejection};
 use crate::text::abbreviate;

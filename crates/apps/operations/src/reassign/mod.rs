@@ -14,8 +14,10 @@ pub mod throttle;
 use ottla_client::admin::Results;
 use ottla_client::{Admin, NodeId, TopicPartition};
 
+pub use ottla_protocol::extension::balancer::{BalancerMode, BalancerStatus, VoterReplacement};
+
+pub use self::balancer::balancer_status;
 pub(crate) use self::balancer::read_moves;
-pub use self::balancer::{BalancerMode, BalancerStatus, VoterReplacement};
 pub use self::layout::Layout;
 pub(crate) use self::layout::disk_of;
 pub use self::plan::{BrokerLoad, Move, Plan, PlanError};

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, bail};
 use ottla_cli::format_time;
 use ottla_client::Admin;
-use ottla_operations::backup::{BackupStatus, DeletedTopicState};
+use ottla_operations::backup::{DeletedTopicState, backup_status};
 use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::remote::Completeness;
@@ -184,7 +184,7 @@ impl Search<'_> {
 
     /// Returns the deleted topics that the brokers are uploading. The store may have no trace of a young one.
     async fn uploading(&self) -> Vec<TopicId> {
-        let status = BackupStatus::read(&self.admin.limited_to(STATUS_TIMEOUT)).await;
+        let status = backup_status(&self.admin.limited_to(STATUS_TIMEOUT)).await;
         let topics = status.ok().flatten().into_iter().flat_map(|status| status.deleted_topics);
         let uploading = topics.filter(|topic| topic.name == self.name && topic.state == DeletedTopicState::Uploading);
         uploading.filter_map(|topic| TopicId::parse(&topic.id)).collect()

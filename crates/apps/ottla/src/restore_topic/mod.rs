@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, bail};
 use clap::Args;
 use ottla_cli::{ClientArgs, Clients, parse_setting};
-use ottla_client::admin::{ConfigResource, Diagnostic};
+use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Target};
 use ottla_operations::restores::restore_id;
+use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::ids::TopicId;
 use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
 use ottla_restore::{At, Backup};
@@ -184,10 +185,10 @@ async fn check_brokers(admin: &Admin) -> anyhow::Result<()> {
     let admin = admin.limited_to(BROKER_TIMEOUT);
     for broker in admin.brokers().await? {
         // A broker that is down must not prevent a restore.
-        let Ok(response) = admin.call(Target::Broker(broker.id), Diagnostic::Problems.request()).await else {
+        let Ok(response) = admin.call(Target::Broker(broker.id), ProblemsRequest.to_request()).await else {
             continue;
         };
-        if Diagnostic::Problems.read(&response) == Err(ErrorCode::UnsupportedVersion) {
+        if ProblemsRequest::read(&response) == Err(ErrorCode::UnsupportedVersion) {
             bail!(
                 "broker {} does not run Ottla, so it cannot keep the records' offsets. Restore a drill instead, and \
                  copy the records from there",

@@ -107,13 +107,7 @@ impl<'a> Guard<'a> {
             return Ok(());
         };
         self.record_denial(operation, kind, name, decision);
-        Err(match kind {
-            ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
-            ResourceType::Group => ErrorCode::GroupAuthorizationFailed,
-            ResourceType::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
-            ResourceType::Cluster => ErrorCode::ClusterAuthorizationFailed,
-            ResourceType::DelegationToken | ResourceType::User => ErrorCode::DelegationTokenAuthorizationFailed,
-        })
+        Err(authorization_error(kind))
     }
 
     pub(crate) fn on_cluster(&mut self, operation: Operation) -> Result<(), ErrorCode> {
@@ -157,5 +151,16 @@ impl<'a> Guard<'a> {
                 reason: why.to_string(),
             });
         }
+    }
+}
+
+/// Returns the error for a denied operation on this type of resource.
+pub(super) const fn authorization_error(kind: ResourceType) -> ErrorCode {
+    match kind {
+        ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
+        ResourceType::Group => ErrorCode::GroupAuthorizationFailed,
+        ResourceType::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
+        ResourceType::Cluster => ErrorCode::ClusterAuthorizationFailed,
+        ResourceType::DelegationToken | ResourceType::User => ErrorCode::DelegationTokenAuthorizationFailed,
     }
 }

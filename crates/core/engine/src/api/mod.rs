@@ -31,6 +31,7 @@ pub(crate) use descriptors::{
 pub use inter_node::{is_inter_broker_request, is_inter_node_denial, is_node_request};
 pub(crate) use lists::push_unique;
 pub(crate) use permissions::{Amendment, Check, topology_topics};
+pub use permissions::{AuthorizeReport, ReportReader, Requirement};
 pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_request};
 pub use table::{ListenerType, byte_quota, consumed_bytes};
 

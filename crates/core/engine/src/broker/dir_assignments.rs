@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
@@ -13,7 +14,6 @@ use ottla_protocol::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirs
 use super::channel::Purpose;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::interface::peer::MIN_REMAINING_ISR_TAG;
 use crate::metadata::MetadataCause;
 use crate::replica::Replicas;
 

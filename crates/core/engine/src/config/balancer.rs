@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
+use ottla_protocol::extension::balancer::BalancerMode;
 use ottla_protocol::ids::{NodeId, Uuid};
 
 use super::layers::Layers;
@@ -12,15 +13,6 @@ use super::reader::Reader;
 
 /// The rate of the balancer's moves on a broker that has no replication throttle of its own.
 pub(super) const THROTTLE: &str = "ottla.balancer.throttle.bytes.per.second";
-
-/// `ottla.balancer.mode`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BalancerMode {
-    Off,
-    /// Clients plan and show the moves, but the controller makes none.
-    Recommend,
-    On,
-}
 
 /// The settings of the active controller's balancer. All of them can change at runtime.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,16 +28,6 @@ pub(crate) struct BalancerConfig {
     pub(crate) maintenance: OrdSet<NodeId>,
     pub(crate) decommissioning: OrdSet<NodeId>,
     pub(crate) removed_log_dirs: Vec<Uuid>,
-}
-
-impl BalancerMode {
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Off => "off",
-            Self::Recommend => "recommend",
-            Self::On => "on",
-        }
-    }
 }
 
 impl BalancerConfig {

@@ -35,7 +35,7 @@ mod topic_config;
 mod transactions;
 mod value;
 
-pub(crate) use balancer::{BalancerConfig, BalancerMode};
+pub(crate) use balancer::BalancerConfig;
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig, SoleVoter};
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
 pub use dynamic::DYNAMIC_SECURITY;

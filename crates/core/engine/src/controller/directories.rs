@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::PartitionChangeRecord;
@@ -15,7 +16,6 @@ use ottla_protocol::messages::assign_replicas_to_dirs_response::{
 
 use super::Controller;
 use super::leadership::{RESERVED_DIRECTORY_IDS, UNASSIGNED_DIRECTORY, is_online};
-use crate::interface::peer::MIN_REMAINING_ISR_TAG;
 use crate::metadata::{LOST_DIRECTORY, node_ids_to_wire};
 use crate::primitives::time::Mono;
 

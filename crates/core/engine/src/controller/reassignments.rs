@@ -11,7 +11,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::balancer::STATUS_TAG;
+use ottla_protocol::extension::tags::BALANCER_STATUS_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::messages::alter_partition_reassignments_request::{
@@ -135,8 +135,8 @@ impl Controller {
             }
         };
         let mut response = ListPartitionReassignmentsResponse { error_message: None, topics, ..Default::default() };
-        if request.unknown_tagged_fields.iter().any(|(tag, _)| tag == STATUS_TAG) {
-            response.unknown_tagged_fields.push(STATUS_TAG, self.balancer_status(raft, now));
+        if request.unknown_tagged_fields.iter().any(|(tag, _)| tag == BALANCER_STATUS_TAG) {
+            response.unknown_tagged_fields.push(BALANCER_STATUS_TAG, self.balancer_status(raft, now));
         }
         response
     }

@@ -9,15 +9,6 @@ use ottla_protocol::messages::{ApiVersionsRequest, FetchRequest, RequestBody};
 
 pub use crate::primitives::endpoint::{Endpoint, host_with_port};
 
-/// The tagged field with which a replica that unclean recovery inspects reports the leader epoch of its last committed
-/// record (`int32`, -1 if unknown) and its high watermark (`int64`). Apache Kafka numbers its tags from 0, and ignores
-/// unknown ones (KIP-482).
-pub(crate) const COMMITTED_END_TAG: u32 = 20_300;
-
-/// The tagged field with which a broker makes the withdrawal of a replica conditional (ADR 0032). It holds the number
-/// of live in-sync replicas that must remain (`int32`).
-pub(crate) const MIN_REMAINING_ISR_TAG: u32 = 20_301;
-
 /// Returns whether a fetch claims to come from a broker that repairs its log (ADR 0019). Tools use the same replica id,
 /// but have no broker epoch.
 pub(crate) const fn is_repair(request: &FetchRequest) -> bool {

@@ -1,17 +1,18 @@
-//! Reads the records that share groups have in flight, which only Ottla's leaders report (ADR 0018).
+//! Reads the records that share groups have in flight, which only Ottla's leaders report (ADR 0038).
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::ToString as _;
 use alloc::sync::Arc;
-use alloc::vec::Vec;
 use core::mem::replace;
 
-use ottla_client_core::{Diagnostic, Now, TopicPartition, VersionedRequest};
+use ottla_client_core::{Now, TopicPartition, VersionedRequest};
+use ottla_protocol::extension::report::{Report as _, SharePartitionsRequest};
+use ottla_protocol::extension::share::Delivery;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::ResponseBody;
 
 use crate::group::GroupLag;
 use crate::query::{Queries, Query, Reply};
-use crate::share::{Delivery, SharePartitionReport};
 
 /// Reads the share-partitions of one leader.
 #[derive(Debug, Default)]
@@ -51,21 +52,20 @@ pub(crate) fn apply(mut queries: Queries<DeliveryQuery>, groups: &mut [GroupLag]
 }
 
 impl DeliveryQuery {
-    fn report(&self) -> Diagnostic<'_> {
-        let only_group = if self.groups.len() == 1 { self.groups.first().map(|id| &**id) } else { None };
-        Diagnostic::SharePartitions(only_group)
+    fn request(&self) -> SharePartitionsRequest {
+        let only_group = if self.groups.len() == 1 { self.groups.first() } else { None };
+        SharePartitionsRequest { group: only_group.map(|id| id.to_string()) }
     }
 }
 
 impl Query for DeliveryQuery {
     fn next_request(&mut self, _: Now) -> Option<VersionedRequest> {
-        (!replace(&mut self.is_sent, true)).then(|| self.report().request().into())
+        (!replace(&mut self.is_sent, true)).then(|| self.request().to_request().into())
     }
 
     fn on_reply(&mut self, reply: Reply) {
         let Ok(ResponseBody::DescribeCluster(response)) = reply else { return };
-        let Ok(json) = self.report().read(&response) else { return };
-        let Ok(reports) = serde_json::from_slice::<Vec<SharePartitionReport>>(&json) else { return };
+        let Ok(reports) = SharePartitionsRequest::read(&response) else { return };
         let loaded =
             reports.into_iter().map(|it| ((it.group, TopicPartition::new(it.topic, it.partition)), it.delivery));
         self.loaded = Some(loaded.collect());

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::MONITORED_GROUPS_TAG;
+use ottla_protocol::extension::tags::MONITORED_GROUPS_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ListGroupsRequest, ResponseBody};
 

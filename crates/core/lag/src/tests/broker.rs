@@ -5,9 +5,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use ottla_client_core::{Diagnostic, GroupType, MemberDescription};
+use ottla_client_core::{GroupType, MemberDescription};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::{Fetching, MONITORED_GROUPS_TAG};
+use ottla_protocol::activity::Fetching;
+use ottla_protocol::extension::report::{Report as _, SharePartitionsRequest};
+use ottla_protocol::extension::share::SharePartitionReport;
+use ottla_protocol::extension::tags::MONITORED_GROUPS_TAG;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
 use ottla_protocol::messages::*;
 use ottla_protocol::records::{BatchBuilder, NewRecord};
@@ -250,8 +253,8 @@ impl Broker {
         if let Some(delivery) = self.delivery.clone() {
             let report =
                 SharePartitionReport { group: "billing".into(), topic: "orders".into(), partition: 0, delivery };
-            let data = [&[0, 0][..], &serde_json::to_vec(&[report]).unwrap()].concat();
-            response.unknown_tagged_fields.push(Diagnostic::SharePartitions(None).tag(), data.into());
+            let data = SharePartitionsRequest::encode_response(Ok(&[report]));
+            response.unknown_tagged_fields.push(SharePartitionsRequest::KIND.tag(), data);
         }
         response
     }

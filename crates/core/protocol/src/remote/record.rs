@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{RemoteSegment, SegmentState};
+use crate::extension::tags::{METADATA_OFFSET_TAG, TOPIC_DELETED_TAG};
 use crate::hash::murmur2;
 use crate::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use crate::log::{EpochCache, LogId};
@@ -21,10 +22,6 @@ pub const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";
 
 const ADDED: i16 = 0;
 const UPDATED: i16 = 1;
-/// The tagged field with the `metadata_offset` (`int64`) of [`RemoteRecord::Added`]. Apache Kafka ignores it (KIP-482).
-const METADATA_OFFSET_TAG: u32 = 20_300;
-/// The empty tagged field of a [`RemoteRecord::Updated`] whose topic has been deleted.
-const TOPIC_DELETED_TAG: u32 = 20_300;
 const ENCODABLE: &str = "the only field of unbounded size is a topic name, which has at most 249 bytes";
 
 /// A decoded record.

@@ -85,14 +85,4 @@ impl Completeness {
             Self::NotKept(text) | Self::Incomplete(text) | Self::Uploading(text) => Some(text),
         }
     }
-
-    /// Returns `complete`, `incomplete` or `uploading`.
-    #[must_use]
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::Complete => "complete",
-            Self::NotKept(_) | Self::Incomplete(_) => "incomplete",
-            Self::Uploading(_) => "uploading",
-        }
-    }
 }

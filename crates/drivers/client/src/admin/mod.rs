@@ -24,7 +24,6 @@ mod acls;
 mod calls;
 mod cluster;
 mod configs;
-mod diagnostics;
 mod group_offsets;
 mod groups;
 mod logs;
@@ -34,6 +33,7 @@ mod operation;
 mod partitions;
 mod probe;
 mod quotas;
+mod reports;
 mod request;
 mod routing;
 mod share_offsets;
@@ -46,9 +46,7 @@ use std::time::Duration;
 
 pub use ottla_client_core::requests::ShareOffset;
 use ottla_client_core::{self as client_core, AdminConfig, Broker, Now, Target};
-pub use ottla_client_core::{
-    Diagnostic, GroupDescription, GroupListing, GroupType, MemberDescription, Tasks, VersionedRequest,
-};
+pub use ottla_client_core::{GroupDescription, GroupListing, GroupType, MemberDescription, Tasks, VersionedRequest};
 use ottla_protocol::ErrorCode;
 pub use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{flatten, nest};
-use ottla_protocol::balancer::STATUS_TAG;
+use ottla_protocol::extension::balancer::BalancerStatus;
+use ottla_protocol::extension::tags::BALANCER_STATUS_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
@@ -98,16 +99,16 @@ impl Admin {
     #[doc(hidden)]
     pub async fn list_reassignments_and_balancer(
         &self,
-    ) -> Result<(BTreeMap<TopicPartition, Reassignment>, Option<Bytes>)> {
+    ) -> Result<(BTreeMap<TopicPartition, Reassignment>, Option<BalancerStatus>)> {
         let operation = self.operation("listing reassignments");
         let send = |target| async move {
             let timeout_ms = operation.timeout_ms();
             let mut request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
-            request.unknown_tagged_fields.push(STATUS_TAG, Bytes::new());
+            request.unknown_tagged_fields.push(BALANCER_STATUS_TAG, Bytes::new());
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
-            let status = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == STATUS_TAG);
-            let status = status.map(|(_, json)| json.clone());
+            let status = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == BALANCER_STATUS_TAG);
+            let status = status.map(|(_, json)| BalancerStatus::decode(json)).transpose()?;
             let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
                 let [replicas, adding, removing] =
                     [it.replicas, it.adding_replicas, it.removing_replicas].map(node_ids);

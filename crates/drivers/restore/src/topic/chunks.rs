@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_engine::config::topic::restore::PREVIOUS_END_TAG;
+use ottla_protocol::extension::tags::PREVIOUS_END_TAG;
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::ProduceRequest;

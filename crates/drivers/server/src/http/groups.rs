@@ -11,10 +11,10 @@ use ottla_access::acl::{Operation, ResourceType};
 use ottla_engine::group::GroupReport;
 use ottla_lag::{BlockingTransaction, GroupLag, Measurement, PartitionLag, Trend, redact};
 use ottla_protocol::ids::{NodeId, Offset};
+use ottla_runtime::reports::rebalance_entry;
 use serde_json::{Value, json};
 
 use super::HttpState;
-use crate::net::rebalance_to_json;
 use crate::security::http::Client;
 
 /// `GET api/v1/groups`: every monitored group of the cluster that the client may describe.
@@ -52,8 +52,7 @@ pub(super) async fn describe(
     let report = http_state.driver.group(&id);
     let mut value = summary(lag, report.as_ref());
     value["partitions"] = lag.partitions.iter().map(partition).collect();
-    value["rebalances"] =
-        report.map_or(Value::Null, |report| report.rebalances.iter().map(rebalance_to_json).collect());
+    value["rebalances"] = json!(report.map(|report| Vec::from_iter(report.rebalances.iter().map(rebalance_entry))));
     Json(value).into_response()
 }
 

@@ -66,19 +66,16 @@ impl Clients {
         TrackedRequest { clients: Arc::clone(self), origin: Arc::clone(&request.origin), summary }
     }
 
-    /// Describes the clients of one user, or of all. It holds the tracker for only one client at a time.
-    pub(super) fn report(&self, broker: i32, only_user: Option<&str>, viewer: &dyn Viewer) -> Report {
+    /// Describes all clients. It holds the tracker for only one client at a time.
+    pub(super) fn report(&self, broker: i32, viewer: &dyn Viewer) -> Report {
         let now = self.clock.now();
         let epoch_ms = now.wall.get() - millis(now.mono);
         let mut report = self.tracker.lock().empty_report(millis(now.mono), epoch_ms);
-        report.is_own_only = only_user.is_some();
         let mut before = u64::MAX;
         loop {
             let Some((number, client)) = self.tracker.lock().client_before(before) else { return report };
             before = number;
-            if only_user.is_none_or(|user| user == client.user()) {
-                report.clients.push(client.describe(broker, viewer, millis(self.clock.mono()), epoch_ms));
-            }
+            report.clients.push(client.describe(broker, viewer, millis(self.clock.mono()), epoch_ms));
         }
     }
 }

@@ -1,13 +1,10 @@
 //! The network layer: request framing, response delivery, and the limits that stop one client from starving the others.
 
 mod accept;
-mod activity_reports;
-mod admin_changes;
 mod clients;
 mod close_reason;
 mod closed_connections;
 mod connection;
-mod diagnostics;
 pub mod faults;
 pub(crate) mod http_listener;
 mod injection;
@@ -16,6 +13,7 @@ mod open_connections;
 mod outbox;
 mod peer;
 mod problems;
+mod reports;
 mod request;
 mod request_stats;
 mod split_request;
@@ -47,7 +45,6 @@ use crate::security::{Requester, Security};
 use accept::AcceptRate;
 use clients::Clients;
 use closed_connections::ClosedConnections;
-pub(crate) use diagnostics::rebalance_to_json;
 use injection::Injector;
 use open_connections::OpenConnections;
 use request_stats::RequestStats;

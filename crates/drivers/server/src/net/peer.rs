@@ -7,9 +7,9 @@ use ottla_access::Principal;
 use ottla_engine::Mono;
 use ottla_engine::api::ListenerType;
 use ottla_engine::input::Origin;
+use ottla_runtime::admin_changes::LastCommit;
 use ottla_runtime::connection::Throttle;
 
-use super::admin_changes::LastCommit;
 use super::outbox::Outbox;
 use crate::limits::fairness::Owner;
 use crate::security::LoginMethod;

@@ -13,18 +13,21 @@ use ottla_engine::api::{ListenerType, Split, is_node_request};
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_protocol::messages::ApiKey;
+use ottla_runtime::admin_changes::AdminChange;
 use ottla_runtime::connection::{Admitted, Cost, Decoded, Meter, Outcome, RequestHead};
+use ottla_runtime::reports;
 
-use super::admin_changes::AdminChange;
+use super::Net;
 use super::clients::TrackedRequest;
 use super::injection::Start;
 use super::peer::Peer;
+use super::reports::attach_report;
 use super::request_stats::RequestTimer;
 use super::split_request::{self, SplitRequest};
-use super::{Net, diagnostics};
 use crate::driver::{Clock, Responder};
 use crate::frame::Frame;
 use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
+use crate::observe::events::EventLog;
 use crate::peers::is_node_client_id;
 
 /// A decoded frame.
@@ -83,7 +86,8 @@ pub(super) fn decode(
     let timer = net.request_stats.begin(request, peer.listener_type, net.clock.mono());
     let is_client = !is_from_node(net, peer, request);
     let tracked = if is_client { net.clients.as_ref().map(|clients| clients.begin(request)) } else { None };
-    let change = AdminChange::of(request, &peer.last_commit, &net.events, net.clock);
+    let change = AdminChange::of(request, &peer.last_commit, || net.clock.mono());
+    let change = change.map(|change| (change, Arc::clone(&net.events)));
     let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
     let position = injector.and_then(|it| Some((it, it.track(&net.driver, &mut received.request)?)));
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
@@ -142,11 +146,11 @@ pub(super) fn decode(
 /// `number` is the request's place in the outbox.
 fn prepare(net: &Arc<Net>, peer: &Arc<Peer>, number: u64, split: Split, responder: Box<dyn Responder>) -> Incoming {
     match split {
-        Split::Whole(request) if diagnostics::may_block(&request) => {
+        Split::Whole(request) if reports::may_block(&request) => {
             Incoming::Task(Box::pin(serve_report(Arc::clone(net), Arc::clone(peer), number, request, responder)))
         }
         Split::Whole(request) => {
-            let responder = diagnostics::attach(net, &request, responder);
+            let responder = attach_report(net, &request, responder);
             Incoming::Request(request, responder)
         }
         Split::Parts(parts) => {
@@ -171,7 +175,7 @@ async fn serve_report(
     let Ok(permit) = Arc::clone(&net.semaphores.report).acquire_owned().await else { return };
     if peer.outbox.is_pending(number) {
         tokio::task::spawn_blocking(move || {
-            let responder = diagnostics::attach(&net, &request, responder);
+            let responder = attach_report(&net, &request, responder);
             drop(permit);
             net.driver.submit([(request, responder)]);
         });
@@ -231,7 +235,8 @@ struct OutboxResponder {
     meter: Option<Meter>,
     timer: RequestTimer,
     tracked: Option<TrackedRequest>,
-    change: Option<Box<AdminChange>>,
+    /// With the history that gets its events.
+    change: Option<(Box<AdminChange>, Arc<EventLog>)>,
     clock: Clock,
     /// Set if the response may be large. Encoding it is slow, so that is not left to a network thread.
     large: Option<RequestHead>,
@@ -249,8 +254,10 @@ impl Responder for OutboxResponder {
         if let Some(tracked) = self.tracked {
             tracked.finish(&response, throttle_time_ms, now);
         }
-        if let Some(change) = self.change {
-            change.finish(&response, &self.peer.last_commit, self.clock.now());
+        if let Some((change, history)) = self.change {
+            for event in change.finish(&response, &self.peer.last_commit) {
+                history.add(event, self.clock.now());
+            }
         }
         let outcome = match self.large {
             Some(head) => head.encode(response),

@@ -4,13 +4,13 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 
 use ottla_access::acl::{Action, Operation, ResourceType};
-use serde_json::{Value, json};
+use ottla_protocol::extension::access::DeniedAction;
 
 const MAX_DENIALS: usize = 200;
 
 /// An action that the authorizer has denied at least once. Long texts are truncated, as in the audit log.
 #[derive(Debug, Clone)]
-pub(crate) struct RecentDenial {
+struct RecentDenial {
     /// The client's principal, such as `User:alice`.
     principal: String,
     /// The client's address.
@@ -32,18 +32,18 @@ pub(crate) struct RecentDenial {
 }
 
 impl RecentDenial {
-    pub(crate) fn to_json(&self) -> Value {
-        json!({
-            "principal": self.principal,
-            "host": self.host.to_string(),
-            "operation": self.operation.name(),
-            "resource_type": self.resource_type.name(),
-            "resource_name": self.resource_name,
-            "api": self.api,
-            "reason": self.reason,
-            "last_seen_ms": self.last_seen_ms,
-            "count": self.count,
-        })
+    fn to_entry(&self) -> DeniedAction {
+        DeniedAction {
+            last_seen_ms: self.last_seen_ms,
+            count: self.count,
+            principal: self.principal.clone(),
+            host: self.host.to_string(),
+            api: self.api.clone(),
+            operation: self.operation.name().to_owned(),
+            resource_type: self.resource_type.name().to_owned(),
+            resource_name: self.resource_name.clone(),
+            reason: self.reason.clone(),
+        }
     }
 }
 
@@ -74,8 +74,8 @@ impl RecentDenials {
         });
     }
 
-    pub(crate) fn to_vec(&self) -> Vec<RecentDenial> {
-        self.0.iter().cloned().collect()
+    pub(crate) fn report(&self) -> Vec<DeniedAction> {
+        self.0.iter().map(RecentDenial::to_entry).collect()
     }
 }
 

@@ -180,18 +180,7 @@ impl Security {
         Arc::clone(listener.expect("sockets are bound only for the configured listeners"))
     }
 
-    /// Returns whether the ACLs allow an action that the core does not see. A denial is audited.
-    pub(crate) fn authorize(&self, api: &str, action: &Action<'_>) -> bool {
-        let Some(authorizer) = &self.shared.config.authorizer else { return true };
-        let Some(metadata) = self.shared.metadata() else { return false };
-        let decision = authorizer.decide(metadata.acls(), action);
-        if !decision.is_allowed() {
-            self.shared.audit.action_denied(api, action, &decision.to_string());
-        }
-        decision.is_allowed()
-    }
-
-    /// Like [`Self::authorize`], for an action that only filters a response. A denial is not audited.
+    /// Returns whether the ACLs allow an action that the core does not see. A denial is not audited.
     pub(crate) fn allows(&self, action: &Action<'_>) -> bool {
         self.current_acls()(action)
     }

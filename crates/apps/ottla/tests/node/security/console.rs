@@ -3,8 +3,8 @@
 use std::io::Read as _;
 
 use ottla_access::acl::{Operation, Permission, ResourceType};
-use ottla_client::admin::Diagnostic;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::report::{DenialsRequest, RebalancesRequest, Report as _, SharePartitionsRequest};
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
 use ottla_protocol::messages::share_fetch_request::FetchTopic;
 use ottla_protocol::messages::{
@@ -197,14 +197,14 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
 fn diagnostic_reports_require_authorization() {
     let cluster = Secured::start(&[]);
     cluster.create_user("alice");
-    for (report, error) in [
-        (Diagnostic::Denials, ErrorCode::ClusterAuthorizationFailed),
-        (Diagnostic::Rebalances("billing"), ErrorCode::GroupAuthorizationFailed),
+    for (request, requested_tag, error) in [
+        (DenialsRequest.to_request(), 20_300, ErrorCode::ClusterAuthorizationFailed),
+        (RebalancesRequest { group: "billing".to_owned() }.to_request(), 20_301, ErrorCode::GroupAuthorizationFailed),
     ] {
-        let response = cluster.log_in(0, "alice").request(0, &report.request().into()).unwrap();
+        let response = cluster.log_in(0, "alice").request(0, &request.into()).unwrap();
         let ResponseBody::DescribeCluster(response) = response else { panic!("unexpected response type") };
         let (tag, data) = response.unknown_tagged_fields.iter().next().unwrap();
-        assert_eq!((tag, &data[..]), (report.tag(), &error.code().to_be_bytes()[..]));
+        assert_eq!((tag, &data[..]), (requested_tag, &error.code().to_be_bytes()[..]));
     }
 }
 
@@ -231,17 +231,17 @@ fn share_partitions_are_reported_only_with_describe_on_their_group_and_topic() {
         ..Default::default()
     };
     let report = |client: &mut TlsClient| {
-        let report = Diagnostic::SharePartitions(None);
-        let response = client.request(0, &report.request().into()).unwrap();
+        let request = SharePartitionsRequest { group: None }.to_request();
+        let response = client.request(0, &request.into()).unwrap();
         let ResponseBody::DescribeCluster(response) = response else { panic!("unexpected response type") };
-        report.read(&response).unwrap()
+        SharePartitionsRequest::read(&response).unwrap()
     };
     let find = FindCoordinatorRequest { key: "workers".into(), ..Default::default() };
     wait_until(|| {
         worker.request(0, &find.clone().into()).unwrap();
         worker.request(1, &join.clone().into()).unwrap();
         worker.request(1, &fetch.clone().into()).unwrap();
-        report(&mut worker) != "[]"
+        !report(&mut worker).is_empty()
     });
     let group = (ResourceType::Group, "workers");
     let topic = (ResourceType::Topic, "jobs");
@@ -249,8 +249,8 @@ fn share_partitions_are_reported_only_with_describe_on_their_group_and_topic() {
         cluster.create_user(user);
         cluster.create_acl(Permission::Allow, user, Operation::Describe, first);
         let mut client = cluster.log_in(0, user);
-        assert_eq!(report(&mut client), "[]");
+        assert!(report(&mut client).is_empty());
         cluster.create_acl(Permission::Allow, user, Operation::Describe, second);
-        assert_ne!(report(&mut client), "[]");
+        assert!(!report(&mut client).is_empty());
     }
 }

@@ -5,6 +5,8 @@
 //! that the client may not see. Handlers therefore need not know about ACLs. There are three exceptions, where the
 //! request does not name its topics: fetch sessions, the pages of DescribeTopicPartitions, and regular expression
 //! subscriptions.
+//!
+//! [`reports`] declares the same for Ottla's own reports.
 
 /// Declares APIs that require one operation on the cluster.
 macro_rules! on_cluster {
@@ -25,6 +27,7 @@ mod lists;
 mod metadata;
 mod offsets;
 mod partitions;
+mod reports;
 mod share_groups;
 mod streams_groups;
 mod topics;
@@ -36,6 +39,7 @@ use core::fmt;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
 
+pub use reports::{AuthorizeReport, ReportReader, Requirement};
 pub(crate) use streams_groups::topology_topics;
 
 use super::{Api, ListenerType, Request};

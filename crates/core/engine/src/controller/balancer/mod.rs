@@ -19,6 +19,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::balancer::MOVING_PARTITIONS;
+use ottla_protocol::extension::balancer::BalancerMode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeLogDirsResponse, MetadataRecord};
 
@@ -27,7 +28,7 @@ pub(crate) use self::survey::SurveyRequest;
 use self::survey::{Detail, Survey};
 use super::Controller;
 use super::requests::Batches;
-use crate::config::{BalancerConfig, BalancerMode};
+use crate::config::BalancerConfig;
 use crate::interface::effect::{Deferred, Effect, Effects};
 use crate::interface::event::ControllerOperation;
 use crate::interface::input::{Input, PlannedMoves, Verdict};

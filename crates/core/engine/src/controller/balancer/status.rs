@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
+use ottla_protocol::extension::balancer::{self, BalancerStatus};
 use ottla_protocol::ids::NodeId;
-use serde_json::json;
 
 use super::IS_INCLUDED;
 use super::moves::moving_partitions;
@@ -15,33 +15,37 @@ use crate::primitives::time::Mono;
 use crate::quorum::raft::{Raft, VoterReplacement};
 
 impl Controller {
-    /// Returns the value of [`STATUS_TAG`](ottla_protocol::balancer::STATUS_TAG).
+    /// Returns the value of [`BALANCER_STATUS_TAG`](ottla_protocol::extension::tags::BALANCER_STATUS_TAG).
     pub(in crate::controller) fn balancer_status(&self, raft: &Raft, now: Mono) -> Bytes {
         if !IS_INCLUDED {
             return Bytes::new();
         }
+
         let ids = |nodes: &OrdSet<NodeId>| Vec::from_iter(nodes.iter().map(|id| id.get()));
         let mut moves = Vec::new();
         for topic in &self.balancer.moving_topics {
-            moves.extend(moving_partitions(&self.image, topic).into_iter().map(|id| json!([topic, id.get()])));
+            moves.extend(moving_partitions(&self.image, topic).into_iter().map(|id| (topic.to_string(), id.get())));
         }
-        let replacement = self.find_voter_replacement(raft, now);
-        let last_pause = if self.balancer.round_at.is_some() { self.balancer.pause.as_ref() } else { None };
-        let status = json!({
-            "mode": self.settings.mode.name(),
-            "pause": self.kafka_pause(),
-            "last_pause": last_pause,
-            "max_disk_percent": self.settings.max_disk_percent,
-            "throttle_bytes_per_second": self.settings.throttle_bytes_per_second,
-            "excluded_topics": self.settings.excluded_topics,
-            "gone": ids(&self.gone_brokers(now).collect()),
-            "filling": ids(&self.settings.filling),
-            "maintenance": ids(&self.settings.maintenance),
-            "decommissioning": ids(&self.settings.decommissioning),
-            "moves": moves,
-            "voter": replacement.map(|it| json!({ "dead": it.dead.get(), "spare": it.spare.map(NodeId::get) })),
+        let voter = self.find_voter_replacement(raft, now).map(|replacement| balancer::VoterReplacement {
+            dead: replacement.dead.get(),
+            spare: replacement.spare.map(NodeId::get),
         });
-        status.to_string().into()
+
+        let status = BalancerStatus {
+            mode: self.settings.mode,
+            pause: self.kafka_pause(),
+            last_pause: if self.balancer.round_at.is_some() { self.balancer.pause.clone() } else { None },
+            max_disk_percent: self.settings.max_disk_percent,
+            throttle_bytes_per_second: self.settings.throttle_bytes_per_second,
+            excluded_topics: self.settings.excluded_topics.clone(),
+            gone: ids(&self.gone_brokers(now).collect()),
+            filling: ids(&self.settings.filling),
+            maintenance: ids(&self.settings.maintenance),
+            decommissioning: ids(&self.settings.decommissioning),
+            moves,
+            voter,
+        };
+        status.encode()
     }
 
     pub(super) fn find_voter_replacement(&self, raft: &Raft, now: Mono) -> Option<VoterReplacement> {

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_protocol::balancer::WRITE_RATE_TAG;
+use ottla_protocol::extension::tags::WRITE_RATE_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::COMMITTED_END_TAG;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
@@ -17,7 +18,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::interface::peer::{COMMITTED_END_TAG, CallId, Link};
+use crate::interface::peer::{CallId, Link};
 use crate::primitives::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.

@@ -4,16 +4,16 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ids::{TopicId, Uuid};
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use ottla_protocol::messages::alter_partition_response;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{self, DirectoryData};
 use ottla_protocol::messages::{
     AlterPartitionRequest, AssignReplicasToDirsRequest, BrokerRegistrationRequest, ResponseBody,
+    alter_partition_response,
 };
 
 use super::cluster::{Cluster, log_dir};
-use crate::interface::peer::MIN_REMAINING_ISR_TAG;
 use crate::metadata::LOST_DIRECTORY;
 
 /// Builds a valid ISR proposal for partition 0.

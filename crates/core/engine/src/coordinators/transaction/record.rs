@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
+use ottla_protocol::extension::tags::TOPIC_IDS_TAG;
 use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TopicId};
 use ottla_protocol::messages::TransactionLogValue;
 use ottla_protocol::messages::transaction_log_value::PartitionsSchema;
@@ -15,9 +16,6 @@ use ottla_protocol::wire::EncodeError;
 
 use super::state::Transaction;
 use crate::coordinators::shard::Record;
-
-/// The tagged field with [`Transaction::topic_ids`], of 16 bytes each. Apache Kafka ignores it (KIP-482).
-const TOPIC_IDS_TAG: u32 = 20_300;
 
 /// A record of `__transaction_state`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use alloc::{format, vec};
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::MONITORED_GROUPS_TAG;
+use ottla_protocol::extension::tags::MONITORED_GROUPS_TAG;
 use ottla_protocol::messages::{FindCoordinatorRequest, ListGroupsRequest};
 
 use super::driver::TestNode;

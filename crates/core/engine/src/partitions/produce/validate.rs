@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::PREVIOUS_END_TAG;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -15,7 +16,6 @@ use ottla_protocol::records::{REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, 
 use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
 
 use super::{PendingProduce, Slot, Stage};
-use crate::config::topic::restore::PREVIOUS_END_TAG;
 use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
 use crate::interface::effect::CheckJob;

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::COMMITTED_END_TAG;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
@@ -9,7 +10,6 @@ use ottla_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPa
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
-use crate::interface::peer::COMMITTED_END_TAG;
 use crate::metadata::{Image, TopicRef, Viewer, locate_for};
 use crate::replica::Replicas;
 

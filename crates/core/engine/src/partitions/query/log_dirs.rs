@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::balancer::WRITE_RATE_TAG;
+use ottla_protocol::extension::tags::WRITE_RATE_TAG;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogDirUsage, LogId};
 use ottla_protocol::messages::describe_log_dirs_response::{

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::health::HUNG_DISK_TAG;
+use ottla_protocol::extension::tags::HUNG_DISK_TAG;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::describe_quorum_request::{DescribeQuorumRequest, TopicData as WantedTopic};
 use ottla_protocol::messages::describe_quorum_response::{

@@ -1,11 +1,10 @@
 //! Selects the engine's events for the history, and converts them to records.
 
-use std::net::SocketAddr;
-
-use ottla_engine::event::{Caller, Cause, ControllerOperation, FieldValue, Level};
+use ottla_engine::event::{Cause, ControllerOperation, FieldValue, Level};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind};
-use ottla_timeline::{Id, Record, RecordKey, Requester, Trigger};
+use ottla_runtime::admin_changes::requester;
+use ottla_timeline::{Id, Record, RecordKey, Trigger};
 use ottla_usage::{MAX_NAME_BYTES, shorten};
 use serde_json::Value;
 
@@ -74,18 +73,6 @@ pub(super) fn to_record(event: &Event) -> Record {
         record.d.insert(name.to_owned(), value);
     });
     record
-}
-
-pub(crate) fn requester(caller: &Caller) -> Requester {
-    let address = caller.peer.parse::<SocketAddr>();
-    Requester {
-        user: shorten(caller.principal.as_str()),
-        client_id: shorten(caller.client_id.as_deref().unwrap_or_default()),
-        // A forwarded request has no port.
-        address: address.map_or_else(|_| caller.peer.to_string(), |it| it.ip().to_canonical().to_string()),
-        api: caller.api.name().to_owned(),
-        request: caller.request.0,
-    }
 }
 
 fn config_resource(subject: &str) -> Option<Id> {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ottla_client::admin::Diagnostic;
 use ottla_engine::metadata::Image;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::report::{Report as _, StoreEventsRequest};
 use ottla_protocol::ids::{BrokerEpoch, NodeId};
 use ottla_protocol::messages::ResponseBody;
 use tokio::task::spawn_blocking;
@@ -78,13 +78,13 @@ impl Copies {
             if batch.len() < REQUEST_BYTES && index + 1 < lines.len() {
                 continue;
             }
-            let store = Diagnostic::StoreEvents(&batch);
-            let response = connection.send(endpoint, &store.request().into(), REQUEST_TIMEOUT).await;
+            let request = StoreEventsRequest { lines: std::mem::take(&mut batch) }.to_request();
+            let response = connection.send(endpoint, &request.into(), REQUEST_TIMEOUT).await;
             let ResponseBody::DescribeCluster(response) = response.map_err(|error| error.to_string())? else {
                 return Err("the response does not match the request".to_owned());
             };
-            match store.read(&response) {
-                Ok(_) => batch.clear(),
+            match StoreEventsRequest::read(&response) {
+                Ok(_) => {}
                 // The broker keeps no history, which readers learn from the broker itself.
                 Err(ErrorCode::UnsupportedVersion) => break,
                 Err(error) => return Err(error.name().to_owned()),

@@ -19,7 +19,6 @@ use tracing::Instrument as _;
 
 use crate::driver::Driver;
 use crate::peers::Endpoints;
-pub(crate) use convert::requester;
 use copies::Copies;
 use file::Writer;
 pub(crate) use log::EventLog;

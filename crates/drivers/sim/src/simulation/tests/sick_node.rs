@@ -4,7 +4,7 @@ use ottla_engine::event::StallKind;
 use ottla_engine::metadata::{ConfigResource, OFFSETS_TOPIC};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::health::HUNG_DISK_TAG;
+use ottla_protocol::extension::tags::HUNG_DISK_TAG;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};

@@ -173,7 +173,12 @@ mod tests {
             (vec![], "incomplete"),
         ] {
             let sources = Sources { leader_epoch: 0, replicas, open_producers: BTreeMap::new() };
-            assert_eq!(sources.completeness(String::new, |broker| broker != FENCED).name(), expected, "{sources:?}");
+            let state = match sources.completeness(String::new, |broker| broker != FENCED) {
+                Completeness::Complete => "complete",
+                Completeness::NotKept(_) | Completeness::Incomplete(_) => "incomplete",
+                Completeness::Uploading(_) => "uploading",
+            };
+            assert_eq!(state, expected, "{sources:?}");
         }
     }
 }

@@ -36,7 +36,7 @@ fn a_tail_that_needs_many_jobs_outlasts_the_retention() {
     broker.delete(LOG);
 
     broker.deleted[0].local = LocalLog::Closing;
-    assert_eq!(broker.rounds(10).deleted_topics[0].completeness.name(), "uploading");
+    assert!(matches!(broker.rounds(10).deleted_topics[0].completeness, Completeness::Uploading(_)));
 
     broker.deleted[0].local = LocalLog::Kept;
     broker.rounds(1);

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::MONITORED_GROUPS_TAG;
+use ottla_protocol::extension::tags::MONITORED_GROUPS_TAG;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::describe_groups_response::DescribedGroup;
 use ottla_protocol::messages::list_groups_response::ListedGroup;

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::health::HUNG_DISK_TAG;
+use ottla_protocol::extension::tags::HUNG_DISK_TAG;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, fetch_request, fetch_response};
 use ottla_protocol::records::Records;

@@ -1,18 +1,15 @@
-//! Adds the admin changes that write no metadata record to the event history, with their user.
+//! Turns the admin changes that write no metadata record into events for the history, with their user (ADR 0035).
 
-use std::sync::Arc;
+use std::net::SocketAddr;
 
+use ottla_engine::Mono;
 use ottla_engine::effect::Response;
 use ottla_engine::event::Caller;
 use ottla_engine::input::Request;
-use ottla_engine::{Mono, Now};
+use ottla_protocol::extension::event::{Id, Part, Record, RecordKey, Requester, Trigger};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
-use ottla_timeline::{Id, Part, Record, RecordKey, Requester, Trigger};
 use ottla_usage::shorten;
 use parking_lot::Mutex;
-
-use crate::driver::Clock;
-use crate::observe::events::{EventLog, requester};
 
 /// A consumer that assigns its own partitions commits like an admin tool, but regularly. So only a connection's first
 /// such commit after this pause is an event.
@@ -20,8 +17,7 @@ const COMMIT_PAUSE_MS: i64 = 60_000;
 
 /// A request that becomes an event if it succeeds.
 #[derive(Debug)]
-pub(super) struct AdminChange {
-    log: Arc<EventLog>,
+pub struct AdminChange {
     kind: &'static str,
     /// `None` if the response names the subjects.
     subject: Option<Id>,
@@ -30,7 +26,7 @@ pub(super) struct AdminChange {
 
 /// The group and the time of a connection's last commit from outside a group.
 #[derive(Debug, Default)]
-pub(super) struct LastCommit(Mutex<Option<(String, Mono)>>);
+pub struct LastCommit(Mutex<Option<(String, Mono)>>);
 
 impl LastCommit {
     /// Records a commit, and returns whether it begins a new series.
@@ -45,13 +41,9 @@ impl LastCommit {
 }
 
 impl AdminChange {
+    /// Returns `None` unless `request` is such a change. Most requests are not, so the clock is read only on demand.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the controller reports the other changes")]
-    pub(super) fn of(
-        request: &Request,
-        last_commit: &LastCommit,
-        log: &Arc<EventLog>,
-        clock: Clock,
-    ) -> Option<Box<Self>> {
+    pub fn of(request: &Request, last_commit: &LastCommit, now: impl FnOnce() -> Mono) -> Option<Box<Self>> {
         let group = |id: &str| Some(Id::Group(id.into()));
         let (kind, subject) = match &request.body {
             RequestBody::DeleteRecords(_) => ("records.deleted", None),
@@ -60,7 +52,7 @@ impl AdminChange {
             RequestBody::DeleteShareGroupOffsets(it) => ("offsets.deleted", group(&it.group_id)),
             RequestBody::AlterShareGroupOffsets(it) => ("offsets.set", group(&it.group_id)),
             RequestBody::OffsetCommit(it)
-                if it.generation_id_or_member_epoch < 0 && last_commit.begins_series(&it.group_id, clock.mono()) =>
+                if it.generation_id_or_member_epoch < 0 && last_commit.begins_series(&it.group_id, now()) =>
             {
                 ("offsets.set", group(&it.group_id))
             }
@@ -68,29 +60,27 @@ impl AdminChange {
             RequestBody::RemoveRaftVoter(it) => ("voter.removed", Some(Id::Controller(it.voter_id))),
             _ => return None,
         };
-        Some(Box::new(Self {
-            log: Arc::clone(log),
-            kind,
-            subject,
-            requester: requester(&Caller::from_request(request)),
-        }))
+        Some(Box::new(Self { kind, subject, requester: requester(&Caller::from_request(request)) }))
     }
 
+    /// Returns the events for the parts of the change that have succeeded. Their keys are not set.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the other requests have one subject")]
-    pub(super) fn finish(&self, response: &Response, last_commit: &LastCommit, now: Now) {
-        let Response::Body(body) = response else { return };
+    pub fn finish(&self, response: &Response, last_commit: &LastCommit) -> Vec<Record> {
+        let Response::Body(body) = response else { return Vec::new() };
+
+        let mut events = Vec::new();
         match &**body {
             ResponseBody::DeleteRecords(response) => {
                 for topic in &response.topics {
                     for partition in topic.partitions.iter().filter(|it| it.error_code == 0) {
                         let part = Part { topic: topic.name.as_str().into(), partition: partition.partition_index };
-                        self.log.add(self.record(Id::Partition(part)).with("offset", partition.low_watermark), now);
+                        events.push(self.record(Id::Partition(part)).with("offset", partition.low_watermark));
                     }
                 }
             }
             ResponseBody::DeleteGroups(response) => {
                 for result in response.results.iter().filter(|it| it.error_code == 0) {
-                    self.log.add(self.record(Id::Group(result.group_id.as_str().into())), now);
+                    events.push(self.record(Id::Group(result.group_id.as_str().into())));
                 }
             }
             _ => {
@@ -100,14 +90,29 @@ impl AdminChange {
                     // The retry is the event.
                     *last_commit.0.lock() = None;
                 } else if let Some(subject) = &self.subject {
-                    self.log.add(self.record(subject.clone()), now);
+                    events.push(self.record(subject.clone()));
                 }
             }
         }
+        events
     }
 
     fn record(&self, subject: Id) -> Record {
         let trigger = Some(Trigger::Request(self.requester.clone()));
         Record { trigger, ..Record::new(RecordKey::default(), self.kind, subject) }
+    }
+}
+
+/// Returns the sender of a request, as an event names it.
+#[must_use]
+pub fn requester(caller: &Caller) -> Requester {
+    let address = caller.peer.parse::<SocketAddr>();
+    Requester {
+        user: shorten(caller.principal.as_str()),
+        client_id: shorten(caller.client_id.as_deref().unwrap_or_default()),
+        // A forwarded request has no port.
+        address: address.map_or_else(|_| caller.peer.to_string(), |it| it.ip().to_canonical().to_string()),
+        api: caller.api.name().to_owned(),
+        request: caller.request.0,
     }
 }

@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 /// An address, a library or a group counts as in use until this long before a client's last request. Even an idle
 /// client refreshes its metadata in that time.
-pub(crate) const IDENTITY_WINDOW_MS: i64 = 600_000;
+pub const IDENTITY_WINDOW_MS: i64 = 600_000;
 /// A producer's setting counts as in use until this long before its last write, so that a fix soon shows.
-pub(crate) const SETTINGS_WINDOW_MS: i64 = 60_000;
+pub const SETTINGS_WINDOW_MS: i64 = 60_000;
 /// The maximum number of clients in one broker's report.
 const MAX_REPORTED_CLIENTS: usize = 2_000;
 
@@ -25,7 +25,7 @@ pub struct Query {
 }
 
 /// The clients of one broker.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
     /// The clients, without findings.
     pub clients: Vec<Client>,
@@ -191,7 +191,8 @@ impl Client {
     }
 
     /// Orders by load. Clients that have left come last, so that a flood of them cannot hide a quiet application.
-    pub(crate) fn busiest_first(&self, other: &Self) -> Ordering {
+    #[must_use]
+    pub fn busiest_first(&self, other: &Self) -> Ordering {
         let load = |it: &Self| {
             let bytes_per_second = it.produced_bytes_per_second() + it.consumed_bytes_per_second();
             let has_topics = !it.produces.is_empty() || !it.consumes.is_empty();

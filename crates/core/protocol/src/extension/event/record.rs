@@ -6,15 +6,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::id::Id;
+use super::id::Id;
 
 /// The kind of a record that says that earlier events of a category are missing. It is not an event itself.
-pub(crate) const OMITTED: &str = "events.omitted";
+pub const OMITTED: &str = "events.omitted";
 /// The kind of the event that counts events that a node has not kept.
-pub(crate) const DROPPED: &str = "events.dropped";
+pub const DROPPED: &str = "events.dropped";
 
 /// One event of one node. Kinds and fields are text, so that a node can keep the events of a newer release.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Record {
     /// When and where the event occurred.
     pub key: RecordKey,
@@ -33,7 +33,7 @@ pub struct Record {
 }
 
 /// Identifies a record in the whole cluster. Keys are ordered by time.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct RecordKey {
     /// Milliseconds since the Unix epoch, on the node's clock.
     pub time_ms: i64,
@@ -44,7 +44,7 @@ pub struct RecordKey {
 }
 
 /// The operation that an event is part of. A number is a node id.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Trigger {
     /// A client's request.
@@ -199,25 +199,31 @@ impl Record {
     }
 
     /// Returns a field if it is a node id.
-    pub(crate) fn node(&self, name: &str) -> Option<i32> {
+    #[must_use]
+    pub fn node(&self, name: &str) -> Option<i32> {
         self.d.get(name)?.as_i64()?.try_into().ok()
     }
 
     /// Returns the node ids in a field such as `1,2`.
-    pub(crate) fn nodes(&self, name: &str) -> impl Iterator<Item = i32> {
+    pub fn nodes(&self, name: &str) -> impl Iterator<Item = i32> {
         self.text(name).unwrap_or_default().split(',').filter_map(|id| id.parse().ok())
     }
 
-    pub(crate) fn lists(&self, name: &str, node: i32) -> bool {
+    /// Returns whether a field such as `1,2` has this node id.
+    #[must_use]
+    pub fn lists(&self, name: &str, node: i32) -> bool {
         self.nodes(name).any(|id| id == node)
     }
 
     /// Returns whether the node has only inferred the event.
-    pub(crate) fn is_guess(&self) -> bool {
+    #[must_use]
+    pub fn is_guess(&self) -> bool {
         self.d.get("guess") == Some(&Value::Bool(true))
     }
 
-    pub(crate) const fn requester(&self) -> Option<&Requester> {
+    /// Returns the sender of the request that caused the event.
+    #[must_use]
+    pub const fn requester(&self) -> Option<&Requester> {
         if let Some(Trigger::Request(requester)) = &self.trigger { Some(requester) } else { None }
     }
 }

@@ -1,0 +1,79 @@
+//! What only the active controller knows about self-healing (ADR 0034). With it, a client can compute the same plan.
+
+use bytes::Bytes;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ErrorCode;
+
+/// `ottla.balancer.mode`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum BalancerMode {
+    /// Health checks show no plan.
+    Off,
+    /// Health checks show the plan, and an operator applies it.
+    Recommend,
+    /// The controller applies the plan.
+    On,
+}
+
+/// The settings of the controller's balancer, and the states of the brokers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BalancerStatus {
+    /// `ottla.balancer.mode`.
+    pub mode: BalancerMode,
+    /// Why the cluster must not be healed, such as a broker that runs Apache Kafka.
+    pub pause: Option<String>,
+    /// Why the controller's last round has made no moves.
+    pub last_pause: Option<String>,
+    /// `ottla.balancer.max.disk.percent`.
+    pub max_disk_percent: u8,
+    /// The rate of the balancer's moves.
+    pub throttle_bytes_per_second: u64,
+    /// `ottla.balancer.excluded.topics`.
+    pub excluded_topics: Vec<String>,
+    /// The brokers that have been down for so long that their replicas are replaced.
+    pub gone: Vec<i32>,
+    /// The new brokers that the balancer has begun to fill.
+    pub filling: Vec<i32>,
+    /// The brokers in maintenance.
+    pub maintenance: Vec<i32>,
+    /// The brokers whose removal has begun.
+    pub decommissioning: Vec<i32>,
+    /// The topics and indexes of the partitions that the balancer is moving.
+    pub moves: Vec<(String, i32)>,
+    /// The change of voters that is due.
+    pub voter: Option<VoterReplacement>,
+}
+
+/// The replacement of a voter that has been down for too long.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct VoterReplacement {
+    /// The voter to remove.
+    pub dead: i32,
+    /// The controller to add first, unless the number of voters is even.
+    pub spare: Option<i32>,
+}
+
+impl BalancerStatus {
+    /// Returns the data of a [`BALANCER_STATUS_TAG`](super::tags::BALANCER_STATUS_TAG).
+    #[must_use]
+    pub fn encode(&self) -> Bytes {
+        serde_json::to_vec(self).expect("the status has no maps").into()
+    }
+
+    /// Reads the result of [`Self::encode`].
+    ///
+    /// # Errors
+    /// CORRUPT_MESSAGE if the data is anything else.
+    pub fn decode(data: &[u8]) -> Result<Self, ErrorCode> {
+        serde_json::from_slice(data).map_err(|_| ErrorCode::CorruptMessage)
+    }
+
+    /// Returns whether the balancer is moving a partition.
+    #[must_use]
+    pub fn is_moving(&self, topic: &str, partition: i32) -> bool {
+        self.moves.iter().any(|(name, index)| name == topic && *index == partition)
+    }
+}

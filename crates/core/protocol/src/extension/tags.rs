@@ -1,0 +1,110 @@
+//! The tagged fields (KIP-482) that Ottla adds to Kafka's messages and records.
+//!
+//! Apache Kafka numbers the tags of each struct from 0, and ignores those that it does not know. Ottla's start at
+//! 20,300. Integers in the fields are big-endian.
+
+use crate::messages;
+use crate::wire::UnknownTags;
+
+/// One row of [`TAGS`].
+#[derive(Debug, Clone, Copy)]
+pub struct Tag {
+    /// The number on the wire. It is unique within each carrier.
+    pub number: u32,
+    /// The structs that may have the field, as paths within [`messages`].
+    pub carriers: &'static [&'static str],
+    /// What the field holds and means, in Markdown. Each line starts with a space.
+    pub meaning: &'static str,
+}
+
+/// Declares a constant for each tag, and lists them all. A carrier that is not a struct with tagged fields does not
+/// compile.
+macro_rules! tags {
+    ($($(#[doc = $line:literal])+ $name:ident = $number:literal in $($first:ident $(:: $nested:ident)?),+;)+) => {
+        $(
+            $(#[doc = $line])+
+            pub const $name: u32 = $number;
+            $(const _: fn(&messages::$first $(:: $nested)?) -> &UnknownTags = |it| &it.unknown_tagged_fields;)+
+        )+
+
+        /// All of Ottla's tagged fields.
+        pub const TAGS: &[Tag] = &[$(Tag {
+            number: $name,
+            carriers: &[$(concat!(stringify!($first) $(, "::", stringify!($nested))?)),+],
+            meaning: concat!($($line),+),
+        }),+];
+    };
+}
+
+tags! {
+    /// The report `Denials`: the actions that the broker has recently denied, newest first.
+    DENIALS_TAG = 20_300 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Rebalances`: the recent rebalances of a group, oldest first, from its coordinator.
+    REBALANCES_TAG = 20_301 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Problems`: the broker's current problems, such as damaged records.
+    PROBLEMS_TAG = 20_302 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Traffic`: the broker's rates of writes and reads during the last hour, oldest first.
+    TRAFFIC_TAG = 20_303 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `SharePartitions`: the share-partitions that the broker has loaded.
+    SHARE_PARTITIONS_TAG = 20_304 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `TieredSizes`: the sizes of the tiered partitions that the broker leads.
+    TIERED_SIZES_TAG = 20_305 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Backup`: the backup of the whole cluster as the broker last saw it, as one entry. It is empty while
+    /// backups are off.
+    BACKUP_TAG = 20_306 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Clients`: the broker's clients, as one entry (ADR 0035).
+    CLIENTS_TAG = 20_307 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Events`: the events in the broker's history (ADR 0035).
+    EVENTS_TAG = 20_308 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `StoreEvents`: adds another node's events to the broker's history, and is empty (ADR 0035).
+    STORE_EVENTS_TAG = 20_309 in DescribeClusterRequest, DescribeClusterResponse;
+    /// The report `Caller`: the connection's own principal and address, as one entry.
+    CALLER_TAG = 20_312 in DescribeClusterRequest, DescribeClusterResponse;
+
+    /// Empty in the request. In the response, the state of the balancer, as the JSON of a `BalancerStatus` (ADR 0034).
+    BALANCER_STATUS_TAG = 20_300 in ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
+    /// Empty in the request. In a partition of the response, the bytes per second that producers have recently written
+    /// to the replica, as a `uint64` (ADR 0034).
+    WRITE_RATE_TAG = 20_300 in DescribeLogDirsRequest, describe_log_dirs_response::DescribeLogDirsPartition;
+    /// In the request, it selects the groups that the coordinator monitors. It is empty, or a `uint32` that lowers the
+    /// limit on groups without members. In the response, the number of other groups, as a `uint64` (ADR 0012).
+    MONITORED_GROUPS_TAG = 20_300 in ListGroupsRequest, ListGroupsResponse;
+    /// Marks a member of the quorum whose metadata log hangs. In that member's Fetch requests, which have no replica
+    /// id, it holds the node id, as an `int32`. In a DescribeQuorum response, it is empty (ADR 0032).
+    HUNG_DISK_TAG = 20_300 in fetch_request::ReplicaState, describe_quorum_response::ReplicaState;
+    /// From a replica that unclean recovery inspects: the leader epoch of its last committed record (`int32`, -1 if
+    /// unknown), and its high watermark (`int64`) (ADR 0009).
+    COMMITTED_END_TAG = 20_300 in offset_for_leader_epoch_response::EpochEndOffset;
+    /// Makes the withdrawal of a replica conditional. It holds the number of live in-sync replicas that must remain, as
+    /// an `int32` (ADR 0032).
+    MIN_REMAINING_ISR_TAG = 20_301 in assign_replicas_to_dirs_request::PartitionData;
+    /// From a topic restore: the first leader epoch of the partitions, as an `int32` (ADR 0028).
+    FIRST_EPOCH_TAG = 20_400 in create_topics_request::CreatableTopic;
+    /// From a topic restore: the end offset of the previous batch, or 0, as an `int64` (ADR 0028).
+    PREVIOUS_END_TAG = 20_400 in produce_request::PartitionProduceData;
+
+    /// In `__transaction_state`: the ids of the transaction's topics, of 16 bytes each.
+    TOPIC_IDS_TAG = 20_300 in TransactionLogValue;
+    /// In `__remote_log_metadata`: an end offset of the metadata log at which the segment's topic existed, as an
+    /// `int64` (ADR 0025).
+    METADATA_OFFSET_TAG = 20_300 in RemoteLogSegmentMetadataRecord;
+    /// In `__remote_log_metadata`: an empty field that marks a segment whose topic has been deleted (ADR 0025).
+    TOPIC_DELETED_TAG = 20_300 in RemoteLogSegmentMetadataUpdateRecord;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn no_carrier_has_a_number_twice() {
+        let mut seen = BTreeSet::new();
+        for tag in TAGS {
+            for carrier in tag.carriers {
+                assert!(seen.insert((carrier, tag.number)), "{carrier} has the tag {} twice", tag.number);
+            }
+        }
+    }
+}
