@@ -107,6 +107,7 @@ const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::CompactionDropsMarkers => &["poll-skip"],
         InjectedBug::ZombieOffsetsAreAccepted | InjectedBug::PendingOffsetsAreIgnored => &["not-exactly-once"],
         InjectedBug::PrincipalIsMixedUp => &["unauthorized"],
+        InjectedBug::ReportsIgnoreAcls => &["leaked-report"],
         InjectedBug::RegistryAppendsUnconditionally => &["schema-id-reused"],
         InjectedBug::SchemasAreNotValidated => &["wrong-validation"],
         InjectedBug::RenewalReleases => &["double-acquire"],

@@ -3,7 +3,7 @@
 //! `unauthorized`: no request of the intruder succeeds. Resources without ACLs are open to everyone, so a node that
 //! serves clients without its ACLs, even for a moment after a restart, fails this check.
 
-use ottla_access::acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType};
+use ottla_access::acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_protocol::messages::create_acls_request::AclCreation;
@@ -21,27 +21,52 @@ use super::machine::host;
 use super::probes::Purpose;
 use super::{Anomaly, InjectedBug, Simulation};
 
-const INTRUDER: &str = "intruder";
+pub(super) const INTRUDER: &str = "intruder";
 /// The prefix of the planned topics' names.
-const TOPIC_PREFIX: &str = "topic-";
+pub(super) const TOPIC_PREFIX: &str = "topic-";
 
-/// Returns the request that allows `user` everything on the planned topics and on the cluster.
-pub(super) fn grant(user: &str) -> CreateAclsRequest {
-    let acl = |(resource_type, pattern, name): (ResourceType, PatternType, &str)| AclCreation {
+/// The resources that ACLs protect: the planned topics, all groups, and the cluster.
+const PROTECTED: [(ResourceType, PatternType, &str); 3] = [
+    (ResourceType::Topic, PatternType::Prefixed, TOPIC_PREFIX),
+    (ResourceType::Group, PatternType::Literal, WILDCARD),
+    (ResourceType::Cluster, PatternType::Literal, CLUSTER_NAME),
+];
+
+/// Returns the user that may describe the protected resources of one type, and nothing else.
+pub(super) fn observer_of(resource_type: ResourceType) -> String {
+    format!("observer-of-{resource_type}")
+}
+
+/// Returns the request that creates the ACLs of the application and of the observers.
+pub(super) fn initial_acls() -> CreateAclsRequest {
+    let mut request = grant(APPLICATION);
+    for resource @ (resource_type, ..) in PROTECTED {
+        request.creations.push(allow(&observer_of(resource_type), Operation::Describe, resource));
+    }
+    request
+}
+
+/// Returns the request that allows `user` everything on the protected resources.
+fn grant(user: &str) -> CreateAclsRequest {
+    let creations = PROTECTED.map(|resource| allow(user, Operation::All, resource));
+    CreateAclsRequest { creations: creations.into(), ..Default::default() }
+}
+
+fn allow(
+    user: &str,
+    operation: Operation,
+    (resource_type, pattern, name): (ResourceType, PatternType, &str),
+) -> AclCreation {
+    AclCreation {
         resource_type: resource_type.code(),
         resource_name: name.to_owned(),
         resource_pattern_type: pattern.code(),
         principal: format!("User:{user}"),
         host: "*".to_owned(),
-        operation: Operation::All.code(),
+        operation: operation.code(),
         permission_type: Permission::Allow.code(),
         ..Default::default()
-    };
-    let resources = [
-        (ResourceType::Topic, PatternType::Prefixed, TOPIC_PREFIX),
-        (ResourceType::Cluster, PatternType::Literal, CLUSTER_NAME),
-    ];
-    CreateAclsRequest { creations: resources.map(acl).into(), ..Default::default() }
+    }
 }
 
 /// Returns the request that limits each client id of the application's user, in bytes per second. A consumer

@@ -76,7 +76,7 @@ pub enum Feature {
     ConfigChanges,
     /// A group and its offsets are deleted.
     DeletedGroups,
-    /// ACLs protect the topics from an intruder.
+    /// ACLs protect the topics, the groups and the reports from an intruder.
     Acls,
     /// Clients have byte rate quotas.
     Quotas,

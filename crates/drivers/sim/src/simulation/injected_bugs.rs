@@ -115,6 +115,8 @@ pub enum InjectedBug {
     PendingOffsetsAreIgnored,
     /// The intruder's requests are attributed to the application's user.
     PrincipalIsMixedUp,
+    /// Reports are neither authorized nor redacted.
+    ReportsIgnoreAcls,
     /// The schema registry appends its records even if the log has changed since it read it.
     RegistryAppendsUnconditionally,
     /// Records are accepted whatever their schema id.
@@ -188,8 +190,12 @@ impl InjectedBug {
     pub const WITH_DAMAGE: &'static [Self] = &[Self::RepairIsSkipped, Self::ScrubIsSkipped];
 
     /// The bugs that are detectable only with ACLs or schema validation.
-    pub const WITH_PROBES: &'static [Self] =
-        &[Self::PrincipalIsMixedUp, Self::RegistryAppendsUnconditionally, Self::SchemasAreNotValidated];
+    pub const WITH_PROBES: &'static [Self] = &[
+        Self::PrincipalIsMixedUp,
+        Self::ReportsIgnoreAcls,
+        Self::RegistryAppendsUnconditionally,
+        Self::SchemasAreNotValidated,
+    ];
 
     /// The bugs that are detectable only with transactional clients.
     pub const TRANSACTIONAL: &'static [Self] = &[

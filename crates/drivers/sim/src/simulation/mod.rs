@@ -52,6 +52,7 @@ mod random_plan;
 mod raw;
 mod reassignments;
 mod replicas;
+mod report_access;
 mod request_faults;
 mod schemas;
 mod setup;

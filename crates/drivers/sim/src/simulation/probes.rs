@@ -4,8 +4,10 @@
 use std::sync::Arc;
 
 use ottla_access::Principal;
-use ottla_collections::OrdMap;
+use ottla_access::acl::ResourceType;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::input::ConnectionId;
+use ottla_protocol::extension::report::ReportKind;
 use ottla_protocol::frame::{RequestHeader, encode_request};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
@@ -41,6 +43,14 @@ pub(super) enum AdminRequest {
     },
 }
 
+/// The intruder's request for a report.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ReportProbe {
+    pub(super) kind: ReportKind,
+    /// The only type of resource that the reader may describe.
+    pub(super) describes: Option<ResourceType>,
+}
+
 /// What to do with the response to a probe.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Purpose {
@@ -48,6 +58,8 @@ pub(super) enum Purpose {
     Setup,
     /// The request must be denied.
     Intrusion,
+    /// The report must have only what its reader may see.
+    Report(ReportProbe),
     /// A record was produced at this time, with a schema that is registered or not.
     Validation { sent_at: u64, is_registered: bool },
     /// The share group's offsets were requested at this time, after the last write or not.
@@ -68,6 +80,8 @@ pub(super) struct Probes {
     pub(super) responses: Vec<ResponseBody>,
     /// The client id of the next probe only.
     pub(super) client_id: Option<String>,
+    /// The machines whose node is known to have applied the ACLs.
+    pub(super) machines_with_acls: OrdSet<usize>,
 }
 
 impl Simulation {
@@ -102,6 +116,7 @@ impl Simulation {
             (_, None) => {}
             (Purpose::Setup, Some(body)) => self.on_setup_response(body),
             (Purpose::Intrusion, Some(body)) => self.check_intrusion(at, body),
+            (Purpose::Report(probe), Some(body)) => self.check_report(at, probe, body),
             (Purpose::Validation { sent_at, is_registered }, Some(body)) => {
                 self.check_validation(at, sent_at, is_registered, body);
             }
@@ -132,6 +147,7 @@ impl Simulation {
         }
         if self.plan.has_acls {
             self.intrude();
+            self.request_report();
         }
         if self.plan.validates_schemas {
             self.register_schemas();

@@ -18,7 +18,6 @@ use ottla_protocol::messages::{
 };
 use ottla_storage::CrashKind;
 
-use super::connections::APPLICATION;
 use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas, share_group};
 use crate::checkers::Anomaly;
 use crate::client::Topic;
@@ -133,7 +132,7 @@ impl Simulation {
 
     fn create_acls(&mut self) {
         if self.plan.has_acls {
-            self.send_setup_request(3, access::grant(APPLICATION).into())
+            self.send_setup_request(3, access::initial_acls().into())
         } else {
             self.create_quotas()
         }

@@ -13,6 +13,7 @@ mod queues;
 mod recovery;
 mod registry;
 mod remote;
+mod reports;
 #[cfg(test)]
 mod scripted_faults;
 mod sessions;
@@ -49,6 +50,7 @@ use self::queues::QueueOwner;
 use self::recovery::LogHistory;
 use self::registry::Registry;
 use self::remote::{RemoteHistory, RemoteJobs};
+pub(super) use self::reports::{CONFIG_EVENT, OTHER_USER, PROBLEM_CAUSE};
 pub(super) use self::sessions::OutgoingResponse;
 use self::sessions::Session;
 pub(super) use self::slow_disk::{Calls, DiskStall};

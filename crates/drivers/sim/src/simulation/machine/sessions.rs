@@ -7,11 +7,13 @@ use bytes::Bytes;
 use ottla_access::quota::Quotas;
 use ottla_engine::api::{ListenerType, RequestParts, Split};
 use ottla_engine::effect::Response;
-use ottla_engine::input::{ConnectionId, Input, Origin, RequestId};
+use ottla_engine::input::{ConnectionId, Input, Origin, Request, RequestId};
 use ottla_protocol::messages::ResponseBody;
 use ottla_runtime::connection::{Admitted, Cost, Decoded, Meter, Outcome, Pipeline, Received, Throttle};
+use ottla_runtime::reports::{self, BuiltReport};
 
-use super::{CONTROLLER, Listener, Machine, Task};
+use super::reports::Facts;
+use super::{CONTROLLER, InjectedBug, Listener, Machine, Task};
 
 /// A response that the node has produced.
 #[derive(Debug)]
@@ -35,7 +37,7 @@ impl OutgoingResponse {
 /// The state of one connection.
 #[derive(Debug, Default)]
 pub(super) struct Session {
-    pipeline: Pipeline<(Option<Meter>, Option<RequestParts>)>,
+    pipeline: Pipeline<(Option<Meter>, Option<RequestParts>, Option<BuiltReport>)>,
     throttle: Throttle,
 }
 
@@ -65,6 +67,7 @@ impl Machine {
 
     /// Starts a request.
     pub(crate) fn on_request(&mut self, now: u64, epoch_ms: i64, received: Received) {
+        let report = self.build_report(now, &received.request);
         let Some(process) = &mut self.process else { return };
         let connection = received.request.origin.connection;
         let mono = process.mono(now);
@@ -75,11 +78,30 @@ impl Machine {
             Split::Parts(mut parts) => (parts.next_part().ok_or(Response::Silent), Some(parts)),
             Split::Rejected(body) => (Err(Response::Body(Box::new(body))), None),
         };
-        process.requests.insert(head.id, (connection, session.pipeline.push(head, (meter, parts))));
+        process.requests.insert(head.id, (connection, session.pipeline.push(head, (meter, parts, report))));
         match start {
             Ok(request) => self.step(now, epoch_ms, [Input::Request(request)]),
             Err(response) => self.on_response(now, head.id, response),
         }
+    }
+
+    /// Builds the report that a request names. Only a workload has an intruder that requests any, which keeps this code
+    /// out of the explorer's download.
+    fn build_report(&self, now: u64, request: &Request) -> Option<BuiltReport> {
+        if !self.plan.has_workload() {
+            return None;
+        }
+
+        let process = self.process.as_ref()?;
+        let authorizer = process.config.security.authorizer.as_ref();
+        let facts = Facts {
+            node: &process.node,
+            authorizer: if self.plan.bug == InjectedBug::ReportsIgnoreAcls { None } else { authorizer },
+            is_ready: process.is_serving,
+            now: process.mono(now),
+            reader: request.origin.principal.as_str(),
+        };
+        reports::build(request, &facts)
     }
 
     /// Handles the engine's response to a request, or to a part of it.
@@ -87,7 +109,7 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         let (mono, Some(&(connection, number))) = (process.mono(now), process.requests.get(&id)) else { return };
         let Session { pipeline, throttle } = process.sessions.get_mut(&connection).expect("the request is in flight");
-        let (meter, parts) = &mut pipeline.pending(number).expect("the request is in flight").held;
+        let (meter, parts, report) = &mut pipeline.pending(number).expect("the request is in flight").held;
         if let Some(mut rest) = parts.take() {
             rest.add_response(response);
             if let Some(part) = rest.next_part() {
@@ -95,6 +117,9 @@ impl Machine {
                 return self.schedule_report(now, Input::Request(part));
             }
             response = rest.into_response();
+        }
+        if let Some(report) = report.take() {
+            report.add_to(&mut response);
         }
         if let Some(meter) = meter.take() {
             meter.finish(throttle, &mut response, mono);
