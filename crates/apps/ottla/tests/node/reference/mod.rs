@@ -1,5 +1,6 @@
 //! Generates the pages in docs/reference from the code, and checks that the committed pages are current.
 
+mod extensions;
 mod problems;
 mod recording_rules;
 
