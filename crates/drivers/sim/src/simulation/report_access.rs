@@ -114,7 +114,8 @@ impl ReportProbe {
             secrets.push(TOPIC_PREFIX.to_owned());
         }
         if !self.may_describe(ResourceType::Group) {
-            secrets.push(format!("{SHARE_GROUP}\""));
+            // The open dead-letter topic has the group's id in its name, so match the id as a value or as a subject.
+            secrets.extend([format!("\"{SHARE_GROUP}\""), format!("group:{SHARE_GROUP}")]);
         }
         secrets
     }
