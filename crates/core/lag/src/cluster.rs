@@ -60,27 +60,29 @@ impl Topics {
         Group { id: id.into(), group_type, epoch, state, assignor, members, offsets }
     }
 
-    /// Returns every existing partition that is assigned or has an offset, with unknown lag. For a share group, it adds
-    /// the other partitions of those topics, because the group gets state for a new partition only once a member joins.
+    /// Returns all partitions of the topics in which the group has an offset, an assignment or a subscription, with
+    /// unknown lag. A consumer commits only where it has read something, so the others may hold unread records too.
     pub(crate) fn partitions(&mut self, group: &Group, cluster: &dyn Cluster) -> Vec<PartitionLag> {
-        let mut shared = Vec::new();
-        for name in BTreeSet::from_iter(group.offsets.share.keys().map(|it| &it.topic)) {
+        let mut owners = BTreeMap::new();
+        for name in BTreeSet::from_iter(group.topics()) {
             let count = self.get(name, cluster).map_or(0, |topic| topic.leaders.len());
-            shared.extend((0..).take(count).map(|index: i32| TopicPartition::new(Arc::clone(name), index)));
+            let partitions = (0..).take(count).map(|index: i32| TopicPartition::new(Arc::clone(name), index));
+            owners.extend(partitions.map(|partition| (partition, (None, 0))));
         }
-        let mut owners: BTreeMap<_, _> = group.offsets.partitions().chain(&shared).map(|it| (it, (None, 0))).collect();
+
         for member in &group.members {
             for partition in member.assignment.iter().flatten() {
-                let (owner, count) = owners.entry(partition).or_default();
+                let (owner, count) = owners.entry(partition.clone()).or_default();
                 *owner = Some(member);
                 *count += 1;
             }
         }
+
         let partitions = owners.into_iter().filter_map(|(partition, (owner, members))| {
             let share = (group.group_type == GroupType::Share).then_some(ShareLag { members, delivery: None });
-            let committed = group.offsets.get(partition);
+            let committed = group.offsets.get(&partition);
             let owner = if share.is_none() { owner.cloned() } else { None };
-            Some(PartitionLag { committed, owner, share, ..self.partition(partition, cluster)? })
+            Some(PartitionLag { committed, owner, share, ..self.partition(&partition, cluster)? })
         });
         partitions.collect()
     }

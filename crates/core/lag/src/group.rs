@@ -49,7 +49,7 @@ pub struct GroupLag {
     pub coordinator: Option<NodeId>,
     /// False if the coordinator did not respond, in which case the description is stale and the lag is unknown.
     pub is_current: bool,
-    /// Every existing partition that is assigned or has a committed offset, in sorted order.
+    /// All partitions of the topics that the group has offsets in or consumes, in sorted order.
     pub partitions: Vec<PartitionLag>,
 }
 
@@ -58,6 +58,13 @@ impl Group {
     #[must_use]
     pub fn member(&self, id: &str) -> Option<&Arc<MemberDescription>> {
         self.members.get(self.members.binary_search_by(|it| it.id.as_str().cmp(id)).ok()?)
+    }
+
+    /// Returns the topics that the group mentions, with repetitions.
+    pub(crate) fn topics(&self) -> impl Iterator<Item = &Arc<str>> {
+        let assigned = self.members.iter().flat_map(|member| member.assignment.iter().flatten());
+        let subscribed = self.members.iter().flat_map(|member| &member.subscription);
+        self.offsets.partitions().chain(assigned).map(|partition| &partition.topic).chain(subscribed)
     }
 
     pub(crate) fn membership(&self) -> Membership {

@@ -9,7 +9,7 @@ use ottla_access::acl::ResourceType;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 
-use crate::group::{Group, GroupLag};
+use crate::group::GroupLag;
 use crate::topic::Topic;
 
 /// A snapshot of the lag of groups.
@@ -108,7 +108,7 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
         |name: &Arc<str>| *topics.entry(name.clone()).or_insert_with(|| may_describe(ResourceType::Topic, name));
     for GroupLag { group, partitions, .. } in groups {
         partitions.retain(|lag| is_visible(&lag.partition.topic));
-        if !topics_of(group).all(&mut is_visible) {
+        if !group.topics().all(&mut is_visible) {
             let group = Arc::make_mut(group);
             group.offsets.committed.retain(|partition, _| is_visible(&partition.topic));
             group.offsets.share.retain(|partition, _| is_visible(&partition.topic));
@@ -125,11 +125,4 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
             });
         }
     }
-}
-
-/// Returns the topics that a group mentions, with repetitions.
-fn topics_of(group: &Group) -> impl Iterator<Item = &Arc<str>> {
-    let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
-    let subscribed = group.members.iter().flat_map(|member| &member.subscription);
-    group.offsets.partitions().chain(assigned).map(|partition| &partition.topic).chain(subscribed)
 }

@@ -8,11 +8,11 @@ use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::ids::TopicId;
 
 use crate::cluster::Cluster;
-use crate::commits::Trend;
+use crate::commits::{Commits, Trend};
 use crate::group::{Group, GroupLag};
 use crate::history::PartitionHistory;
 use crate::partition::PartitionLag;
-use crate::verdict::{Observation, Verdict, diagnose, diagnose_share};
+use crate::verdict::{Membership, Observation, Verdict, diagnose, diagnose_share};
 
 /// The lag history of the measured groups.
 #[derive(Debug, Default)]
@@ -45,13 +45,21 @@ impl Tracker {
     /// Completes the partitions of `groups`. `now_ms` is a reading of a monotonic clock.
     pub(crate) fn update(&mut self, groups: &mut [GroupLag], cluster: &dyn Cluster, now_ms: i64) {
         for GroupLag { group, partitions, .. } in groups {
-            let (rebalances, mut histories) = self.groups.remove(&group.id).map_or_else(Default::default, |it| {
+            let earlier = self.groups.remove(&group.id);
+            let has_emptied =
+                group.members.is_empty() && earlier.as_ref().is_some_and(|it| !it.group.members.is_empty());
+            let (rebalances, mut histories) = earlier.map_or_else(Default::default, |it| {
                 (it.rebalances.wrapping_add(group.has_rebalanced_since(&it.group).into()), it.histories)
             });
+
             let mut tracked = Tracked { group: Arc::clone(group), rebalances, histories: BTreeMap::new() };
             for lag in partitions {
                 let key = (lag.topic_id, lag.partition.clone());
                 let mut history = histories.remove(&key).unwrap_or_default();
+                if has_emptied {
+                    // From now on, commits show a consumer that is no member.
+                    history.commits = Commits::default();
+                }
                 tracked.measure(lag, &mut history, cluster, now_ms);
                 if history.verdict.replace(lag.verdict).unwrap_or(Verdict::CaughtUp) != lag.verdict {
                     cluster.verdict_changed(&group.id, lag);
@@ -84,9 +92,13 @@ impl Tracked {
         let (advance, trend) = if is_stalled { (None, None) } else { history.commits.trend().unzip() };
         let trend = trend.unwrap_or(if is_stalled { Trend::Stuck } else { Trend::Steady });
         let stalled_owner = if is_stalled { lag.owner.as_ref() } else { None };
+
+        // A consumer that assigns itself partitions is no member, and shows only through its commits.
+        let membership = self.group.membership();
+        let is_self_assigned = membership == Membership::Empty && lag.share.is_none() && advance.is_some();
         let observation = Observation {
-            membership: self.group.membership(),
-            has_owner: lag.owner.is_some() || lag.share.as_ref().is_some_and(|it| it.members > 0),
+            membership: if is_self_assigned { Membership::Stable } else { membership },
+            has_owner: is_self_assigned || lag.owner.is_some() || lag.share.as_ref().is_some_and(|it| it.members > 0),
             committed,
             next_record: next,
             log_start: start,

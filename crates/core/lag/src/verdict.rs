@@ -8,7 +8,7 @@
 //!   or a client committed too large an offset.
 //! - `caught_up`: only transaction markers and aborted records, if anything, follow the committed offset. If the group
 //!   has no commit, the log start offset is used instead.
-//! - `no_members`: the group is empty.
+//! - `no_members`: the group is empty, and no consumer that assigns itself the partition is seen to commit.
 //! - `rebalancing`: the group is rebalancing.
 //! - `no_owner`: the group has members, but the partition is not assigned.
 //! - `records_deleted`: the committed offset is below the log start offset, so records were deleted unread.

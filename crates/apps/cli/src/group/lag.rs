@@ -28,6 +28,10 @@ pub(super) struct LagArgs {
     /// Exit with 10 if a group's lag is unknown or more than this many records.
     #[arg(long, value_name = "RECORDS", value_parser = parse_count, conflicts_with = "watch")]
     max_lag: Option<u64>,
+    /// Leave out the partitions in which a group has neither an offset nor an owner. Use it for consumers that assign
+    /// themselves only some partitions of a topic.
+    #[arg(long)]
+    committed_only: bool,
     #[command(flatten)]
     watch: Watch,
 }
@@ -45,8 +49,15 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
     let mut behind = Vec::new();
     let mut is_complete = true;
+    let mut has_unclaimed = false;
     let query = async || {
-        let Listing { items: groups, warnings } = measure_groups(cx, &mut client, &args.groups).await?;
+        let Listing { items: mut groups, warnings } = measure_groups(cx, &mut client, &args.groups).await?;
+        for group in &mut groups {
+            group.partitions.retain(|lag| !args.committed_only || !is_unclaimed(lag));
+        }
+        has_unclaimed =
+            groups.iter().flat_map(|group| &group.partitions).any(|it| is_unclaimed(it) && it.records.is_none());
+
         let exceeds =
             |it: &&GroupLag| !it.partitions.is_empty() && it.records().is_none_or(|lag| Some(lag) > args.max_lag);
         behind = groups.iter().filter(exceeds).map(|it| it.group.id.clone()).collect();
@@ -63,13 +74,24 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
     };
     args.watch.run(cx, query).await?;
     match args.max_lag {
-        Some(max) if !behind.is_empty() => Err(Error::new(
-            Exit::CheckFailed,
-            format!("the lag of {} is unknown or more than {}", abbreviate(&behind), plural(max, "record")),
-        )),
+        Some(max) if !behind.is_empty() => {
+            let message =
+                format!("the lag of {} is unknown or more than {}", abbreviate(&behind), plural(max, "record"));
+            let mut error = Error::new(Exit::CheckFailed, message);
+            if has_unclaimed {
+                error = error
+                    .why("a partition has records, but no committed offset")
+                    .hint("if the consumers assign themselves only some partitions, add --committed-only");
+            }
+            Err(error)
+        }
         Some(_) if !is_complete => Err(Error::new(Exit::CheckFailed, "the lag of some groups is unknown")),
         _ => Ok(()),
     }
+}
+
+const fn is_unclaimed(lag: &PartitionLag) -> bool {
+    lag.committed.is_none() && lag.owner.is_none() && lag.share.is_none()
 }
 
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {

@@ -138,3 +138,31 @@ fn a_recreated_topic_starts_a_new_history() {
     harness.broker.topic_id = TopicId::from_u128(8);
     assert_eq!(verdict(&harness.after(1)), Some(Verdict::CatchingUp));
 }
+
+#[test]
+fn a_group_without_members_has_unknown_lag_where_it_never_committed() {
+    let mut harness = Harness::new(&[100]);
+    // This broker describes every group as empty.
+    harness.broker.is_old = true;
+    assert_eq!(summary(&harness.after(1)), (None, None, Some(Verdict::NoMembers)));
+
+    harness.broker.logs[1] = online(0, 0);
+    assert_eq!(summary(&harness.after(1)), (Some(0), Some(0), Some(Verdict::CaughtUp)));
+}
+
+#[test]
+fn only_commits_without_members_show_a_consumer_that_assigns_itself_partitions() {
+    let mut harness = Harness::new(&[10, 100]);
+    let commit = |harness: &mut Harness| {
+        harness.broker.committed[0] += 10;
+        verdict(&harness.after(1)).unwrap()
+    };
+    for _ in 0..3 {
+        commit(&mut harness);
+    }
+
+    harness.broker.is_old = true;
+    let verdicts = [(); 3].map(|()| commit(&mut harness));
+    assert_eq!(verdicts, [Verdict::NoMembers, Verdict::NoMembers, Verdict::CatchingUp]);
+    assert_eq!(verdict(&harness.after(3)), Some(Verdict::NoMembers));
+}

@@ -58,20 +58,22 @@ pub(super) const METRICS: &[Metric] = &[
     .labels(&["group"]),
     gauge(
         "ottla_group_lag_sum_records",
-        "Total lag of a group on the partitions whose lag is known; for a share group, its backlog",
-        |s, out| by_group(s, out, |lags| lags.iter().filter_map(|lag| lag.records).fold(0, u64::saturating_add)),
+        "Total lag of a group; for a share group, its backlog. It has no sample while a partition's lag is unknown",
+        |s, out| {
+            by_group(s, out, |lags| lags.iter().try_fold(0_u64, |sum, lag| Some(sum.saturating_add(lag.records?))))
+        },
     )
     .labels(&["group"]),
     gauge(
         "ottla_group_lag_max_seconds",
-        "Largest ottla_group_lag_seconds of a consumer group, or 0 if none is known",
-        |s, out| by_group(s, out, |lags| lags.iter().filter_map(age).max().unwrap_or_default()),
+        "Largest ottla_group_lag_seconds of a group. It is 0 only if the group is known to have caught up",
+        |s, out| by_group(s, out, max_age),
     )
     .labels(&["group"]),
     gauge(
         "ottla_group_lag_unknown_partitions",
         "Partitions of a consumer group whose lag is unknown; these have no ottla_group_lag_records sample",
-        |s, out| by_group(s, out, |lags| lags.iter().filter(|lag| lag.records.is_none()).count()),
+        |s, out| by_group(s, out, |lags| Some(lags.iter().filter(|lag| lag.records.is_none()).count())),
     )
     .labels(&["group"]),
     gauge("ottla_group_lag_records", "Consumer group lag on a partition, in records", |s, out| {
@@ -96,9 +98,19 @@ fn age(lag: &PartitionLag) -> Option<Duration> {
     lag.age_ms.map(Duration::from_millis)
 }
 
-fn by_group<V: Into<Sample>>(scrape: &Scrape, out: &mut Page, value: impl Fn(&[PartitionLag]) -> V) {
+/// An unknown age does not hide an old record in another partition from an alert.
+fn max_age(lags: &[PartitionLag]) -> Option<Duration> {
+    let max = lags.iter().filter_map(age).max().unwrap_or_default();
+    let is_known = lags.iter().all(|lag| lag.age_ms.is_some());
+    (is_known || !max.is_zero()).then_some(max)
+}
+
+/// Groups whose value is unknown have no sample.
+fn by_group<V: Into<Sample>>(scrape: &Scrape, out: &mut Page, value: impl Fn(&[PartitionLag]) -> Option<V>) {
     for lag in scrape.group_lags() {
-        out.labeled(&[&lag.group.id], value(&lag.partitions));
+        if let Some(value) = value(&lag.partitions) {
+            out.labeled(&[&lag.group.id], value);
+        }
     }
 }
 
