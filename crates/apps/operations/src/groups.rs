@@ -2,14 +2,16 @@
 
 use futures_util::future::{join, try_join};
 use ottla_client::admin::{GroupDescription, GroupType, Results};
-use ottla_client::{Admin, ErrorCode, Result};
+use ottla_client::{Admin, ErrorCode, Result, Target, TopicPartition};
 pub use ottla_lag::Offsets;
+use ottla_protocol::messages::OffsetDeleteRequest;
+use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::responsive::unless_offline;
 use crate::text::{abbreviate, plural};
-use crate::{Listing, accepting};
+use crate::{Listing, accepting, by_topic};
 
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
@@ -119,4 +121,30 @@ pub fn require_empty(id: &str, group: &GroupDescription) -> Result<(), Error> {
 /// probably retried a deletion whose response was lost.
 pub async fn delete(admin: &Admin, ids: Vec<String>) -> Results<String, ()> {
     accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await)
+}
+
+/// Deletes a group's offsets in these partitions (KIP-496). A share group loses its state in their whole topics.
+///
+/// # Errors
+/// Fails if a member subscribes to one of the topics, or if a share group has members.
+pub async fn delete_offsets(
+    admin: &Admin,
+    id: &str,
+    group: &GroupDescription,
+    partitions: Vec<TopicPartition>,
+) -> Result<()> {
+    let topics = by_topic(partitions);
+    if group.group_type == GroupType::Share {
+        let names = Vec::from_iter(topics.keys().map(ToString::to_string));
+        return admin.delete_share_group_offsets(id, names).await.into_values().collect();
+    }
+
+    let partition = |partition_index| OffsetDeleteRequestPartition { partition_index, ..Default::default() };
+    let topics = topics.into_iter().map(|(name, indexes)| OffsetDeleteRequestTopic {
+        name: name.to_string(),
+        partitions: indexes.into_iter().map(partition).collect(),
+        ..Default::default()
+    });
+    let request = OffsetDeleteRequest { group_id: id.to_owned(), topics: topics.collect(), ..Default::default() };
+    admin.call_checked(Target::Broker(group.coordinator), request.into()).await
 }

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use ottla_client::admin::{GroupDescription, GroupType};
-use ottla_client::{Admin, Offset, Target, TopicPartition};
-use ottla_protocol::messages::OffsetDeleteRequest;
-use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
+use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_operations::groups;
 
-use super::partitions::all;
 use crate::error::{Error, Result};
 
 pub(super) const STABLE: &str = "Stable";
@@ -29,7 +27,6 @@ pub(super) async fn evict(admin: &Admin, id: &str, client_id: Option<&str>) -> R
 
 pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>) -> Result<String> {
     let group = describe(admin, id).await?;
-    let coordinator = Target::Broker(group.coordinator);
     let offsets = offsets(admin, id, group.group_type).await?;
     let selected = Vec::from_iter(offsets.into_keys().filter(|it| topic.is_none_or(|topic| topic == &*it.topic)));
     if selected.is_empty() {
@@ -37,19 +34,7 @@ pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>)
     }
     let message =
         format!("Deleted the offsets of {}.", Vec::from_iter(selected.iter().map(ToString::to_string)).join(", "));
-    if group.group_type == GroupType::Share {
-        let topics = Vec::from_iter(ottla_operations::by_topic(selected).keys().map(ToString::to_string));
-        all(admin.delete_share_group_offsets(id, topics).await)?;
-        return Ok(message);
-    }
-    let partition = |partition_index| OffsetDeleteRequestPartition { partition_index, ..Default::default() };
-    let topics = ottla_operations::by_topic(selected).into_iter().map(|(name, indexes)| OffsetDeleteRequestTopic {
-        name: name.to_string(),
-        partitions: indexes.into_iter().map(partition).collect(),
-        ..Default::default()
-    });
-    let request = OffsetDeleteRequest { group_id: id.to_owned(), topics: topics.collect(), ..Default::default() };
-    admin.call_checked(coordinator, request.into()).await?;
+    groups::delete_offsets(admin, id, &group, selected).await?;
     Ok(message)
 }
 

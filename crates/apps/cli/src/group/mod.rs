@@ -1,6 +1,7 @@
 //! `ottla group`.
 
 mod dead_letters;
+mod delete_offsets;
 mod explain;
 mod json;
 mod lag;
@@ -43,6 +44,8 @@ enum Command {
     Seek(seek::SeekArgs),
     /// Delete groups and their committed offsets.
     Delete(DeleteArgs),
+    /// Delete a group's offsets in topics that it no longer consumes.
+    DeleteOffsets(delete_offsets::DeleteOffsetsArgs),
     /// Inspect the records that a share group has given up on, and send them back.
     #[command(subcommand)]
     DeadLetters(dead_letters::Command),
@@ -73,6 +76,7 @@ pub(crate) async fn run(args: GroupArgs, cx: &Context) -> Result<()> {
         Command::Explain(args) => explain::run(args, cx).await,
         Command::Seek(args) => seek::run(args, cx).await,
         Command::Delete(args) => delete(args, cx).await,
+        Command::DeleteOffsets(args) => delete_offsets::run(args, cx).await,
         Command::DeadLetters(command) => dead_letters::run(command, cx).await,
     }
 }
