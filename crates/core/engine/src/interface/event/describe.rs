@@ -26,8 +26,7 @@ const VOTER_UNREGISTERED: &str = "this broker is also a controller of a static q
 const METADATA_DAMAGED: &str = "the node replaces the file and keeps the old one with the suffix .damaged-N. Check the \
      disk, and delete that file when it is no longer needed";
 const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take \
-     precedence. Listed controllers are added once they have caught up; remove others with kafka-metadata-quorum \
-     remove-controller";
+     precedence. Listed controllers are added once they have caught up; remove others with `ottla cluster voter remove`";
 
 const DUPLICATE_BROKER_ID: &str =
     "a broker with this id still has an active session: either this node's previous incarnation or another node";
@@ -38,7 +37,7 @@ const UNDER_MIN_ISR: &str =
 const RECOVERY_WAITING: &str = "an unavailable replica may hold committed records that the others lack. Start its \
      broker, and check that the controller can reach its inter-broker listener. If at least half of the replicas have \
      reported and one of them was in sync, the best log is elected after ottla.unclean.recovery.timeout.ms. To elect \
-     it now and accept data loss, run kafka-leader-election --election-type unclean";
+     it now and accept data loss, run `ottla partition elect --unclean` for the partition";
 const RECOVERY_DISPUTED: &str = "the replicas' logs have diverged, and nothing shows which has the committed records. \
      If a disk was restored from a backup, stop its broker first. Then run `ottla partition elect --unclean TOPIC`";
 const NO_ACTIVE_CONTROLLER: &str = "a majority of the controllers is down or unreachable. Existing leaders keep \
