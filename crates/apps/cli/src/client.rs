@@ -9,8 +9,7 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::outcome::abbreviate;
-use crate::output::{Cell, Report, Table};
-use crate::terminal::printable;
+use crate::output::{Cell, Report, Table, explain_problem, explain_problems};
 use crate::units::{format_time, now_ms, plural};
 use crate::watch::Watch;
 
@@ -65,7 +64,7 @@ pub(crate) async fn run(args: ClientCommandArgs, cx: &Context) -> Result<()> {
 }
 
 async fn read(cx: &Context, query: ClientQuery) -> Result<ClientListing> {
-    let listing = activity::clients(&cx.responsive_admin().await?, &query).await?;
+    let listing = activity::clients(&cx.responsive_admin().await?, &query, &cx.cluster_flags()?).await?;
     if !listing.is_available {
         return Err(Error::new(Exit::Failure, "the brokers do not report their clients")
             .why("only Ottla does, unless ottla.client.tracking.max.bytes is 0")
@@ -95,12 +94,13 @@ async fn list(cx: &Context, with_old: bool) -> Result<Report> {
     });
     let header =
         ["CLIENT", "USER", "STATE", "CONNECTIONS", "LIBRARY", "WRITE/S", "READ/S", "REQUESTS/S", "TOPICS", "FINDINGS"];
-    let report = Report::new("Client", &listing.items).table(Table::new(header, rows)).text(rejections(&listing));
+    let report =
+        Report::new("Client", &listing.items).table(Table::new(header, rows)).text(explain_problems(&listing.problems));
     Ok(report.with_warnings(&listing.warnings).if_empty("No clients."))
 }
 
 async fn list_topic(cx: &Context, topic: &str) -> Result<Report> {
-    let listing = read(cx, ClientQuery { topic: Some(topic.to_owned()), client_id: None }).await?;
+    let listing = read(cx, ClientQuery { topic: Some(topic.to_owned()), ..ClientQuery::default() }).await?;
     if listing.items.is_empty() {
         crate::topic::find(cx, topic).await?;
     }
@@ -120,13 +120,14 @@ async fn list_topic(cx: &Context, topic: &str) -> Result<Report> {
         ]
     });
     let header = ["CLIENT", "USER", "STATE", "WRITE/S", "LAST-WRITE", "READ/S", "LAST-READ", "GROUPS", "FINDINGS"];
-    let report = Report::new("Client", &listing.items).table(Table::new(header, rows)).text(rejections(&listing));
+    let report =
+        Report::new("Client", &listing.items).table(Table::new(header, rows)).text(explain_problems(&listing.problems));
     let since = format_time(listing.tracked_since_ms.unwrap_or_else(now_ms));
     Ok(report.with_warnings(&listing.warnings).if_empty(format!("No known client has used {topic} since {since}.")))
 }
 
 async fn describe(cx: &Context, client_id: &str) -> Result<Report> {
-    let listing = read(cx, ClientQuery { topic: None, client_id: Some(client_id.to_owned()) }).await?;
+    let listing = read(cx, ClientQuery { client_id: Some(client_id.to_owned()), ..ClientQuery::default() }).await?;
     if listing.items.is_empty() {
         listing.warnings.iter().for_each(|warning| cx.warn(warning));
         let message = format!("no broker knows the client {client_id:?}");
@@ -137,8 +138,8 @@ async fn describe(cx: &Context, client_id: &str) -> Result<Report> {
         report = report.fields(fields(client));
         report = report.table(writes_table(client)).table(reads_table(client)).table(errors_table(client));
         for finding in &client.findings {
-            let guide = finding.guide.as_ref().map(|path| format!("\n  In the console: /{path}")).unwrap_or_default();
-            report = report.text(format!("{}: {}{guide}", finding.title, printable(&finding.text)));
+            let lesson = finding.lesson.map(|path| format!("\n  In the console: /{path}")).unwrap_or_default();
+            report = report.text(explain_problem(finding) + &lesson);
         }
         if client.is_truncated {
             report = report.warning("the client has more addresses, libraries, groups or topics than the brokers keep");
@@ -205,23 +206,12 @@ fn errors_table(client: &Client) -> Table {
     Table::new(["ERROR", "API", "TOPIC", "COUNT", "LAST"], rows)
 }
 
-/// Says why records are rejected, which the table has no room for.
-fn rejections(listing: &ClientListing) -> String {
-    let mut lines = Vec::new();
-    for client in &listing.items {
-        for finding in client.findings.iter().filter(|it| it.kind == "rejected") {
-            lines.push(printable(&format!("{}: {}", client.client_id, finding.text)));
-        }
-    }
-    lines.join("\n")
-}
-
 fn state(client: &Client) -> Cell {
     if client.connections > 0 { Cell::from("connected").good() } else { "left".into() }
 }
 
 fn findings(client: &Client) -> Cell {
-    Cell::list(client.findings.iter().map(|it| &it.kind)).warn()
+    Cell::list(client.findings.iter().map(|finding| finding.kind.name())).warn()
 }
 
 fn age(time_ms: i64) -> Cell {

@@ -1,14 +1,20 @@
 //! The clients and the events of a cluster, which only Ottla's brokers report (ADR 0035). Neither needs a controller.
 
-use ottla_client::{Admin, Result};
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use futures_util::future::join_all;
+use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_health::{Problem, Severity, Subject, group_by_cause, rules};
 use ottla_protocol::extension::report::{ClientsRequest, EventsRequest};
 pub use ottla_timeline::{Category, Id, Incident, Level, Query as EventQuery, Timeline, TimelineEvent};
-pub use ottla_usage::{Client, Query as ClientQuery};
-use ottla_usage::{merge, shorten};
+pub use ottla_usage::Query as ClientQuery;
+use ottla_usage::{Report, merge, shorten};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::diagnostics::read_all;
+use crate::Listing;
+use crate::diagnostics::{read, read_all};
 use crate::text::plural;
 
 const UNSUPPORTED: &str = "not supported, or turned off";
@@ -20,17 +26,36 @@ pub struct ClientListing {
     pub is_available: bool,
     /// The connected clients, busiest first, and then those that have left.
     pub items: Vec<Client>,
+    /// What keeps these clients from working, and the failed logins unless the list is filtered. Most urgent first.
+    pub problems: Vec<Problem>,
     /// Writes and reads before this time may be missing. In milliseconds since the Unix epoch.
     pub tracked_since_ms: Option<i64>,
     /// Why clients may be missing.
     pub warnings: Vec<String>,
 }
 
-/// Lists the clients that match `query`, including those that have left.
+/// All connections with the same user and `client.id`. Times are in milliseconds since the Unix epoch.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Client {
+    #[serde(flatten)]
+    activity: ottla_usage::Client,
+    /// Its problems and risky settings, most urgent first. It is their only subject.
+    pub findings: Vec<Problem>,
+}
+
+impl Deref for Client {
+    type Target = ottla_usage::Client;
+
+    fn deref(&self) -> &Self::Target {
+        &self.activity
+    }
+}
+
+/// Lists the clients that match `query`, including those that have left. See [`Problem::select_cluster`] for `flags`.
 ///
 /// # Errors
 /// Fails if no broker responds.
-pub async fn clients(admin: &Admin, query: &ClientQuery) -> Result<ClientListing> {
+pub async fn clients(admin: &Admin, query: &ClientQuery, flags: &str) -> Result<ClientListing> {
     let query = ClientQuery { client_id: query.client_id.as_deref().map(shorten), ..query.clone() };
     let reports = read_all(admin, &ClientsRequest(query.clone())).await?;
     if !reports.is_supported()? {
@@ -41,6 +66,7 @@ pub async fn clients(admin: &Admin, query: &ClientQuery) -> Result<ClientListing
         warnings.push("only your own clients are listed; the others need DESCRIBE on the cluster".to_owned());
     }
     let mut clients = Vec::new();
+    let mut failed_logins = Vec::new();
     let mut tracked_since_ms = None;
     for (broker, report) in reports.items {
         if report.omitted > 0 {
@@ -52,10 +78,72 @@ pub async fn clients(admin: &Admin, query: &ClientQuery) -> Result<ClientListing
         }
         tracked_since_ms = tracked_since_ms.max(Some(report.tracked_since_ms));
         clients.extend(report.clients);
+        if query.topic.is_none() && query.client_id.is_none() {
+            failed_logins.extend(report.failed_logins);
+        }
     }
-    let mut items = merge(clients);
-    items.retain(|client| query.matches(client));
-    Ok(ClientListing { is_available: true, items, tracked_since_ms, warnings })
+
+    let mut clients = merge(clients);
+    clients.retain(|client| query.matches(client));
+    let mut problems = group_by_cause(rules::of_clients(&clients, &failed_logins));
+    problems.iter_mut().for_each(|problem| problem.select_cluster(flags));
+
+    let items = with_findings(clients, &problems);
+    problems.retain(|problem| problem.severity > Severity::Notice);
+    Ok(ClientListing { is_available: true, items, problems, tracked_since_ms, warnings })
+}
+
+fn with_findings(clients: Vec<ottla_usage::Client>, problems: &[Problem]) -> Vec<Client> {
+    let mut by_subject = BTreeMap::<Subject, Vec<Problem>>::new();
+    for mut problem in problems.iter().cloned() {
+        // One problem can have thousands of clients, and each copy would list them all.
+        for subject in std::mem::take(&mut problem.subjects) {
+            let mut finding = problem.clone();
+            finding.subjects.push(subject.clone());
+            by_subject.entry(subject).or_default().push(finding);
+        }
+    }
+
+    let mut judged = Vec::new();
+    for activity in clients {
+        let subject = Subject::Client { user: activity.user.clone(), client_id: activity.client_id.clone() };
+        judged.push(Client { activity, findings: by_subject.remove(&subject).unwrap_or_default() });
+    }
+    judged
+}
+
+/// Returns what keeps the applications on `brokers` from working.
+pub(crate) async fn failing_clients(admin: &Admin, brokers: &[NodeId]) -> Listing<Problem> {
+    // Pages poll this, so the brokers first leave out the clients without errors.
+    let troubled = ClientQuery { troubled_within_ms: Some(rules::FAILURE_WINDOW_MS), ..ClientQuery::default() };
+    let suspected = judge_clients(admin, brokers, troubled).await;
+    if suspected.items.iter().all(|problem| problem.severity == Severity::Notice) {
+        return suspected;
+    }
+
+    // A client may have recovered on a broker where it never had an error.
+    judge_clients(admin, brokers, ClientQuery::default()).await
+}
+
+async fn judge_clients(admin: &Admin, brokers: &[NodeId], query: ClientQuery) -> Listing<Problem> {
+    let request = ClientsRequest(query);
+    let results = join_all(brokers.iter().map(|broker| read(admin, *broker, &request))).await;
+
+    let mut all = Report::default();
+    let mut warnings = Vec::new();
+    for (broker, result) in brokers.iter().zip(results) {
+        match result {
+            Ok(reports) => {
+                for report in reports {
+                    all.clients.extend(report.clients);
+                    all.failed_logins.extend(report.failed_logins);
+                }
+            }
+            Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
+            Err(error) => warnings.push(format!("cannot check the clients of broker {broker}: {error}")),
+        }
+    }
+    Listing { items: rules::of_failing_clients(&merge(all.clients), &all.failed_logins), warnings }
 }
 
 /// Returns the incidents that match `query`, without the events that the user may not see.

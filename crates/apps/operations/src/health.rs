@@ -12,7 +12,7 @@ use crate::healing::Recommendation;
 use crate::quorum::{QuorumStatus, Role};
 use crate::reassign::{BalancerMode, read_moves};
 use crate::topics::min_insync_replicas;
-use crate::{DETAIL_TIMEOUT, Listing, broker_settings, problems};
+use crate::{DETAIL_TIMEOUT, Listing, activity, broker_settings, problems};
 
 /// What the user may read. A page that polls skips the other requests, which would fill the audit log with denials.
 #[derive(Clone, Copy)]
@@ -26,8 +26,8 @@ pub struct Reader<'a> {
     pub may_describe_configs: &'a (dyn Fn(&str) -> bool + Sync),
 }
 
-/// Returns the problems of the nodes, the storage, the partitions and the backup. A warning names each fact that the
-/// cluster has, but that could not be read.
+/// Returns the problems of the nodes, the storage, the partitions, the backup and the applications. A warning names
+/// each fact that the cluster has, but that could not be read.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.
@@ -41,13 +41,21 @@ pub async fn check(admin: &Admin, forwarder: &Admin) -> Result<Listing<Problem>>
 /// Like [`check`], for a caller that has just read the metadata of all topics and listed the brokers.
 pub async fn check_with(reader: Reader<'_>, metadata: &Metadata, brokers: &Listing<BrokerSummary>) -> Listing<Problem> {
     let admin = &reader.admin.limited_to(DETAIL_TIMEOUT);
-    let mut facts = Box::pin(Facts::of_brokers(Reader { admin, ..reader }, metadata, brokers)).await;
+    let facts = Box::pin(Facts::of_brokers(Reader { admin, ..reader }, metadata, brokers));
+    let (mut facts, applications) = join(facts, activity::failing_clients(admin, &responding(brokers))).await;
 
     match reader.forwarder {
         Some(forwarder) => Box::pin(facts.add_from_controller(admin, forwarder, metadata)).await,
         None => facts.warnings.push("disks, the quorum and reassignments need DESCRIBE on the cluster".to_owned()),
     }
-    Listing { items: rules::of_cluster(&facts.snapshot), warnings: facts.warnings }
+
+    let items = [rules::of_cluster(&facts.snapshot), applications.items].concat();
+    Listing { items, warnings: [facts.warnings, applications.warnings].concat() }
+}
+
+fn responding(brokers: &Listing<BrokerSummary>) -> Vec<NodeId> {
+    let up = brokers.items.iter().filter(|broker| broker.state == BrokerState::Up);
+    up.map(|broker| NodeId::new(broker.id)).collect()
 }
 
 struct Facts {
@@ -59,8 +67,7 @@ impl Facts {
     /// Reads what needs no controller.
     async fn of_brokers(reader: Reader<'_>, metadata: &Metadata, brokers: &Listing<BrokerSummary>) -> Self {
         let Reader { admin, forwarder, may_describe_configs } = reader;
-        let responding = brokers.items.iter().filter(|broker| broker.state == BrokerState::Up);
-        let responding = Vec::from_iter(responding.map(|broker| NodeId::new(broker.id)));
+        let responding = responding(brokers);
         let compared = if forwarder.is_some() { &responding[..] } else { &[] };
         // With a single broker, `min.insync.replicas` has no effect.
         let topics = if brokers.items.len() > 1 { &metadata.topics[..] } else { &[] };

@@ -6,8 +6,10 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
+use ottla_protocol::extension::tags::INSPECTION_TAG;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
 use ottla_protocol::messages::describe_producers_request::TopicRequest;
@@ -76,7 +78,7 @@ pub fn listed_offsets(response: ListOffsetsResponse) -> BTreeMap<TopicPartition,
 }
 
 /// Fetches the batches at each position, without a session. Waits briefly if none has records, because those in remote
-/// storage have to be downloaded first.
+/// storage have to be downloaded first. The request is for tools, so it does not count as a use of the topics.
 pub fn fetch<'a>(
     positions: impl IntoIterator<Item = (&'a TopicPartition, Offset)>,
     partition_max_bytes: i32,
@@ -89,7 +91,7 @@ pub fn fetch<'a>(
     });
     let topics = by_topic(entries, |topic, _, partitions| FetchTopic { topic, partitions, ..Default::default() });
     let isolation_level = isolation_level as i8;
-    let request = FetchRequest {
+    let mut request = FetchRequest {
         min_bytes: 1,
         max_bytes: FETCH_MAX_BYTES,
         max_wait_ms: FETCH_MAX_WAIT_MS,
@@ -97,6 +99,7 @@ pub fn fetch<'a>(
         topics,
         ..Default::default()
     };
+    request.unknown_tagged_fields.push(INSPECTION_TAG, Bytes::new());
     VersionedRequest::at_most(LAST_FETCH_VERSION_WITH_NAMES, request)
 }
 

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::component::Component;
+use crate::kind::Area;
 use crate::problem::Problem;
 use crate::severity::Severity;
 
@@ -18,6 +19,8 @@ pub struct Health {
     pub status: Status,
     /// The status in words, with the number of groups and applications that need attention.
     pub summary: String,
+    /// That number.
+    pub applications_with_problems: usize,
     /// One entry per cause, most urgent first.
     pub problems: Vec<Problem>,
     /// Why problems may be missing.
@@ -53,9 +56,10 @@ impl Health {
             Some(Severity::Warning | Severity::Notice) | None => Status::PartlyChecked,
         };
 
-        let mut problems = group_by_cause(problems);
-        problems.sort_by_key(|problem| Reverse((problem.is_cluster_failure(), problem.severity)));
-        Self { status, summary: summarize(status, &problems), problems, warnings }
+        let problems = group_by_cause(problems);
+        let applications_with_problems = count_applications(&problems);
+        let summary = summarize(status, applications_with_problems);
+        Self { status, summary, applications_with_problems, problems, warnings }
     }
 
     /// Iterates over all problems, including those that are effects.
@@ -71,10 +75,14 @@ impl Health {
     }
 }
 
-/// Makes each problem that others explain an effect of their root cause.
-///
-/// The kinds are listed from causes to effects, so one pass in that order suffices, and there can be no cycle.
-fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
+/// Makes each problem that others explain an effect of their root cause, and returns the roots, most urgent first.
+#[must_use]
+pub fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
+    // A leader's report and the group's lag can show the same problem.
+    let mut seen = BTreeSet::new();
+    problems.retain(|problem| problem.area != Area::Groups || seen.insert((problem.kind, problem.subjects.clone())));
+
+    // The kinds are listed from causes to effects, so one pass in that order suffices, and there can be no cycle.
     problems.sort_by_key(|problem| problem.kind);
 
     let mut roots = Vec::<Problem>::new();
@@ -90,6 +98,8 @@ fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
             None => roots.push(problem),
         }
     }
+
+    roots.sort_by_key(|problem| Reverse((problem.is_cluster_failure(), problem.severity)));
     roots
 }
 
@@ -110,7 +120,12 @@ fn add_effect(root: &mut Problem, effect: Problem) {
     root.effects.push(effect);
 }
 
-fn summarize(status: Status, roots: &[Problem]) -> String {
+fn count_applications(roots: &[Problem]) -> usize {
+    let of_applications = roots.iter().filter(|problem| !problem.area.is_cluster());
+    BTreeSet::from_iter(of_applications.filter_map(|problem| problem.subjects.first())).len()
+}
+
+fn summarize(status: Status, count: usize) -> String {
     let cluster = match status {
         Status::Healthy => "The cluster is healthy",
         Status::PartlyChecked => "The cluster could be checked only in part",
@@ -118,8 +133,6 @@ fn summarize(status: Status, roots: &[Problem]) -> String {
         Status::Failing => "The cluster is failing",
     };
 
-    let of_applications = roots.iter().filter(|problem| !problem.area.is_cluster());
-    let count = BTreeSet::from_iter(of_applications.filter_map(|problem| problem.subjects.first())).len();
     if count == 0 {
         return format!("{cluster}.");
     }

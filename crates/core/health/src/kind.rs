@@ -106,7 +106,40 @@ kinds! {
     "incomplete_deleted_topics": Backup, backup::IncompleteDeletedTopics;
     "unfinished_restores": Backup, backup::UnfinishedRestores;
 
+    "failed_logins": Applications, access::FailedLogins;
+    "denied_access": Applications, access::DeniedAccess;
+    "missing_topics": Applications, requests::MissingTopics;
+    "duplicate_instance_ids": Applications, requests::DuplicateInstanceIds;
+    "incompatible_assignors": Applications, requests::IncompatibleAssignors;
+    "rejected_requests": Applications, requests::RejectedRequests;
+    "fenced_producers": Applications, writes::FencedProducers;
+    "rejected_records": Applications, writes::RejectedRecords;
+    "blocked_writes": Applications, writes::BlockedWrites;
+    "expired_timestamps": Applications, writes::ExpiredTimestamps;
+    "out_of_range": Applications, requests::OutOfRange;
+    "removed_from_group": Applications, requests::RemovedFromGroup;
+    "throttled": Applications, settings::Throttled;
+    "acks_0": Applications, settings::Acks0;
+    "acks_1": Applications, settings::Acks1;
+    "not_idempotent": Applications, settings::NotIdempotent;
+    "small_batches": Applications, settings::SmallBatches;
+    "uncompressed": Applications, settings::Uncompressed;
+    "read_uncommitted": Applications, settings::ReadUncommitted;
+    "old_library": Applications, settings::OldLibrary;
+    "unknown_library": Applications, settings::UnknownLibrary;
+
     "dead_letters_failing": Groups, share::DeadLettersFailing;
+    "unavailable_records": Groups, groups::UnavailableRecords;
+    "blocking_transactions": Groups, groups::BlockingTransactions;
+    "offsets_beyond_end": Groups, groups::OffsetsBeyondEnd;
+    "unread_deletions": Groups, groups::UnreadDeletions;
+    "unassigned_partitions": Groups, groups::UnassignedPartitions;
+    "failing_records": Groups, groups::FailingRecords;
+    "stalled_groups": Groups, groups::StalledGroups;
+    "growing_lag": Groups, groups::GrowingLag;
+    "stopped_groups": Groups, groups::StoppedGroups;
+    "poll_timeouts": Groups, rebalances::PollTimeouts;
+    "repeated_rebalances": Groups, rebalances::RepeatedRebalances;
 }
 
 /// What a kind of problem concerns.

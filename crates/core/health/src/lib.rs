@@ -24,7 +24,7 @@ mod subject;
 mod tests;
 
 pub use finding::Definition;
-pub use health::{Health, Status};
+pub use health::{Health, Status, group_by_cause};
 pub use kind::{Area, Kind};
 pub use problem::Problem;
 pub use remedy::{Remedy, Step};

@@ -66,6 +66,12 @@ impl Problem {
         self.area.is_cluster() && self.severity >= Severity::Degraded
     }
 
+    /// Returns whether the group is one of the subjects.
+    #[must_use]
+    pub fn is_about_group(&self, id: &str) -> bool {
+        self.subjects.iter().any(|subject| matches!(subject, Subject::Group { group } if **group == *id))
+    }
+
     /// Iterates over this problem and its effects.
     pub fn with_effects(&self) -> impl Iterator<Item = &Self> {
         std::iter::once(self).chain(&self.effects)

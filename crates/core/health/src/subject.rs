@@ -28,6 +28,8 @@ pub enum Subject {
     Group { group: Arc<str> },
     /// All connections with the same principal and `client.id`.
     Client { user: String, client_id: String },
+    /// The clients that cannot log in on a listener, with the name that they claim.
+    Login { listener: String, user: Option<String> },
 }
 
 impl Subject {
@@ -65,6 +67,8 @@ impl fmt::Display for Subject {
             Self::Replica { topic, partition, node } => write!(f, "{topic}-{partition} on broker {node}"),
             Self::Group { group } => write!(f, "group {group}"),
             Self::Client { user, client_id } => write!(f, "client {client_id} of {user}"),
+            Self::Login { listener, user: Some(user) } => write!(f, "user {user} on {listener}"),
+            Self::Login { listener, user: None } => write!(f, "listener {listener}"),
         }
     }
 }

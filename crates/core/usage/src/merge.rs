@@ -1,27 +1,21 @@
 //! Combines what several brokers know about the same clients.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
-use crate::findings::findings;
 use crate::report::{Client, ClientError, ConsumedTopic, IDENTITY_WINDOW_MS, ProducedTopic, SETTINGS_WINDOW_MS};
 
-/// Merges the clients of all brokers' reports, adds their findings, and returns them busiest first.
+/// Merges the clients of all brokers' reports, and returns them busiest first.
 #[must_use]
 pub fn merge(mut clients: Vec<Client>) -> Vec<Client> {
     combine(&mut clients, |it| (it.user.clone(), it.client_id.clone()), |it| it.last_seen_ms, add_client);
-    let mut transactional_topics = BTreeSet::new();
+
     for client in &mut clients {
         combine(&mut client.produces, |it| it.topic.clone(), |it| it.last_used_ms, add_writes);
         combine(&mut client.consumes, |it| it.topic.clone(), |it| it.last_used_ms, add_reads);
-        let error_key = |it: &ClientError| (it.error.clone(), it.api.clone(), it.topic.clone());
-        combine(&mut client.errors, error_key, |it| it.last_seen_ms, |newest, older| newest.count += older.count);
+        combine(&mut client.errors, error_key, |it| it.last_seen_ms, add_error);
         client.errors.sort_by_key(|it| Reverse(it.last_seen_ms));
-        transactional_topics.extend(client.produces.iter().filter(|it| it.is_transactional).map(|it| it.topic.clone()));
     }
-    for client in &mut clients {
-        client.findings = findings(client, &transactional_topics);
-    }
+
     clients.sort_by(Client::busiest_first);
     clients
 }
@@ -41,9 +35,14 @@ fn add_client(newest: &mut Client, older: Client) {
     if older.connections > 0 || older.last_seen_ms >= newest.last_seen_ms - IDENTITY_WINDOW_MS {
         newest.brokers.extend(older.brokers);
         newest.addresses.extend(older.addresses);
-        newest.libraries.extend(older.libraries);
         newest.groups.extend(older.groups);
     }
+    if older.connections > 0 || older.last_seen_ms >= newest.last_seen_ms - SETTINGS_WINDOW_MS {
+        newest.libraries.extend(older.libraries);
+    }
+
+    newest.last_connected_ms = newest.last_connected_ms.max(older.last_connected_ms);
+    newest.reported_at_ms = newest.reported_at_ms.max(older.reported_at_ms);
     newest.connections += older.connections;
     newest.first_seen_ms = newest.first_seen_ms.min(older.first_seen_ms);
     newest.requests_per_second += older.requests_per_second;
@@ -53,7 +52,18 @@ fn add_client(newest: &mut Client, older: Client) {
     newest.produces.extend(older.produces);
     newest.consumes.extend(older.consumes);
     newest.errors.extend(older.errors);
+    newest.missing_subscriptions.extend(older.missing_subscriptions);
     newest.is_truncated |= older.is_truncated;
+}
+
+fn error_key(error: &ClientError) -> (String, String, [Option<String>; 3]) {
+    let ClientError { error, api, topic, group, transactional_id, .. } = error.clone();
+    (error, api, [topic, group, transactional_id])
+}
+
+fn add_error(newest: &mut ClientError, older: ClientError) {
+    newest.count += older.count;
+    newest.batch_bytes = newest.batch_bytes.max(older.batch_bytes);
 }
 
 fn add_writes(newest: &mut ProducedTopic, older: ProducedTopic) {
@@ -62,7 +72,12 @@ fn add_writes(newest: &mut ProducedTopic, older: ProducedTopic) {
         newest.compression.extend(older.compression);
         newest.is_idempotent &= older.is_idempotent;
         newest.is_transactional |= older.is_transactional;
+        if older.is_past_retention {
+            newest.is_past_retention = true;
+            newest.oldest_timestamp_ms = older.oldest_timestamp_ms;
+        }
     }
+
     newest.records_per_second += older.records_per_second;
     newest.bytes_per_second += older.bytes_per_second;
     newest.records += older.records;

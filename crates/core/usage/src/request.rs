@@ -1,11 +1,17 @@
 //! What the tracker keeps of a request until its response is ready.
 
+use ottla_protocol::extension::tags::INSPECTION_TAG;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::messages::{ApiKey, ProduceRequest, RequestBody, ResponseBody};
+use ottla_protocol::messages::{ApiKey, FindCoordinatorRequest, ProduceRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{BatchHeader, Records, parse_header};
 
 /// The maximum size of a name that a client chooses. Every valid topic name is shorter.
 pub const MAX_NAME_BYTES: usize = 255;
+/// How many subscribed topics are kept for a client.
+pub(crate) const MAX_SUBSCRIPTIONS: usize = 32;
+/// The values of `key_type` in FindCoordinator.
+const GROUP_KEY_TYPE: i8 = 0;
+const TRANSACTION_KEY_TYPE: i8 = 1;
 
 /// A topic as a request refers to it. Newer versions use the id (KIP-516), which is resolved only for a report.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,10 +44,54 @@ pub struct RequestSummary {
 #[derive(Debug)]
 pub(crate) enum Detail {
     Library(String),
-    Produce { acks: i16, topics: Vec<(TopicKey, Vec<(i32, BatchHeader)>)> },
-    Fetch { is_read_committed: bool },
-    Group(String),
+    Produce(Writes),
+    Fetch {
+        is_read_committed: bool,
+    },
+    /// A fetch of a tool that only looks at records.
+    Inspection,
+    /// A request that only the members of a group and its committers send.
+    Membership {
+        group: String,
+        /// The topics of the member's new subscription, if the coordinator is to resolve them.
+        subscription: Option<Vec<String>>,
+    },
+    /// Any other request about one group or transactional id.
+    About(Resource),
     None,
+}
+
+#[derive(Debug)]
+pub(crate) struct Writes {
+    pub(crate) acks: i16,
+    pub(crate) transactional_id: Option<Resource>,
+    pub(crate) topics: Vec<(TopicKey, Vec<(i32, BatchHeader)>)>,
+}
+
+/// What an error is about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Resource {
+    Topic(TopicKey),
+    Group(String),
+    TransactionalId(String),
+}
+
+impl Detail {
+    pub(crate) fn resource(&self) -> Option<Resource> {
+        match self {
+            Self::Membership { group, .. } => Some(Resource::Group(group.clone())),
+            Self::About(resource) => Some(resource.clone()),
+            Self::Library(_) | Self::Produce(_) | Self::Fetch { .. } | Self::Inspection | Self::None => None,
+        }
+    }
+}
+
+impl Writes {
+    pub(crate) fn batch_bytes(&self, topic: &TopicKey, partition: i32) -> Option<u32> {
+        let (_, batches) = self.topics.iter().find(|(key, _)| key == topic)?;
+        let (_, batch) = batches.iter().find(|(index, _)| *index == partition)?;
+        Some(batch.size_bytes)
+    }
 }
 
 impl TopicKey {
@@ -55,20 +105,34 @@ impl RequestSummary {
     #[must_use]
     #[expect(clippy::wildcard_enum_match_arm, reason = "other requests are only counted")]
     pub fn new(client_id: Option<&str>, body: &RequestBody) -> Self {
-        // ACLs could not be applied to a shortened group id.
-        let group = |id: &str| if id.len() <= MAX_NAME_BYTES { Detail::Group(id.to_owned()) } else { Detail::None };
+        let group = |id: &str| membership(id, None);
+        let transaction = |id: &str| about(id, Resource::TransactionalId);
+
         let detail = match body {
             RequestBody::ApiVersions(it) if !it.client_software_name.is_empty() => {
                 Detail::Library(shorten(&format!("{} {}", it.client_software_name, it.client_software_version)))
             }
             RequestBody::Produce(it) => produce_detail(it),
+            RequestBody::Fetch(it) if it.unknown_tagged_fields.iter().any(|(tag, _)| tag == INSPECTION_TAG) => {
+                Detail::Inspection
+            }
             RequestBody::Fetch(it) => Detail::Fetch { is_read_committed: it.isolation_level == 1 },
             RequestBody::JoinGroup(it) => group(&it.group_id),
             RequestBody::Heartbeat(it) => group(&it.group_id),
             RequestBody::OffsetCommit(it) => group(&it.group_id),
-            RequestBody::ConsumerGroupHeartbeat(it) => group(&it.group_id),
-            RequestBody::ShareGroupHeartbeat(it) => group(&it.group_id),
+            RequestBody::ConsumerGroupHeartbeat(it) => membership(&it.group_id, it.subscribed_topic_names.as_deref()),
+            RequestBody::ShareGroupHeartbeat(it) => membership(&it.group_id, it.subscribed_topic_names.as_deref()),
             RequestBody::StreamsGroupHeartbeat(it) => group(&it.group_id),
+            RequestBody::SyncGroup(it) => group(&it.group_id),
+            RequestBody::FindCoordinator(it) => lookup_detail(it),
+            RequestBody::OffsetFetch(it) => {
+                about(it.groups.first().map_or(&it.group_id, |group| &group.group_id), Resource::Group)
+            }
+            RequestBody::InitProducerId(it) => it.transactional_id.as_deref().map_or(Detail::None, transaction),
+            RequestBody::AddPartitionsToTxn(it) => transaction(&it.v3_and_below_transactional_id),
+            RequestBody::AddOffsetsToTxn(it) => transaction(&it.transactional_id),
+            RequestBody::TxnOffsetCommit(it) => transaction(&it.transactional_id),
+            RequestBody::EndTxn(it) => transaction(&it.transactional_id),
             _ => Detail::None,
         };
         Self { api: body.api_key(), client_id: shorten(client_id.unwrap_or_default()), detail }
@@ -78,6 +142,34 @@ impl RequestSummary {
     #[must_use]
     pub fn client_id(&self) -> &str {
         &self.client_id
+    }
+}
+
+/// Returns an id unless it is too long to keep. ACLs could not be applied to a shortened one.
+fn whole(id: &str) -> Option<String> {
+    (id.len() <= MAX_NAME_BYTES).then(|| id.to_owned())
+}
+
+fn membership(group: &str, subscription: Option<&[String]>) -> Detail {
+    let Some(group) = whole(group) else { return Detail::None };
+    let subscription = subscription.map(|topics| topics.iter().take(MAX_SUBSCRIPTIONS).map(|it| shorten(it)).collect());
+    Detail::Membership { group, subscription }
+}
+
+fn about(id: &str, resource: fn(String) -> Resource) -> Detail {
+    whole(id).map_or(Detail::None, |id| Detail::About(resource(id)))
+}
+
+fn lookup_detail(request: &FindCoordinatorRequest) -> Detail {
+    let key = match &request.coordinator_keys[..] {
+        [] => &request.key,
+        [only] => only,
+        _ => return Detail::None,
+    };
+    match request.key_type {
+        GROUP_KEY_TYPE => about(key, Resource::Group),
+        TRANSACTION_KEY_TYPE => about(key, Resource::TransactionalId),
+        _ => Detail::None,
     }
 }
 
@@ -95,7 +187,9 @@ fn produce_detail(request: &ProduceRequest) -> Detail {
         }
         topics.push((TopicKey::new(&topic.name, topic.topic_id), batches));
     }
-    Detail::Produce { acks: request.acks, topics }
+
+    let transactional_id = request.transactional_id.as_deref().and_then(whole).map(Resource::TransactionalId);
+    Detail::Produce(Writes { acks: request.acks, transactional_id, topics })
 }
 
 /// Returns a client's text, cut to [`MAX_NAME_BYTES`]. Text that was cut ends with an ellipsis.

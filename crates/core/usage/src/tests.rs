@@ -5,7 +5,8 @@ use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{
-    ApiVersionsRequest, HeartbeatRequest, HeartbeatResponse, ProduceRequest, ProduceResponse, RequestBody,
+    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, EndTxnRequest, EndTxnResponse,
+    HeartbeatRequest, HeartbeatResponse, ProduceRequest, ProduceResponse, RequestBody,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 
@@ -14,27 +15,39 @@ use crate::*;
 const MAX_BYTES: usize = 64 << 10;
 const ORDERS_ID: TopicId = TopicId::from_u128(7);
 
-/// Knows only the id of `orders`.
-struct Reader;
+/// Only `orders` exists.
+struct Topics {
+    retention_ms: Option<i64>,
+}
 
-impl Viewer for Reader {
+impl Catalog for Topics {
     fn topic_name(&self, topic: &TopicKey) -> Option<String> {
         match topic {
             TopicKey::Name(name) => Some(name.clone()),
             TopicKey::Id(id) => (*id == ORDERS_ID).then(|| "orders".to_owned()),
         }
     }
+
+    fn exists(&self, topic: &str) -> bool {
+        topic == "orders"
+    }
+
+    fn retention_ms(&self, _topic: &str) -> Option<i64> {
+        self.retention_ms
+    }
 }
 
 struct Broker {
     tracker: Tracker,
+    topics: Topics,
     connection: u64,
     now_ms: i64,
 }
 
 impl Broker {
     fn new() -> Self {
-        let mut broker = Self { tracker: Tracker::new(MAX_BYTES), connection: 0, now_ms: 1 };
+        let mut broker =
+            Self { tracker: Tracker::new(MAX_BYTES), topics: Topics { retention_ms: None }, connection: 0, now_ms: 1 };
         broker.connect("librdkafka", "2.3.0");
         broker
     }
@@ -87,7 +100,7 @@ impl Broker {
     fn clients(&self, id: i32) -> Vec<Client> {
         let first = self.tracker.client_before(u64::MAX);
         let all = std::iter::successors(first, |(number, _)| self.tracker.client_before(*number));
-        all.map(|(_, client)| client.describe(id, &Reader, self.now_ms, 0)).collect()
+        all.map(|(_, client)| client.describe(id, &self.topics, self.now_ms, 0)).collect()
     }
 
     fn client(&self, client_id: &str) -> Option<Client> {
@@ -95,8 +108,8 @@ impl Broker {
     }
 }
 
-fn findings(client: &Client) -> Vec<&str> {
-    client.findings.iter().map(|it| &*it.kind).collect()
+fn settings(client: &Client) -> Vec<&String> {
+    client.produces[0].acks.iter().chain(&client.libraries).collect()
 }
 
 #[test]
@@ -110,7 +123,8 @@ fn only_accepted_batches_count_whether_the_topic_has_a_name_or_an_id() {
     let client = broker.client("shop").unwrap();
     assert_eq!(Vec::from_iter(client.produces.iter().map(|it| (&*it.topic, it.records))), [("orders", 4)]);
     assert!(client.errors.iter().all(|it| it.count == 4 && it.topic.as_deref() == Some("orders")));
-    assert_eq!(findings(&client), ["rejected", "not_idempotent"]);
+    let too_large = client.errors.iter().find(|error| error.code() == Some(ErrorCode::MessageTooLarge));
+    assert_eq!(too_large.unwrap().batch_bytes.map(u64::from), Some(client.produces[0].bytes / 4));
 }
 
 #[test]
@@ -120,13 +134,64 @@ fn a_fixed_mistake_disappears_even_if_another_broker_remembers_it() {
         broker.connect("confluent-kafka-python", "1.9.2-rdkafka-1.9.2");
         broker.produce("shop", "orders", 0, &[ErrorCode::None]);
         broker.tracker.close(broker.connection);
-        assert_eq!(findings(&broker.client("shop").unwrap()), ["acks_0", "old_library"]);
+        assert_eq!(settings(&broker.client("shop").unwrap()), ["0", "confluent-kafka-python 1.9.2-rdkafka-1.9.2"]);
         broker.now_ms += 3_600_000;
     }
     brokers[0].connect("apache-kafka-java", "4.0.0");
     brokers[0].produce("shop", "orders", 1, &[ErrorCode::None]);
     let [client] = &merge([brokers[0].clients(1), brokers[1].clients(2)].concat())[..] else { panic!() };
-    assert_eq!((findings(client), client.connections, client.produces[0].records), (vec!["acks_1"], 1, 3));
+    assert_eq!(settings(client), ["1", "apache-kafka-java 4.0.0"]);
+    assert_eq!((client.connections, client.produces[0].records), (1, 3));
+}
+
+#[test]
+fn an_error_names_its_group_or_transactional_id() {
+    let mut broker = Broker::new();
+    let request = EndTxnRequest { transactional_id: "pay".into(), ..Default::default() };
+    let response = EndTxnResponse { error_code: ErrorCode::ProducerFenced.code(), ..Default::default() };
+    broker.send("shop", &request.into(), Outcome::Response(&response.into()));
+
+    let request = HeartbeatRequest { group_id: "billing".into(), ..Default::default() };
+    let response = HeartbeatResponse { error_code: ErrorCode::FencedInstanceId.code(), ..Default::default() };
+    broker.send("shop", &request.into(), Outcome::Response(&response.into()));
+
+    let client = broker.client("shop").unwrap();
+    let names = client.errors.iter().map(|error| (error.group.as_deref(), error.transactional_id.as_deref()));
+    assert_eq!(Vec::from_iter(names), [(Some("billing"), None), (None, Some("pay"))]);
+    assert!(client.groups.is_empty());
+}
+
+#[test]
+fn a_client_is_compared_with_the_present_topics() {
+    let mut broker = Broker::new();
+    broker.now_ms = 1_000_000;
+    broker.produce("shop", "orders", 1, &[ErrorCode::None, ErrorCode::UnknownTopicOrPartition]);
+    broker.produce("shop", "ordres", 1, &[ErrorCode::UnknownTopicOrPartition]);
+
+    for (retention_ms, is_past_retention) in [(None, false), (Some(2_000_000), false), (Some(500_000), true)] {
+        broker.topics.retention_ms = retention_ms;
+        let client = broker.client("shop").unwrap();
+
+        assert_eq!(client.produces[0].is_past_retention, is_past_retention);
+        let missing = client.errors.iter().filter(|error| error.is_topic_missing);
+        assert_eq!(Vec::from_iter(missing.map(|error| error.topic.as_deref())), [Some("ordres")]);
+    }
+}
+
+#[test]
+fn only_the_latest_subscription_in_a_group_can_be_missing() {
+    let mut broker = Broker::new();
+    let mut missing_after = |topics: Option<&[&str]>| {
+        let subscribed_topic_names = topics.map(|topics| topics.iter().map(ToString::to_string).collect());
+        let request =
+            ConsumerGroupHeartbeatRequest { group_id: "billing".into(), subscribed_topic_names, ..Default::default() };
+        broker.send("shop", &request.into(), Outcome::Response(&ConsumerGroupHeartbeatResponse::default().into()));
+        Vec::from_iter(broker.client("shop").unwrap().missing_subscriptions.into_iter().map(|missing| missing.topic))
+    };
+
+    assert_eq!(missing_after(Some(&["orders", "ordres"])), ["ordres"]);
+    assert_eq!(missing_after(None), ["ordres"]);
+    assert!(missing_after(Some(&["orders"])).is_empty());
 }
 
 #[test]

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use foldhash::fast::FixedState;
 use ottla_protocol::messages::ApiKey;
 
-use crate::activity::{Activity, Rejection, Viewer};
+use crate::activity::{Activity, Rejection};
+use crate::catalog::{Catalog, compare_with_topics};
 use crate::report::{Client, IDENTITY_WINDOW_MS, Report};
 use crate::request::{Detail, Outcome, RequestSummary};
 
@@ -184,11 +185,13 @@ impl Tracker {
             let client = self.clients.get_mut(&number).expect("both maps have the same clients");
             self.departed.remove(&client.rank(number));
             client.connections += 1;
+            client.activity.last_connected_ms = now_ms;
             return Some((number, Arc::clone(&client.names)));
         }
         self.make_room();
         let names = Arc::new(names);
-        let client = Snapshot { names: Arc::clone(&names), connections: 1, activity: Activity::default() };
+        let mut client = Snapshot { names: Arc::clone(&names), connections: 1, activity: Activity::default() };
+        client.activity.last_connected_ms = now_ms;
         if self.used_bytes + client.size_bytes() > self.max_bytes {
             self.full_ms = Some(now_ms);
             return None;
@@ -225,14 +228,16 @@ impl Tracker {
 impl Snapshot {
     /// Describes the client of `broker`. `epoch_ms` is the wall-clock time at which the tracker's clock was 0.
     #[must_use]
-    pub fn describe(&self, broker: i32, viewer: &dyn Viewer, now_ms: i64, epoch_ms: i64) -> Client {
-        Client {
+    pub fn describe(&self, broker: i32, catalog: &dyn Catalog, now_ms: i64, epoch_ms: i64) -> Client {
+        let mut client = Client {
             user: self.names.user.clone(),
             client_id: self.names.client_id.clone(),
             connections: self.connections,
             brokers: [broker].into(),
-            ..self.activity.describe(viewer, now_ms, epoch_ms)
-        }
+            ..self.activity.describe(broker, catalog, now_ms, epoch_ms)
+        };
+        compare_with_topics(&mut client, catalog);
+        client
     }
 
     fn size_bytes(&self) -> usize {

@@ -8,12 +8,9 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::outcome::abbreviate;
-use crate::output::{Cell, Report, Table, explain_problem};
+use crate::output::{Cell, Report, Table, explain_problem, explain_problems};
 use crate::terminal::printable;
 use crate::watch::Watch;
-
-/// How many problems of one kind are explained without `--detail`.
-const MAX_PER_KIND: usize = 3;
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -58,14 +55,14 @@ async fn check(cx: &Context) -> Result<Health> {
 fn report(health: &Health, has_detail: bool) -> Report {
     let table = Table::new(["PROBLEM", "SEVERITY", "SUBJECTS"], health.problems.iter().map(row));
 
-    let paragraphs = if has_detail {
-        health.all().map(explain_with_subjects).collect()
+    let explanation = if has_detail {
+        Vec::from_iter(health.all().map(explain_with_subjects)).join("\n\n")
     } else {
-        first_of_each_kind(&health.problems, explain_with_effects)
+        explain_problems(&health.problems)
     };
 
     let report = Report::new("Problem", &health.problems).text(&health.summary).table(table);
-    report.text(paragraphs.join("\n\n")).with_warnings(&health.warnings)
+    report.text(explanation).with_warnings(&health.warnings)
 }
 
 fn row(problem: &Problem) -> [Cell; 3] {
@@ -81,33 +78,4 @@ fn row(problem: &Problem) -> [Cell; 3] {
 fn explain_with_subjects(problem: &Problem) -> String {
     let subjects = Vec::from_iter(problem.subjects.iter().map(ToString::to_string));
     format!("{}\n  Subjects: {}", explain_problem(problem), printable(&subjects.join(", ")))
-}
-
-fn explain_with_effects(problem: &Problem) -> String {
-    let mut text = explain_problem(problem);
-    if !problem.effects.is_empty() {
-        text += "\n  As a result:";
-    }
-
-    for line in first_of_each_kind(&problem.effects, name_effect) {
-        text += "\n  - ";
-        text += &line;
-    }
-    text
-}
-
-fn name_effect(effect: &Problem) -> String {
-    format!("{}: {}", effect.kind.name(), printable(&effect.sentence))
-}
-
-/// Describes the first few problems of each kind, and counts the rest.
-fn first_of_each_kind(problems: &[Problem], describe: fn(&Problem) -> String) -> Vec<String> {
-    let mut texts = Vec::new();
-    for of_kind in problems.chunk_by(|a, b| a.kind == b.kind) {
-        texts.extend(of_kind.iter().take(MAX_PER_KIND).map(describe));
-        if of_kind.len() > MAX_PER_KIND {
-            texts.push(format!("{}: --detail shows {} more.", of_kind[0].kind.name(), of_kind.len() - MAX_PER_KIND));
-        }
-    }
-    texts
 }

@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ottla_health::Problem;
+use ottla_operations::group_health;
 use ottla_operations::lag::{Explanation, Finding, GroupLag, LagClient, explain};
-use ottla_operations::now_ms;
-use ottla_operations::rebalances::{self, RebalanceFinding};
 use serde::Serialize;
 
 use super::lag::{measure, verdict};
@@ -13,8 +13,8 @@ use crate::context::Context;
 use crate::error::Result;
 use crate::help::examples;
 use crate::outcome::abbreviate;
-use crate::output::{Cell, Report};
-use crate::units::{format_duration, format_time, parse_duration, plural};
+use crate::output::{Cell, Report, explain_problems};
+use crate::units::{format_duration, parse_duration, plural};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 
@@ -33,7 +33,7 @@ pub(super) struct ExplainArgs {
 struct Item<'a> {
     #[serde(flatten)]
     lag: &'a Explanation,
-    rebalances: Option<&'a RebalanceFinding>,
+    problems: &'a [Problem],
 }
 
 pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
@@ -47,18 +47,21 @@ pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
         lag = measure(cx, &mut client, &args.group).await?;
     }
     drop(progress);
+
+    let admin = cx.responsive_admin().await?;
+    let history = group_health::rebalances(&admin, &lag).await;
+    let mut problems = group_health::check(&admin, &lag, history.as_deref().unwrap_or_default()).await;
+    let flags = cx.cluster_flags()?;
+    problems.items.iter_mut().for_each(|problem| problem.select_cluster(&flags));
+
     let explanation = explain(&lag);
-    let history = rebalances::list(&cx.admin().await?, &lag).await;
-    let rebalancing = history.as_ref().ok().and_then(|history| rebalances::explain(history, now_ms()));
-    let item = Item { lag: &explanation, rebalances: rebalancing.as_ref() };
-    let mut report = Report::new("LagExplanation", [item])
-        .text(headline(&lag, explanation.findings.is_empty()))
-        .with_warnings(history.err());
-    if let Some(RebalanceFinding { last_at_ms, cause, advice, .. }) = rebalancing {
-        let time = Cell::from(format_time(last_at_ms)).warn();
-        report = report.fields([("Rebalanced", time), ("Cause", cause.into()), ("Try", advice.into())]);
+    let item = Item { lag: &explanation, problems: &problems.items };
+    let mut report = Report::new("LagExplanation", [item]).text(headline(&lag, explanation.findings.is_empty()));
+    for finding in &explanation.findings {
+        report = report.fields(fields(finding));
     }
-    cx.print(&explanation.findings.iter().fold(report, |report, finding| report.fields(fields(finding))))
+    report = report.text(explain_problems(&problems.items));
+    cx.print(&report.with_warnings(history.err()).with_warnings(&problems.warnings))
 }
 
 fn headline(lag: &GroupLag, is_caught_up: bool) -> String {
@@ -91,8 +94,7 @@ fn fields(finding: &Finding) -> impl Iterator<Item = (&str, Cell)> {
         ("Owners", (!finding.owners.is_empty()).then(|| abbreviate(&finding.owners).into())),
         ("Rates", rates.map(Cell::from)),
         ("Caught up in", finding.catch_up_ms.map(Cell::millis)),
-        ("Cause", Some((&finding.cause).into())),
-        ("Try", finding.advice.as_ref().map(Cell::from)),
+        ("Note", finding.note.map(Cell::from)),
     ];
     fields.into_iter().filter_map(|(label, cell)| Some((label, cell?)))
 }

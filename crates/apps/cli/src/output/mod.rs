@@ -10,7 +10,7 @@ use std::io::{Write as _, stdout};
 pub(crate) use ottla_operations::shell::{shell_flag, shell_word};
 
 pub(crate) use self::cell::Cell;
-pub(crate) use self::problem::explain_problem;
+pub(crate) use self::problem::{explain_problem, explain_problems};
 pub(crate) use self::report::Report;
 pub(crate) use self::table::Table;
 use crate::error::{Error, Result};

@@ -10,7 +10,7 @@ pub(super) fn routes(routes: &mut Routes) {
 }
 
 async fn clients(user: User, query: ClientQuery) -> Result<ClientListing> {
-    Ok(activity::clients(user.admin(), &query).await?)
+    Ok(activity::clients(user.admin(), &query, &user.session.clients.flags).await?)
 }
 
 async fn events(user: User, query: EventQuery) -> Result<Timeline> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::{Metadata, TopicDescription};
 use ottla_client::{ErrorCode, NodeId, TopicPartition};
-use ottla_health::{Health, Kind, Subject};
+use ottla_health::{Health, Kind, Subject, rules};
 use ottla_operations::Listing;
 use ottla_operations::backup::{BackupStatus, backup_status};
 use ottla_operations::brokers::{self, BrokerSummary};
@@ -14,7 +14,7 @@ use ottla_operations::topics::PartitionState;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{NoQuery, Result, Routes, User};
+use super::{NoQuery, Result, Routes, User, groups};
 
 const MAX_SUBJECTS: usize = 100;
 const MAX_AFFECTED: usize = 1000;
@@ -110,7 +110,14 @@ async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartiti
         forwarder,
         may_describe_configs: &|topic| user.may(Operation::DescribeConfigs, ResourceType::Topic, topic),
     };
-    let found = health::check_with(reader, metadata, &brokers).await;
+    let (mut found, groups) =
+        tokio::join!(health::check_with(reader, metadata, &brokers), groups::measure(user.clone(), None));
+
+    // A coordinator that is down is a problem of the cluster, and the pages on groups say which are missing.
+    match groups {
+        Ok((_, _, groups)) => found.items.extend(groups.items.iter().flat_map(rules::of_group)),
+        Err(error) => found.warnings.push(format!("cannot check the groups: {error}")),
+    }
 
     let mut health = Health::new(found.items, found.warnings);
     health.select_cluster(&user.session.clients.flags);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use ottla_access::Principal;
 use ottla_client::Admin;
+use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_sasl::client::Login;
 use parking_lot::Mutex;
 
@@ -16,7 +17,6 @@ use super::{Clients, Result};
 
 /// The time limit of one call to a broker, a registry or a Connect worker.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(10);
-const CLIENT_ID: &str = "ottla-console";
 /// Limits the open sessions, because each connects to every broker. At the limit, the least recently used session is
 /// closed.
 const MAX_SESSIONS: usize = 32;
@@ -51,8 +51,8 @@ struct Entry {
 impl Session {
     fn open(clients: Clients) -> Result<Self> {
         let clients = Clients {
-            admin: clients.admin.client_id(CLIENT_ID).api_timeout(CALL_TIMEOUT).request_timeout(CALL_TIMEOUT),
-            producer: clients.producer.client_id(CLIENT_ID),
+            admin: clients.admin.client_id(CONSOLE_CLIENT_ID).api_timeout(CALL_TIMEOUT).request_timeout(CALL_TIMEOUT),
+            producer: clients.producer.client_id(CONSOLE_CLIENT_ID),
             ..clients
         };
         Ok(Self {

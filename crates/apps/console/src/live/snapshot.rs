@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ottla_engine::peer::Endpoint;
 use ottla_lag::Measurement;
+use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ids::NodeId;
 use ottla_server::http::NodeView;
 use ottla_server::peers::{Connection, Connector, PeerError};
@@ -17,7 +18,6 @@ use super::offsets::{self, Offsets, PerPartition};
 
 /// The timeout for all requests to one node combined.
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
-const CLIENT_ID: &str = "ottla-console";
 
 /// The observed state of the cluster at one point in time.
 #[derive(Debug, Default)]
@@ -85,7 +85,7 @@ async fn query_broker(
 ) -> (NodeId, BrokerStatus) {
     let mut status = BrokerStatus::default();
     let requests = async {
-        let mut connection = Connection::open(&connector, &endpoint, CLIENT_ID.into()).await?;
+        let mut connection = Connection::open(&connector, &endpoint, CONSOLE_CLIENT_ID.into()).await?;
         status.is_reachable = true;
         status.offsets = offsets::query(&mut connection, broker, &metadata).await?;
         Ok(())
@@ -110,7 +110,7 @@ async fn query_quorum(node: &NodeView) -> Option<Quorum> {
 
 async fn describe_quorum(connector: Connector, endpoint: Endpoint) -> Option<Quorum> {
     let response = with_timeout(&endpoint, async {
-        Connection::open(&connector, &endpoint, CLIENT_ID.into()).await?.describe_quorum().await
+        Connection::open(&connector, &endpoint, CONSOLE_CLIENT_ID.into()).await?.describe_quorum().await
     })
     .await?;
     let quorum = response.topics.first()?.partitions.first().filter(|quorum| quorum.error_code == 0)?;

@@ -11,11 +11,9 @@
 mod client;
 mod explain;
 mod history;
-mod share;
 
 pub use ottla_lag::{Delivery, GroupLag, Holder, PartitionLag, Trend, Verdict};
 
 pub use self::client::LagClient;
-pub use self::explain::{Explanation, Finding, Rates, explain, problem};
+pub use self::explain::{Explanation, Finding, Rates, explain, holder_name};
 pub use self::history::{GroupHistory, History, LagSample, MembershipChange};
-pub use self::share::holder_name;

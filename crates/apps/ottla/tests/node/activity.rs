@@ -44,9 +44,33 @@ fn clients_are_merged_across_brokers_with_their_rejections_even_without_acks() {
     assert_eq!((&client["client_id"], &client["brokers"]), (&json!("test"), &json!([1, 2])));
     assert_eq!([&client["produces"][0]["records"], &client["produces"][1]["records"]], [2, 1]);
     assert_eq!(client["consumes"][0]["bytes"], client["produces"][0]["bytes"]);
-    assert_eq!(client["findings"][0]["text"], "Its records for refunds are rejected with MESSAGE_TOO_LARGE.");
+    let rejection = r#"The records of client "test" for topic refunds are rejected with MESSAGE_TOO_LARGE."#;
+    assert_eq!(client["findings"][0]["sentence"], rejection);
     let line = second.lines.expect("rejected a producer's records");
     assert_eq!([&line["client_id"], &line["topic"], &line["error"]], ["test", "refunds", "MESSAGE_TOO_LARGE"]);
+}
+
+#[test]
+fn looking_at_a_topic_is_no_use_of_it() {
+    let dir = TempDir::new("inspection");
+    let node = start_first_node(&dir);
+    let mut client = Client::connect(node.kafka);
+    create_topic(&mut client, "orders", &[1]);
+    wait_until(|| client.produce("orders", batch(&["a", "b"])).unwrap().is_ok());
+    let readers = || {
+        let clients = run(&node, "client list --topic orders").1;
+        clients.as_array().unwrap().iter().filter(|client| client["consumes"] != json!([])).count()
+    };
+
+    for command in
+        ["group seek billing --create --topic orders --to @earliest --yes", "group lag", "topic analyze orders"]
+    {
+        assert_eq!(run(&node, command).0, exit::SUCCESS, "{command}");
+    }
+    assert_eq!(readers(), 0);
+
+    client.fetch_all("orders").unwrap();
+    assert_eq!(readers(), 1);
 }
 
 #[test]

@@ -45,7 +45,8 @@ impl Finding for FullDisks {
     const TITLE: &str = "Disk full";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A log directory rejects writes with KAFKA_STORAGE_ERROR for lack of space. Reads continue. \
-        See [A disk is full](../operating.md#a-disk-is-full).";
+        Once there is space, the problem ends with a write as large as the one that failed, or with any write after \
+        the next retention check. See [A disk is full](../operating.md#a-disk-is-full).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])

@@ -104,7 +104,10 @@ impl Finding for HealingBlocked {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise("Start the broker if it is down, or add one with enough disk space.")
+        Remedy::advise(
+            "Start the broker if it is down, or add one with enough disk space. The replicas of an excluded topic must \
+             be moved by hand, with `ottla partition move`.",
+        )
     }
 }
 

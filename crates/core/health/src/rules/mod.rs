@@ -1,12 +1,21 @@
 //! Turns facts into problems. Each fact is judged here, and nowhere else.
 
+mod failures;
+mod groups;
 mod nodes;
 mod partitions;
+mod rebalances;
 mod reports;
+mod settings;
+
+use ottla_usage::{Client, FailedLogin};
 
 use crate::problem::Problem;
 use crate::snapshot::Snapshot;
 
+pub use failures::FAILURE_WINDOW_MS;
+pub use groups::of_group;
+pub use rebalances::of_rebalances;
 pub use reports::of_reports;
 
 /// Returns the problems of the nodes, the storage, the partitions and the backup.
@@ -15,5 +24,22 @@ pub fn of_cluster(snapshot: &Snapshot) -> Vec<Problem> {
     let mut problems = of_reports(snapshot);
     nodes::check(snapshot, &mut problems);
     partitions::check(snapshot, &mut problems);
+    problems
+}
+
+/// Returns the problems that keep applications from working. `clients` are [merged](ottla_usage::merge()).
+#[must_use]
+pub fn of_failing_clients(clients: &[Client], failed_logins: &[FailedLogin]) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    failures::check_logins(failed_logins, &mut problems);
+    failures::check(clients, &mut problems);
+    problems
+}
+
+/// Like [`of_failing_clients`], and adds the notices about risky settings.
+#[must_use]
+pub fn of_clients(clients: &[Client], failed_logins: &[FailedLogin]) -> Vec<Problem> {
+    let mut problems = of_failing_clients(clients, failed_logins);
+    settings::check(clients, &mut problems);
     problems
 }

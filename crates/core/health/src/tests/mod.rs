@@ -1,3 +1,5 @@
 //! Tests of the rules, and of the grouping by cause.
 
+mod applications;
 mod cluster;
+mod groups;

@@ -7,11 +7,16 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An address, a library or a group counts as in use until this long before a client's last request. Even an idle
-/// client refreshes its metadata in that time.
+use crate::ErrorCode;
+
+/// An address or a group counts as in use until this long before a client's last request. Even an idle client
+/// refreshes its metadata in that time.
 pub const IDENTITY_WINDOW_MS: i64 = 600_000;
-/// A producer's setting counts as in use until this long before its last write, so that a fix soon shows.
+/// A library or a producer's setting counts as in use until this long before the client's last request or write, so
+/// that a fix soon shows.
 pub const SETTINGS_WINDOW_MS: i64 = 60_000;
+/// The client id of the web console.
+pub const CONSOLE_CLIENT_ID: &str = "ottla-console";
 /// The maximum number of clients in one broker's report.
 const MAX_REPORTED_CLIENTS: usize = 2_000;
 
@@ -22,13 +27,19 @@ pub struct Query {
     pub topic: Option<String>,
     /// Only the clients with this `client.id`.
     pub client_id: Option<String>,
+    /// Only the clients that have had an error, a missing subscription or records past their retention within this
+    /// time. A broker leaves out the others, even if they match on another broker.
+    pub troubled_within_ms: Option<i64>,
 }
 
 /// The clients of one broker.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
-    /// The clients, without findings.
+    /// The clients.
     pub clients: Vec<Client>,
+    /// The latest failed logins, newest first. They need DESCRIBE on the cluster.
+    #[serde(default)]
+    pub failed_logins: Vec<FailedLogin>,
     /// The number of further clients that match the query.
     pub omitted: usize,
     /// The broker knows nothing about writes and reads before this time.
@@ -58,6 +69,12 @@ pub struct Client {
     pub first_seen_ms: i64,
     /// The time of the last request.
     pub last_seen_ms: i64,
+    /// The time of the first request on the newest connection.
+    #[serde(default)]
+    pub last_connected_ms: i64,
+    /// The time of this description. Compare the other times with it, because the reader's clock may differ.
+    #[serde(default)]
+    pub reported_at_ms: i64,
     /// Requests of all kinds.
     pub requests_per_second: f64,
     /// The number of requests that a quota has delayed.
@@ -74,8 +91,10 @@ pub struct Client {
     pub consumes: Vec<ConsumedTopic>,
     /// The most recent kinds of errors, newest first.
     pub errors: Vec<ClientError>,
-    /// Its problems and risky settings, most urgent first.
-    pub findings: Vec<ClientFinding>,
+    /// Its subscriptions to topics that do not exist. With the group protocols of KIP-848 and KIP-932, a consumer gets
+    /// no error for them.
+    #[serde(default)]
+    pub missing_subscriptions: Vec<Subscription>,
     /// Whether it has more addresses, libraries, groups or topics than are listed.
     pub is_truncated: bool,
 }
@@ -105,6 +124,11 @@ pub struct ProducedTopic {
     pub is_idempotent: bool,
     /// Whether any recent batch was part of a transaction.
     pub is_transactional: bool,
+    /// The lowest of the recent batches' largest timestamps.
+    pub oldest_timestamp_ms: Option<i64>,
+    /// Whether the topic's retention had already passed for that timestamp.
+    #[serde(default)]
+    pub is_past_retention: bool,
 }
 
 /// A client's reads from one topic.
@@ -123,7 +147,7 @@ pub struct ConsumedTopic {
 }
 
 /// An error that a client has received at least once.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClientError {
     /// Kafka's name for the error, such as `MESSAGE_TOO_LARGE`.
     pub error: String,
@@ -131,23 +155,58 @@ pub struct ClientError {
     pub api: String,
     /// The topic, for an error of a write, a read or a lookup.
     pub topic: Option<String>,
+    /// The group, for an error of a request about one.
+    pub group: Option<String>,
+    /// The `transactional.id`, for an error of a request about one.
+    pub transactional_id: Option<String>,
+    /// The broker that returned it last.
+    #[serde(default)]
+    pub broker: i32,
+    /// The size of the largest batch that got this error.
+    pub batch_bytes: Option<u32>,
+    /// Whether the error says that the topic is unknown, and the topic still does not exist.
+    #[serde(default)]
+    pub is_topic_missing: bool,
     /// The number of occurrences.
     pub count: u64,
     /// The time of the last one.
     pub last_seen_ms: i64,
 }
 
-/// A problem of a client, or a risky setting.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ClientFinding {
-    /// A stable name, such as `acks_1`.
-    pub kind: String,
-    /// A few words.
-    pub title: String,
-    /// The consequence and the remedy.
-    pub text: String,
-    /// The figure of the guide that shows it, relative to the console's URL.
-    pub guide: Option<String>,
+/// A topic that a member of a group has subscribed to by name.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Subscription {
+    /// The group id.
+    pub group: String,
+    /// The topic's name.
+    pub topic: String,
+    /// The time of the client's last heartbeat in that group.
+    pub last_seen_ms: i64,
+}
+
+/// The latest failed handshake or login of one user at one address.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FailedLogin {
+    /// The name of the listener.
+    pub listener: String,
+    /// The client's IP address.
+    pub address: String,
+    /// The name that the client claimed, if it got that far. Untrusted text.
+    pub user: Option<String>,
+    /// The cause, as in the audit log.
+    pub reason: String,
+    /// The time since the failure.
+    pub age_ms: i64,
+    /// Whether any client at the address has logged in on the listener since.
+    pub has_succeeded_since: bool,
+}
+
+impl ClientError {
+    /// Returns `None` for an error that this release does not know.
+    #[must_use]
+    pub fn code(&self) -> Option<ErrorCode> {
+        ErrorCode::ALL.iter().copied().find(|code| code.name() == self.error)
+    }
 }
 
 impl Query {
@@ -164,6 +223,10 @@ impl Report {
     /// another one, so it is kept too if there is room.
     pub fn limit(&mut self, query: &Query) {
         self.clients.retain(|it| query.client_id.as_ref().is_none_or(|id| *id == it.client_id));
+        if let Some(window_ms) = query.troubled_within_ms {
+            self.clients.retain(|client| client.is_troubled_since(client.reported_at_ms.saturating_sub(window_ms)));
+        }
+
         self.clients.sort_by(Client::busiest_first);
         self.clients.sort_by_cached_key(|it| !query.matches(it));
         self.omitted = self.clients.iter().skip(MAX_REPORTED_CLIENTS).filter(|it| query.matches(it)).count();
@@ -184,10 +247,17 @@ impl Client {
         self.consumes.iter().map(|it| it.bytes_per_second).sum()
     }
 
+    fn is_troubled_since(&self, since_ms: i64) -> bool {
+        self.errors.iter().any(|error| error.last_seen_ms >= since_ms)
+            || self.missing_subscriptions.iter().any(|missing| missing.last_seen_ms >= since_ms)
+            || self.produces.iter().any(|writes| writes.is_past_retention && writes.last_used_ms >= since_ms)
+    }
+
     fn uses(&self, topic: &str) -> bool {
         self.produces.iter().any(|it| it.topic == topic)
             || self.consumes.iter().any(|it| it.topic == topic)
             || self.errors.iter().any(|it| it.topic.as_deref() == Some(topic))
+            || self.missing_subscriptions.iter().any(|missing| missing.topic == topic)
     }
 
     /// Orders by load. Clients that have left come last, so that a flood of them cannot hide a quiet application.

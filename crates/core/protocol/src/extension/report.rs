@@ -216,7 +216,7 @@ impl Argument for SharePartitionsRequest {
 pub struct ClientsRequest(pub clients::Query);
 
 impl Argument for ClientsRequest {
-    const FORMAT: &str = "A JSON object with the optional fields `topic` and `client_id`.";
+    const FORMAT: &str = "A JSON object with the optional fields `topic`, `client_id` and `troubled_within_ms`.";
 
     fn encode(&self) -> Bytes {
         to_json(&self.0).into()

@@ -69,6 +69,9 @@ tags! {
     /// In the request, it selects the groups that the coordinator monitors. It is empty, or a `uint32` that lowers the
     /// limit on groups without members. In the response, the number of other groups, as a `uint64` (ADR 0012).
     MONITORED_GROUPS_TAG = 20_300 in ListGroupsRequest, ListGroupsResponse;
+    /// Empty. Marks the fetch of a tool that only looks at records, which does not count as a use of their topic
+    /// (ADR 0035).
+    INSPECTION_TAG = 20_300 in FetchRequest;
     /// Marks a member of the quorum whose metadata log hangs. In that member's Fetch requests, which have no replica
     /// id, it holds the node id, as an `int32`. In a DescribeQuorum response, it is empty (ADR 0032).
     HUNG_DISK_TAG = 20_300 in fetch_request::ReplicaState, describe_quorum_response::ReplicaState;

@@ -184,7 +184,12 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
             () = peer.finished() => return None,
         };
         let Ok(accepted) = handshake else {
-            net.security.audit().authentication_failed(security.name(), address, None, "the TLS handshake timed out");
+            net.security.audit().authentication_abandoned(
+                security.name(),
+                address,
+                None,
+                "the TLS handshake timed out",
+            );
             return None;
         };
         let (stream, principal) = accepted.ok()?;

@@ -1,11 +1,16 @@
 //! Shows the requests of clients to the [`Tracker`], outside the core lock (ADR 0035).
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use ottla_engine::Mono;
+use ottla_engine::config::NodeConfig;
 use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Origin, Request};
-use ottla_usage::{Outcome, Rejection, Report, RequestSummary, Sender, TopicKey, Tracker, TrackerStats, Viewer};
+use ottla_engine::metadata::topic_config;
+use ottla_protocol::records::TimestampType;
+use ottla_usage::{Catalog, Outcome, Rejection, Report, RequestSummary, Sender, TopicKey, Tracker, TrackerStats};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tracing::{Instrument as _, Span};
@@ -67,7 +72,7 @@ impl Clients {
     }
 
     /// Describes all clients. It holds the tracker for only one client at a time.
-    pub(super) fn report(&self, broker: i32, viewer: &dyn Viewer) -> Report {
+    pub(super) fn report(&self, broker: i32, catalog: &dyn Catalog) -> Report {
         let now = self.clock.now();
         let epoch_ms = now.wall.get() - millis(now.mono);
         let mut report = self.tracker.lock().empty_report(millis(now.mono), epoch_ms);
@@ -75,7 +80,7 @@ impl Clients {
         loop {
             let Some((number, client)) = self.tracker.lock().client_before(before) else { return report };
             before = number;
-            report.clients.push(client.describe(broker, viewer, millis(self.clock.mono()), epoch_ms));
+            report.clients.push(client.describe(broker, catalog, millis(self.clock.mono()), epoch_ms));
         }
     }
 }
@@ -120,8 +125,43 @@ impl TrackedRequest {
     }
 }
 
+/// The topics in the node's metadata image. Each lookup takes the core lock.
+pub(super) struct Topics<'a> {
+    driver: &'a Arc<Driver>,
+    config: &'a NodeConfig,
+    /// Many clients use the same topics.
+    names: RefCell<BTreeMap<TopicKey, Option<String>>>,
+    existence: RefCell<BTreeMap<String, bool>>,
+}
+
+impl<'a> Topics<'a> {
+    pub(super) fn new(driver: &'a Arc<Driver>, config: &'a NodeConfig) -> Self {
+        Self { driver, config, names: RefCell::default(), existence: RefCell::default() }
+    }
+}
+
+impl Catalog for Topics<'_> {
+    fn topic_name(&self, topic: &TopicKey) -> Option<String> {
+        self.names.borrow_mut().entry(topic.clone()).or_insert_with(|| topic_name(self.driver, topic)).clone()
+    }
+
+    fn exists(&self, topic: &str) -> bool {
+        let look_up = || self.driver.with_image(|image| image.topics.by_name(topic).is_some());
+        *self.existence.borrow_mut().entry(topic.to_owned()).or_insert_with(look_up)
+    }
+
+    fn retention_ms(&self, topic: &str) -> Option<i64> {
+        let log =
+            self.driver.with_image(|image| Some(topic_config(image, self.config, image.topics.by_name(topic)?).log))?;
+        if !log.cleanup_policy.delete || log.timestamp_type == TimestampType::LogAppendTime {
+            return None;
+        }
+        log.retention_ms
+    }
+}
+
 /// Returns `None` for the id of a topic that does not exist.
-pub(super) fn topic_name(driver: &Arc<Driver>, topic: &TopicKey) -> Option<String> {
+fn topic_name(driver: &Arc<Driver>, topic: &TopicKey) -> Option<String> {
     match topic {
         TopicKey::Name(name) => Some(name.clone()),
         TopicKey::Id(id) => driver.with_image(|image| Some(image.topics.by_id(*id)?.name.to_string())),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_engine::input::Request;
+use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ids::NodeId;
 pub use ottla_protocol::{ErrorCode, messages::ApiKey};
 pub use ottla_runtime::faults::{ActiveRule, Effect, InvalidRule, Rule, When};
@@ -95,5 +96,5 @@ impl Faults {
 /// Returns whether a request is one of the cluster's own.
 pub(crate) fn is_exempt(request: &Request) -> bool {
     let client_id = request.client_id.as_deref().unwrap_or_default();
-    [EXEMPT_CLIENT_ID, "ottla-console"].contains(&client_id) || is_node_client_id(client_id)
+    [EXEMPT_CLIENT_ID, CONSOLE_CLIENT_ID].contains(&client_id) || is_node_client_id(client_id)
 }

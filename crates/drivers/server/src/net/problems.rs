@@ -1,12 +1,14 @@
-//! Adds what only the server knows to the engine's problems.
+//! Adds what only the server knows to the facts from which problems follow.
 
 use std::sync::Arc;
 
 use ottla_engine::memory::BudgetReport;
 use ottla_protocol::extension::problem::{DamageProblem, NodeProblem};
 use ottla_protocol::ids::Timestamp;
+use ottla_usage::Report;
 
 use super::Net;
+use super::clients::Topics;
 
 /// How long before its expiry a certificate is reported.
 const CERTIFICATE_NOTICE_MS: i64 = 30 * 24 * 3_600_000;
@@ -14,6 +16,14 @@ const CERTIFICATE_NOTICE_MS: i64 = 30 * 24 * 3_600_000;
 const HIGH_CONNECTIONS_PERCENT: usize = 90;
 
 impl Net {
+    /// Returns all clients and the failed logins, or `None` if the node does not track them. May block.
+    pub(crate) fn client_report(&self) -> Option<Report> {
+        let config = &self.security.settings().config;
+        let mut report = self.clients.as_ref()?.report(config.node_id.get(), &Topics::new(&self.driver, config));
+        report.failed_logins = self.security.audit().failed_logins();
+        Some(report)
+    }
+
     /// Returns all problems of this node.
     pub(crate) fn problems(&self) -> Vec<NodeProblem> {
         let mut problems = self.driver.problems(usize::MAX);

@@ -1,7 +1,5 @@
 //! Supplies the facts for the runtime's reports, and adds a built report to its response (ADR 0038).
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_access::acl::{Acls, Authorizer};
@@ -15,11 +13,9 @@ use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::extension::traffic::ThroughputSample;
 use ottla_protocol::extension::{clients, event};
 use ottla_runtime::reports::{self, BuiltReport, ReportSource};
-use ottla_usage::{TopicKey, Viewer};
 
 use super::Net;
-use super::clients::topic_name;
-use crate::driver::{Driver, NodeState, Responder};
+use crate::driver::{NodeState, Responder};
 
 /// Wraps `responder` to add the requested report. Returns it unchanged if the request names none.
 pub(super) fn attach_report(net: &Net, request: &Request, responder: Box<dyn Responder>) -> Box<dyn Responder> {
@@ -87,8 +83,7 @@ impl ReportSource for Net {
     }
 
     fn clients(&self) -> Option<clients::Report> {
-        let names = TopicNames { driver: &self.driver, known: RefCell::default() };
-        Some(self.clients.as_ref()?.report(self.security.settings().config.node_id.get(), &names))
+        self.client_report()
     }
 
     fn keeps_events(&self) -> bool {
@@ -102,17 +97,5 @@ impl ReportSource for Net {
 
     fn store_event(&self, event: &event::Record) {
         self.events.store(event);
-    }
-}
-
-/// Resolves each topic only once. Many clients use the same topics, and resolving an id takes the core lock.
-struct TopicNames<'a> {
-    driver: &'a Arc<Driver>,
-    known: RefCell<BTreeMap<TopicKey, Option<String>>>,
-}
-
-impl Viewer for TopicNames<'_> {
-    fn topic_name(&self, topic: &TopicKey) -> Option<String> {
-        self.known.borrow_mut().entry(topic.clone()).or_insert_with(|| topic_name(self.driver, topic)).clone()
     }
 }

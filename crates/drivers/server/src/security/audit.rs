@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_access::Principal;
 use ottla_access::acl::Action;
 use ottla_engine::effect::Denial;
+use ottla_usage::{FailedLogin, FailedLogins};
 use parking_lot::Mutex;
 
 use super::denials::{RecentDenials, truncated};
@@ -29,6 +30,7 @@ pub(crate) struct Audit {
     failure_lines: Mutex<LineLimit>,
     denials: AtomicU64,
     pub(crate) recent_denials: Mutex<RecentDenials>,
+    failed_logins: Mutex<FailedLogins>,
     authentications: Mutex<BTreeMap<String, Authentications>>,
 }
 
@@ -47,6 +49,7 @@ impl Audit {
             failure_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
             denials: AtomicU64::new(0),
             recent_denials: Mutex::default(),
+            failed_logins: Mutex::default(),
             authentications: Mutex::default(),
         }
     }
@@ -85,6 +88,12 @@ impl Audit {
 
     /// Records a failed handshake or login. `user` is the name that the client claimed.
     pub(crate) fn authentication_failed(&self, listener: &str, peer: IpAddr, user: Option<&str>, reason: &str) {
+        self.failed_logins.lock().fail(listener, peer, user, reason, self.now_ms());
+        self.authentication_abandoned(listener, peer, user, reason);
+    }
+
+    /// Records an attempt that has ended before it could be judged, which says nothing about the client's settings.
+    pub(crate) fn authentication_abandoned(&self, listener: &str, peer: IpAddr, user: Option<&str>, reason: &str) {
         self.authentications.lock().entry(listener.to_owned()).or_default().failures += 1;
         let user = user.map(truncated);
         let reason = truncated(reason);
@@ -95,8 +104,18 @@ impl Audit {
 
     pub(super) fn authenticated(&self, listener: &str, peer: IpAddr, principal: &Principal, method: &str) {
         self.authentications.lock().entry(listener.to_owned()).or_default().successes += 1;
+        self.failed_logins.lock().succeed(listener, peer);
         let principal = truncated(principal.as_str());
         tracing::debug!(target: AUDIT, listener, host = %peer, principal, method, "authenticated");
+    }
+
+    /// Returns the latest failed logins, newest first.
+    pub(crate) fn failed_logins(&self) -> Vec<FailedLogin> {
+        self.failed_logins.lock().describe(self.now_ms())
+    }
+
+    fn now_ms(&self) -> i64 {
+        (self.clock.mono().as_micros() / 1000).cast_signed()
     }
 
     /// Returns the number of denials, including those that were not logged.

@@ -88,7 +88,7 @@ struct Waiting<'a> {
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         if let Some(reason) = self.reason {
-            self.logins.shared.audit.authentication_failed(&self.logins.listener, self.peer, self.user, reason);
+            self.logins.shared.audit.authentication_abandoned(&self.logins.listener, self.peer, self.user, reason);
         }
     }
 }

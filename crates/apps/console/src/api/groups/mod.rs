@@ -8,9 +8,10 @@ mod view;
 
 use futures_util::future::join;
 use ottla_client::access::acl::{Operation, ResourceType};
+use ottla_health::Problem;
 use ottla_operations::lag::{GroupLag, History, LagSample, explain};
 use ottla_operations::responsive::{late_brokers, missing_brokers};
-use ottla_operations::{Listing, now_ms};
+use ottla_operations::{Listing, group_health, now_ms};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +47,8 @@ struct Group {
     time_ms: i64,
     /// Why the group is behind, starting with the largest lag.
     findings: Vec<LagFinding>,
+    /// The problems of the group and of its clients, most urgent first.
+    problems: Vec<Problem>,
     partitions: Vec<GroupPartition>,
     members: Vec<GroupMember>,
     /// Up to an hour of samples, oldest first.
@@ -116,12 +119,18 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         history.samples.clear();
         warnings.push("the lag history is hidden, because it includes topics that you may not describe".to_owned());
     }
-    let timeline = RebalanceHistory::read(&user, &lag, &history).await;
+
+    let rebalances = group_health::rebalances(user.admin(), &lag).await;
+    let mut problems = group_health::check(user.admin(), &lag, rebalances.as_deref().unwrap_or_default()).await;
+    problems.items.iter_mut().for_each(|problem| problem.select_cluster(&user.session.clients.flags));
+    warnings.extend(problems.warnings);
+
     Ok(Group {
         summary: GroupRow::from(&lag),
         time_ms,
         findings: explain(&lag).findings.into_iter().map(LagFinding::from).collect(),
-        timeline,
+        problems: problems.items,
+        timeline: RebalanceHistory::new(rebalances, &history),
         partitions: lag.partitions.iter().map(|it| GroupPartition::new(&lag, it)).collect(),
         members: lag.group.members.iter().map(|it| GroupMember::from(&**it)).collect(),
         history: history.samples.into(),

@@ -4,21 +4,15 @@
 //! shows the membership changes between successive lag measurements.
 
 use ottla_operations::diagnostics::{PollTimeout, Rebalance};
-use ottla_operations::lag::{GroupHistory, GroupLag, MembershipChange};
-use ottla_operations::now_ms;
-use ottla_operations::rebalances::{self, RebalanceFinding};
+use ottla_operations::lag::{GroupHistory, MembershipChange};
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use crate::api::User;
 
 /// The recent rebalances of a group.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct RebalanceHistory {
     /// Why the coordinator's report is missing. The entries are then inferred from successive measurements.
     inferred_because: Option<String>,
-    /// Why the group has rebalanced recently, if that is remarkable and known.
-    finding: Option<RebalanceFinding>,
     /// Newest first.
     entries: Vec<TimelineEntry>,
 }
@@ -44,17 +38,14 @@ struct TimelineEntry {
 }
 
 impl RebalanceHistory {
-    /// The caller has checked that `user` may describe the group.
-    pub(super) async fn read(user: &User, lag: &GroupLag, history: &GroupHistory) -> Self {
-        match rebalances::list(user.admin(), lag).await {
-            Ok(rebalances) => Self {
-                inferred_because: None,
-                finding: rebalances::explain(&rebalances, now_ms()),
-                entries: rebalances.into_iter().rev().map(Into::into).collect(),
-            },
+    /// `reported` are the coordinator's rebalances, or why they are missing.
+    pub(super) fn new(reported: Result<Vec<Rebalance>, String>, history: &GroupHistory) -> Self {
+        match reported {
+            Ok(rebalances) => {
+                Self { inferred_because: None, entries: rebalances.into_iter().rev().map(Into::into).collect() }
+            }
             Err(why) => Self {
                 inferred_because: Some(why),
-                finding: None,
                 entries: history.membership_changes.iter().rev().map(Into::into).collect(),
             },
         }

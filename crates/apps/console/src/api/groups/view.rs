@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{MemberDescription, Tasks};
+use ottla_health::{Severity, rules};
 use ottla_operations::by_topic;
-use ottla_operations::lag::{Delivery, Finding, GroupLag, PartitionLag, Verdict, holder_name, problem};
+use ottla_operations::lag::{Delivery, Finding, GroupLag, PartitionLag, Verdict, holder_name};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -33,8 +34,8 @@ pub(super) struct GroupRow {
     lag_ms: Option<u64>,
     /// The verdict of the partition with the largest lag, such as `no_members`.
     verdict: Option<&'static str>,
-    /// What needs action most. Null for a group that is keeping up, or has no members.
-    problem: Option<LagFinding>,
+    /// The title of the most urgent problem that follows from the lag, unless it is only a notice.
+    problem: Option<&'static str>,
 }
 
 /// The position of a group in one partition.
@@ -105,21 +106,18 @@ pub(super) struct LagFinding {
     verdict: Option<&'static str>,
     /// Names such as `orders-2`, starting with the largest lag.
     partitions: Vec<String>,
-    /// What was observed in the first partition.
-    cause: String,
+    /// What the verdict means, if it is not by itself a problem.
+    note: Option<&'static str>,
     /// The offsets consumed per second in these partitions, if their owners commit.
     consumed_per_second: Option<f64>,
     /// The offsets produced per second during the same period.
     produced_per_second: Option<f64>,
-    /// What to do about it. Commands are in backquotes.
-    advice: Option<String>,
-    /// The simulator scenario that explains the problem; null if this is not a problem.
-    scenario: Option<&'static str>,
 }
 
 impl From<&GroupLag> for GroupRow {
     fn from(lag: &GroupLag) -> Self {
         let topics = lag.partitions.chunk_by(|a, b| a.partition.topic == b.partition.topic);
+        let worst = rules::of_group(lag).into_iter().next();
         Self {
             id: lag.group.id.to_string(),
             state: lag.state().to_owned(),
@@ -131,7 +129,7 @@ impl From<&GroupLag> for GroupRow {
             lag_records: lag.records(),
             lag_records_at_least: lag.known_records().unwrap_or(0),
             lag_ms: lag.age_ms(),
-            problem: problem(lag).map(LagFinding::from),
+            problem: worst.filter(|problem| problem.severity > Severity::Notice).map(|problem| problem.title),
             verdict: lag.conclusive_verdict().map(Verdict::name),
         }
     }
@@ -183,35 +181,9 @@ impl From<&MemberDescription> for GroupMember {
 }
 
 impl From<Finding> for LagFinding {
-    fn from(Finding { verdict, partitions, cause, advice, rates, .. }: Finding) -> Self {
+    fn from(Finding { verdict, partitions, note, rates, .. }: Finding) -> Self {
         let (consumed_per_second, produced_per_second) =
             rates.map(|it| (it.consumed_per_second, it.produced_per_second)).unzip();
-        Self {
-            verdict: verdict.map(Verdict::name),
-            partitions,
-            cause,
-            consumed_per_second,
-            produced_per_second,
-            advice,
-            scenario: verdict.and_then(scenario),
-        }
+        Self { verdict: verdict.map(Verdict::name), partitions, note, consumed_per_second, produced_per_second }
     }
-}
-
-const fn scenario(verdict: Verdict) -> Option<&'static str> {
-    Some(match verdict {
-        Verdict::CaughtUp | Verdict::CatchingUp | Verdict::NoStartOffset | Verdict::SlowRecord => return None,
-        Verdict::Unknown | Verdict::PartitionOffline => "broker-crash",
-        Verdict::OffsetBeyondEnd => "unclean-election",
-        Verdict::NoMembers | Verdict::NoOwner => "consumer-crash",
-        Verdict::Rebalancing => "rebalance-storm",
-        Verdict::RecordsDeleted => "retention",
-        Verdict::OpenTransaction => "hanging-tx",
-        Verdict::StuckAtOffset | Verdict::RecordFailing | Verdict::DeadLettersFailing | Verdict::WindowFull => {
-            "poison-pill"
-        }
-        Verdict::NotFetching | Verdict::NotCommitting | Verdict::Stalled | Verdict::SlowerThanProducers => {
-            "slow-consumer"
-        }
-    })
 }

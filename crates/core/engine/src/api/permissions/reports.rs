@@ -199,8 +199,8 @@ impl AuthorizeReport for BackupStatusRequest {
 }
 
 impl AuthorizeReport for ClientsRequest {
-    const RULES: &str = "Without DESCRIBE on the cluster, it has only the user's own clients. It names only the topics \
-                         and groups that the user may describe.";
+    const RULES: &str = "Without DESCRIBE on the cluster, it has only the user's own clients, and no failed logins. It \
+                         names only the topics, groups and transactional ids that the user may describe.";
 
     fn requirement(&self) -> Option<Requirement<'_>> {
         None
@@ -210,6 +210,7 @@ impl AuthorizeReport for ClientsRequest {
         for report in reports {
             if !reader.may_describe_cluster() {
                 report.is_own_only = true;
+                report.failed_logins.clear();
                 report.clients.retain(|client| client.user == reader.origin.principal.as_str());
             }
             for client in &mut report.clients {
@@ -226,6 +227,7 @@ fn redact_client(client: &mut Client, reader: &ReportReader<'_>) {
         produces,
         consumes,
         errors,
+        missing_subscriptions,
         user: _,
         client_id: _,
         connections: _,
@@ -238,16 +240,38 @@ fn redact_client(client: &mut Client, reader: &ReportReader<'_>) {
         throttled_requests: _,
         throttle_time_ms: _,
         last_throttled_ms: _,
-        findings: _,
+        last_connected_ms: _,
+        reported_at_ms: _,
         is_truncated: _,
     } = client;
 
     groups.retain(|group| reader.may_describe_group(group));
     produces.retain(|writes| reader.may_describe_topic(&writes.topic));
     consumes.retain(|reads| reader.may_describe_topic(&reads.topic));
-    for ClientError { topic, error: _, api: _, count: _, last_seen_ms: _ } in errors {
-        topic.take_if(|topic| !reader.may_describe_topic(topic));
+    missing_subscriptions
+        .retain(|missing| reader.may_describe_group(&missing.group) && reader.may_describe_topic(&missing.topic));
+    for error in errors {
+        redact_error(error, reader);
     }
+}
+
+fn redact_error(error: &mut ClientError, reader: &ReportReader<'_>) {
+    let ClientError {
+        topic,
+        group,
+        transactional_id,
+        error: _,
+        api: _,
+        broker: _,
+        batch_bytes: _,
+        is_topic_missing: _,
+        count: _,
+        last_seen_ms: _,
+    } = error;
+
+    topic.take_if(|topic| !reader.may_describe_topic(topic));
+    group.take_if(|group| !reader.may_describe_group(group));
+    transactional_id.take_if(|id| !reader.may(Describe, ResourceType::TransactionalId, id));
 }
 
 impl AuthorizeReport for EventsRequest {

@@ -11,6 +11,7 @@ use ottla_health::snapshot::{Broker, Liveness, LogDir, Partition, Snapshot};
 use ottla_health::{Area, Health, Problem, Severity, Subject, rules};
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::log::LogDirUsage;
+use ottla_usage::merge;
 
 use super::definition::{Metric, gauge};
 use super::page::Page;
@@ -70,7 +71,13 @@ fn health(scrape: &Scrape) -> &Health {
 }
 
 fn problems(scrape: &Scrape) -> Vec<Problem> {
-    rules::of_cluster(&snapshot(scrape))
+    let mut problems = rules::of_cluster(&snapshot(scrape));
+    problems.extend(scrape.group_lags().flat_map(rules::of_group));
+
+    if let Some(report) = scrape.node.net.client_report() {
+        problems.extend(rules::of_failing_clients(&merge(report.clients), &report.failed_logins));
+    }
+    problems
 }
 
 fn snapshot(scrape: &Scrape) -> Snapshot {

@@ -12,7 +12,9 @@ use ottla_engine::group::GroupReport;
 use ottla_engine::node::{Node, RemoteStatus, TieredPartition};
 use ottla_engine::share::SharePartitionStatus;
 use ottla_protocol::extension::access::DeniedAction;
-use ottla_protocol::extension::clients::{self, Client, ClientError, ConsumedTopic, ProducedTopic};
+use ottla_protocol::extension::clients::{
+    self, Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Subscription,
+};
 use ottla_protocol::extension::event::{self, Id, Part, Record, RecordKey};
 use ottla_protocol::extension::problem::{NodeProblem, ReplicaProblem, ShareProblem};
 use ottla_protocol::extension::traffic::ThroughputSample;
@@ -52,12 +54,17 @@ impl Facts<'_> {
             let topic = name.topic.to_string();
             client.produces.push(ProducedTopic { topic: topic.clone(), ..ProducedTopic::default() });
             client.consumes.push(ConsumedTopic { topic: topic.clone(), ..ConsumedTopic::default() });
+            client.missing_subscriptions.push(Subscription {
+                group: SHARE_GROUP.to_owned(),
+                topic: topic.clone(),
+                last_seen_ms: 0,
+            });
             client.errors.push(ClientError {
                 error: "CORRUPT_MESSAGE".to_owned(),
                 api: "Produce".to_owned(),
                 topic: Some(topic),
-                count: 1,
-                last_seen_ms: 0,
+                group: Some(SHARE_GROUP.to_owned()),
+                ..ClientError::default()
             });
         }
         client
@@ -134,7 +141,8 @@ impl ReportSource for Facts<'_> {
 
     fn clients(&self) -> Option<clients::Report> {
         let clients = vec![self.client(self.reader), self.client(OTHER_USER)];
-        Some(clients::Report { clients, ..clients::Report::default() })
+        let failed_logins = vec![FailedLogin { user: Some(OTHER_USER.to_owned()), ..FailedLogin::default() }];
+        Some(clients::Report { clients, failed_logins, ..clients::Report::default() })
     }
 
     fn keeps_events(&self) -> bool {

@@ -1,0 +1,155 @@
+//! Applications that cannot log in, or lack a permission.
+
+use ottla_text::abbreviate;
+use ottla_text::shell::Command;
+
+use super::clients::Clients;
+use crate::component::Component;
+use crate::finding::Finding;
+use crate::remedy::Remedy;
+use crate::severity::Severity;
+use crate::subject::Subject;
+
+pub(crate) struct FailedLogins {
+    pub(crate) listener: String,
+    /// `None` if the clients did not get as far as naming one.
+    pub(crate) user: Option<String>,
+    pub(crate) addresses: Vec<String>,
+    pub(crate) reason: String,
+}
+
+impl Finding for FailedLogins {
+    const TITLE: &str = "Login fails";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A client's TLS handshake or SASL login has failed. Such a client has only an address, and \
+        perhaps the name that it claimed. Reading this needs DESCRIBE on the cluster. The [audit \
+        log](../security.md#read-a-denial) has every failure.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![Subject::Login { listener: self.listener.clone(), user: self.user.clone() }]
+    }
+
+    fn sentence(&self) -> String {
+        let user = self.user.as_ref().map(|user| format!(" as \"{user}\"")).unwrap_or_default();
+        format!(
+            "A client at {} cannot log in{user} on the listener {} ({}).",
+            abbreviate(&self.addresses),
+            self.listener,
+            self.reason
+        )
+    }
+
+    fn remedy(&self) -> Remedy {
+        if self.user.is_none() {
+            return Remedy::advise(
+                "Give the client the listener's security.protocol and sasl.mechanism, the CA's certificate, and \
+                 valid credentials.",
+            );
+        }
+        Remedy::run(
+            "Correct the client's user name, password or sasl.mechanism. This lists the users and their mechanisms:",
+            Command::new("user list"),
+        )
+    }
+}
+
+/// What a client was not allowed to do.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Denial {
+    Write {
+        topic: String,
+    },
+    Read {
+        topic: String,
+    },
+    /// The lookup that precedes both writes and reads.
+    Describe {
+        topic: String,
+    },
+    Group {
+        group: String,
+    },
+    Transaction {
+        id: String,
+    },
+    /// The resource is hidden from the reader, or the request has several.
+    Other {
+        api: String,
+        error: String,
+    },
+}
+
+pub(crate) struct DeniedAccess {
+    pub(crate) clients: Clients,
+    pub(crate) denial: Denial,
+    /// Many clients try admin requests, and work without them.
+    pub(crate) is_admin_request: bool,
+}
+
+impl Finding for DeniedAccess {
+    const TITLE: &str = "Access denied";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A client lacks a permission. A denied admin request is only a notice. See [Read a \
+        denial](../security.md#read-a-denial).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        self.clients.subjects()
+    }
+
+    fn sentence(&self) -> String {
+        let action = match &self.denial {
+            Denial::Write { topic } => format!("write to topic {topic}"),
+            Denial::Read { topic } => format!("read topic {topic}"),
+            Denial::Describe { topic } => format!("use topic {topic}"),
+            Denial::Group { group } => format!("use group {group}"),
+            Denial::Transaction { id } => format!("use the transactional id {id}"),
+            Denial::Other { api, error } => format!("complete a {api} request ({error})"),
+        };
+        format!("The ACLs do not allow {} to {action}.", self.clients)
+    }
+
+    fn remedy(&self) -> Remedy {
+        let user = &self.clients.user;
+        let allow = |flag: &str, name: &str, operation: &str| {
+            Command::new("acl add").option("--principal", user).option(flag, name).option("--operation", operation)
+        };
+
+        let remedy = match &self.denial {
+            Denial::Write { topic } => {
+                Remedy::run("If that is intended use, allow it:", allow("--topic", topic, "write"))
+            }
+            Denial::Read { topic } => {
+                Remedy::run("If that is intended use, allow it:", allow("--topic", topic, "read"))
+            }
+            Denial::Describe { topic } => {
+                Remedy::run("If it should write, allow that:", allow("--topic", topic, "write"))
+                    .then_run("If it should read, allow that:", allow("--topic", topic, "read"))
+            }
+            Denial::Group { group } => {
+                Remedy::run("If that is intended use, allow it:", allow("--group", group, "read"))
+            }
+            Denial::Transaction { id } => {
+                Remedy::run("If that is intended use, allow it:", allow("--transactional-id", id, "write"))
+            }
+            Denial::Other { .. } => {
+                return Remedy::advise(
+                    "Allow the action if it is intended. The brokers' audit log and the console's list of denials \
+                     name the operation, the resource and the deciding rule.",
+                );
+            }
+        };
+        remedy.then_run(
+            "Restart the application if it has given up. If it is still denied, remove the rule in this list that \
+             applies:",
+            Command::new("acl list").flag("--deny"),
+        )
+    }
+
+    fn severity(&self) -> Severity {
+        if self.is_admin_request { Severity::Notice } else { self.clients.severity() }
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        self.clients.blocked_groups()
+    }
+}

@@ -1,0 +1,280 @@
+//! The rules for the errors that applications receive.
+//!
+//! A broker sees only that an error occurred. Many errors are fatal, so that the client falls silent or exits, and no
+//! later request shows whether it has been fixed. An error therefore counts for a short time in any case, and for
+//! longer unless the client shows a sign of recovery: a successful write or read, or a new connection.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::ApiKey;
+use ottla_usage::{Client, ClientError, FailedLogin, Subscription, is_rejection};
+
+use crate::findings::access::{Denial, DeniedAccess, FailedLogins};
+use crate::findings::clients::Clients;
+use crate::findings::requests::{
+    DuplicateInstanceIds, IncompatibleAssignors, MissingTopics, OutOfRange, RejectedRequests, RemovedFromGroup,
+};
+use crate::findings::writes::{BlockedWrites, ExpiredTimestamps, FencedProducers, RejectedRecords};
+use crate::problem::Problem;
+
+/// How long a failure counts without a sign of recovery. That outlasts the five minutes after which clients refresh
+/// their metadata, and after which Kubernetes restarts a container that keeps crashing.
+pub const FAILURE_WINDOW_MS: i64 = 360_000;
+/// How long a failure counts in any case.
+const RECENT_MS: i64 = 30_000;
+/// A client that still waits for something would have retried in this time.
+const RETRY_MS: i64 = 10_000;
+/// Fewer occurrences of a retriable error are normal, for example while a topic is created.
+const MIN_RETRIES: u64 = 3;
+
+/// The requests without which a producer or a consumer cannot work.
+const ESSENTIAL_APIS: [ApiKey; 20] = [
+    ApiKey::Metadata,
+    ApiKey::Produce,
+    ApiKey::Fetch,
+    ApiKey::ListOffsets,
+    ApiKey::FindCoordinator,
+    ApiKey::JoinGroup,
+    ApiKey::SyncGroup,
+    ApiKey::Heartbeat,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
+    ApiKey::OffsetFetch,
+    ApiKey::OffsetCommit,
+    ApiKey::InitProducerId,
+    ApiKey::AddPartitionsToTxn,
+    ApiKey::AddOffsetsToTxn,
+    ApiKey::TxnOffsetCommit,
+    ApiKey::EndTxn,
+];
+
+/// Why clients fail. The clients of one user with the same cause form one problem.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Cause {
+    Denied { denial: Denial, is_admin_request: bool },
+    MissingTopic { topic: String },
+    RejectedRecords { topic: Option<String>, error: ErrorCode },
+    BlockedWrites { topic: Option<String>, error: ErrorCode },
+    Fenced { transactional_id: Option<String> },
+    DuplicateInstanceId { group: Option<String> },
+    IncompatibleAssignors { group: Option<String>, is_remote: bool },
+    RejectedRequests { error: ErrorCode, advice: &'static str },
+    OutOfRange { topic: Option<String> },
+    RemovedFromGroup { group: Option<String> },
+}
+
+/// The clients with one cause, and the most telling of their errors.
+struct Affected {
+    clients: Clients,
+    example: ClientError,
+}
+
+pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
+    let mut by_cause = BTreeMap::<(&str, Cause), Affected>::new();
+    // The console looks up whatever its pages show, and displays its errors itself.
+    for client in clients.iter().filter(|client| client.client_id != CONSOLE_CLIENT_ID) {
+        for (cause, error) in current_failures(client) {
+            let first = || Affected { clients: Clients::only(client), example: error.clone() };
+            by_cause.entry((&client.user, cause)).or_insert_with(first).add(client, &error);
+        }
+    }
+    problems.extend(by_cause.into_iter().map(|((_, cause), affected)| to_problem(cause, affected)));
+
+    check_timestamps(clients, problems);
+}
+
+fn current_failures(client: &Client) -> Vec<(Cause, ClientError)> {
+    let mut failures = Vec::new();
+    for error in &client.errors {
+        if let Some(cause) = cause_of(error)
+            && is_current(&cause, error, client)
+        {
+            failures.push((cause, error.clone()));
+        }
+    }
+
+    // A member keeps sending heartbeats, so silence means that it has gone.
+    for Subscription { group, topic, last_seen_ms } in client.missing_subscriptions.iter().cloned() {
+        if client.reported_at_ms.saturating_sub(last_seen_ms) < RECENT_MS {
+            failures
+                .push((Cause::MissingTopic { topic }, ClientError { group: Some(group), ..ClientError::default() }));
+        }
+    }
+    failures
+}
+
+impl Affected {
+    fn add(&mut self, client: &Client, error: &ClientError) {
+        self.clients.ids.insert(client.client_id.clone());
+        self.clients.is_stuck |= !has_progressed_since(error, client);
+
+        match &error.group {
+            Some(group) => _ = self.clients.groups.insert(group.as_str().into()),
+            None => self.clients.groups.extend(client.groups.iter().map(|group| Arc::from(group.as_str()))),
+        }
+        if error.batch_bytes > self.example.batch_bytes {
+            self.example = error.clone();
+        }
+    }
+}
+
+/// Returns `None` for an error that clients handle by themselves.
+#[expect(clippy::wildcard_enum_match_arm, reason = "most errors only make a client retry")]
+fn cause_of(error: &ClientError) -> Option<Cause> {
+    let code = error.code()?;
+    let api = ESSENTIAL_APIS.into_iter().find(|api| api.name() == error.api);
+    if is_denial(code) {
+        return Some(Cause::Denied { denial: denial_of(api, code, error), is_admin_request: api.is_none() });
+    }
+
+    let api = api?;
+    let ClientError { topic, group, transactional_id, .. } = error.clone();
+    Some(match code {
+        // A fetch also fails for a moment after a topic is deleted, even if the client no longer needs it.
+        ErrorCode::UnknownTopicOrPartition if error.is_topic_missing && api != ApiKey::Fetch => {
+            Cause::MissingTopic { topic: topic? }
+        }
+        ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend if api == ApiKey::Produce => {
+            Cause::BlockedWrites { topic, error: ErrorCode::NotEnoughReplicas }
+        }
+        ErrorCode::KafkaStorageError if api == ApiKey::Produce => Cause::BlockedWrites { topic, error: code },
+        ErrorCode::ProducerFenced => Cause::Fenced { transactional_id },
+        ErrorCode::InvalidProducerEpoch if topic.is_none() => Cause::Fenced { transactional_id },
+        ErrorCode::FencedInstanceId | ErrorCode::UnreleasedInstanceId => Cause::DuplicateInstanceId { group },
+        ErrorCode::InconsistentGroupProtocol => Cause::IncompatibleAssignors { group, is_remote: false },
+        ErrorCode::UnsupportedAssignor => Cause::IncompatibleAssignors { group, is_remote: true },
+        ErrorCode::OffsetOutOfRange => Cause::OutOfRange { topic },
+        ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch => Cause::RemovedFromGroup { group },
+        // An idempotent producer recovers from these by sending its batches again.
+        ErrorCode::OutOfOrderSequenceNumber | ErrorCode::DuplicateSequenceNumber | ErrorCode::UnknownProducerId => {
+            return None;
+        }
+        // Tools also get this error for a group that does not exist.
+        ErrorCode::GroupIdNotFound if api == ApiKey::OffsetFetch => return None,
+        _ if api == ApiKey::Produce && is_rejection(code) => Cause::RejectedRecords { topic, error: code },
+        _ => Cause::RejectedRequests { error: code, advice: RejectedRequests::advice_for(code)? },
+    })
+}
+
+const fn is_denial(code: ErrorCode) -> bool {
+    matches!(
+        code,
+        ErrorCode::TopicAuthorizationFailed
+            | ErrorCode::GroupAuthorizationFailed
+            | ErrorCode::TransactionalIdAuthorizationFailed
+            | ErrorCode::ClusterAuthorizationFailed
+    )
+}
+
+fn denial_of(api: Option<ApiKey>, code: ErrorCode, error: &ClientError) -> Denial {
+    if let Some(topic) = error.topic.clone() {
+        return match api {
+            Some(ApiKey::Produce) => Denial::Write { topic },
+            Some(ApiKey::Fetch | ApiKey::ShareFetch) => Denial::Read { topic },
+            Some(_) | None => Denial::Describe { topic },
+        };
+    }
+
+    // A request about a group or a transaction can also be denied for one of its topics.
+    match (code, error.group.clone(), error.transactional_id.clone()) {
+        (ErrorCode::GroupAuthorizationFailed, Some(group), _) => Denial::Group { group },
+        (ErrorCode::TransactionalIdAuthorizationFailed, _, Some(id)) => Denial::Transaction { id },
+        _ => Denial::Other { api: error.api.clone(), error: error.error.clone() },
+    }
+}
+
+fn is_current(cause: &Cause, error: &ClientError, client: &Client) -> bool {
+    let age_ms = client.reported_at_ms.saturating_sub(error.last_seen_ms);
+    let has_retried = error.count >= MIN_RETRIES;
+    let has_recovered = has_progressed_since(error, client) || client.last_connected_ms > error.last_seen_ms;
+
+    if matches!(cause, Cause::BlockedWrites { .. }) {
+        has_retried && age_ms < RETRY_MS
+    } else if matches!(cause, Cause::MissingTopic { .. }) {
+        has_retried && counts(age_ms, has_recovered)
+    } else {
+        counts(age_ms, has_recovered)
+    }
+}
+
+const fn counts(age_ms: i64, has_recovered: bool) -> bool {
+    age_ms < if has_recovered { RECENT_MS } else { FAILURE_WINDOW_MS }
+}
+
+/// Returns whether the client has written or read since the error: in the error's topic, if it has one.
+fn has_progressed_since(error: &ClientError, client: &Client) -> bool {
+    let writes = client.produces.iter().map(|writes| (&writes.topic, writes.last_used_ms));
+    let reads = client.consumes.iter().map(|reads| (&reads.topic, reads.last_used_ms));
+    writes.chain(reads).any(|(topic, used_ms)| {
+        used_ms > error.last_seen_ms && error.topic.as_ref().is_none_or(|failed| failed == topic)
+    })
+}
+
+fn to_problem(cause: Cause, Affected { clients, example }: Affected) -> Problem {
+    match cause {
+        Cause::Denied { denial, is_admin_request } => Problem::new(DeniedAccess { clients, denial, is_admin_request }),
+        Cause::MissingTopic { topic } => Problem::new(MissingTopics { clients, topic }),
+        Cause::RejectedRecords { topic, error } => {
+            Problem::new(RejectedRecords { clients, topic, error, batch_bytes: example.batch_bytes })
+        }
+        Cause::BlockedWrites { topic, error } => {
+            Problem::new(BlockedWrites { clients, topic, error, broker: NodeId::new(example.broker) })
+        }
+        Cause::Fenced { transactional_id } => Problem::new(FencedProducers { clients, transactional_id }),
+        Cause::DuplicateInstanceId { group } => Problem::new(DuplicateInstanceIds { clients, group }),
+        Cause::IncompatibleAssignors { group, is_remote } => {
+            Problem::new(IncompatibleAssignors { clients, group, is_remote })
+        }
+        Cause::RejectedRequests { error, advice } => {
+            Problem::new(RejectedRequests { clients, api: example.api, error, advice })
+        }
+        Cause::OutOfRange { topic } => Problem::new(OutOfRange { clients, topic }),
+        Cause::RemovedFromGroup { group } => Problem::new(RemovedFromGroup { clients, group }),
+    }
+}
+
+fn check_timestamps(clients: &[Client], problems: &mut Vec<Problem>) {
+    let mut by_topic = BTreeMap::new();
+    for client in clients {
+        for writes in client.produces.iter().filter(|writes| writes.is_past_retention) {
+            let Some(timestamp_ms) = writes.oldest_timestamp_ms else { continue };
+            if client.reported_at_ms.saturating_sub(writes.last_used_ms) >= FAILURE_WINDOW_MS {
+                continue;
+            }
+
+            let finding = by_topic.entry((&client.user, &writes.topic)).or_insert_with(|| ExpiredTimestamps {
+                clients: Clients::only(client),
+                topic: writes.topic.clone(),
+                timestamp_ms,
+                written_ms: writes.last_used_ms,
+            });
+            finding.clients.ids.insert(client.client_id.clone());
+        }
+    }
+    problems.extend(by_topic.into_values().map(Problem::new));
+}
+
+pub(super) fn check_logins(logins: &[FailedLogin], problems: &mut Vec<Problem>) {
+    let mut by_user = BTreeMap::<_, Vec<_>>::new();
+    for login in logins.iter().filter(|login| counts(login.age_ms, login.has_succeeded_since)) {
+        by_user.entry((&login.listener, &login.user)).or_default().push(login);
+    }
+
+    for ((listener, user), failures) in by_user {
+        let latest = failures.iter().min_by_key(|login| login.age_ms).expect("each entry has a failure");
+        let addresses = BTreeSet::from_iter(failures.iter().map(|login| login.address.clone()));
+        problems.push(Problem::new(FailedLogins {
+            listener: listener.clone(),
+            user: user.clone(),
+            addresses: addresses.into_iter().collect(),
+            reason: latest.reason.clone(),
+        }));
+    }
+}
