@@ -32,7 +32,7 @@ def of_kind(problems, kind):
 def wording(problem):
     """What must be the same everywhere. Figures can change between two reads, and connection flags differ."""
     texts = [problem["sentence"], *(step["text"] for step in problem["remedy"])]
-    return problem["subjects"][0], re.sub(r"\d[\d,.]*", "N", " ".join(texts))
+    return re.sub(r"\d[\d,.]*", "N", " ".join(texts))
 
 
 def has_alert(problem):
@@ -56,7 +56,10 @@ class Displays:
         # Only the command about a group or a client lists its notices.
         if not subject or problem["severity"] != "notice":
             for name, problems in self.cluster_wide(problem["area"]).items():
-                shown = [wording(other) for other in of_kind(problems, kind)]
+                same_subject = [
+                    other for other in of_kind(problems, kind) if problem["subjects"][0] in other["subjects"]
+                ]
+                shown = [wording(other) for other in same_subject]
                 require(wording(problem) in shown, f"{name} shows {shown} instead of {wording(problem)}")
         if has_alert(problem):
             require(kind in self.metrics(), "the metrics do not count it")

@@ -1,5 +1,6 @@
 """The cluster of a drill."""
 
+import base64
 import subprocess
 
 from .. import brokers
@@ -52,6 +53,9 @@ class DrillCluster(nodes.Cluster):
         for node in self.nodes:
             node.http_port = free_port()
             self.configure(node)
+
+    def log_in_to_console(self, user, password):
+        self.http_headers = {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()}
 
     def listener_settings(self, node):
         return {"ottla.http.listener": f"{node.host}:{node.http_port}"}

@@ -1,6 +1,5 @@
 """The cluster of a drill on a node that runs with --secure."""
 
-import base64
 import json
 import ssl
 
@@ -32,7 +31,7 @@ class SecureDrillCluster(DrillCluster):
         self.node.wait_for(self.node.ready_file.exists, "is not ready")
 
         password = (self.files / "admin.password").read_text().strip()
-        self.http_headers = {"Authorization": "Basic " + base64.b64encode(f"admin:{password}".encode()).decode()}
+        self.log_in_to_console("admin", password)
         self.http_tls = ssl.create_default_context(cafile=self.files / "ca.pem")
         self.flags = ["--config", self.files / "client.properties"]
 

@@ -1,6 +1,5 @@
 """The remedies for the log of one replica."""
 
-import base64
 import json
 import re
 
@@ -111,7 +110,7 @@ def start_with_viewer(drill):
         "super.users": "User:ANONYMOUS;User:admin",
     }
     node.configure(node.properties | settings)
-    cluster.http_headers = {"Authorization": f"Basic {base64.b64encode(b'admin:secret').decode()}"}
+    cluster.log_in_to_console("admin", "secret")
     drill.start(cluster=cluster)
     cluster.ottla("acl", "add", "--principal", "viewer", "--topic", "*", "--operation", "describe")
 
