@@ -12,7 +12,7 @@ const INTRODUCTION: &str = "\
 # Problem reference
 
 Every kind of problem that the commands, the console and the alerts report. They print the remedy for your case, with
-real names and commands. [Monitoring](../monitoring.md#problems) explains the severities, and where each problem appears.
+real names and commands. [Monitoring](../monitoring.md#problems) explains the severities, and where each one appears.
 ";
 
 #[test]

@@ -26,7 +26,8 @@ const VOTER_UNREGISTERED: &str = "this broker is also a controller of a static q
 const METADATA_DAMAGED: &str = "the node replaces the file and keeps the old one with the suffix .damaged-N. Check the \
      disk, and delete that file when it is no longer needed";
 const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take \
-     precedence. Listed controllers are added once they have caught up; remove others with `ottla cluster voter remove`";
+     precedence. Listed controllers are added once they have caught up; remove others with \
+     `ottla cluster voter remove`";
 
 const DUPLICATE_BROKER_ID: &str =
     "a broker with this id still has an active session: either this node's previous incarnation or another node";
