@@ -1,5 +1,6 @@
 """Applications that keep running during a drill, and that a remedy can restart with other settings."""
 
+import contextlib
 import threading
 import time
 
@@ -65,7 +66,8 @@ class Writing(Application):
 
     def disconnect(self):
         self.client.purge()
-        self.client.poll(0)
+        with contextlib.suppress(KafkaException, SystemError):  # a fatal error that `step` has not seen yet
+            self.client.poll(0)
 
     def step(self):
         if "transactional.id" not in self.properties:
