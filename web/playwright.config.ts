@@ -28,7 +28,7 @@ export default defineConfig({
     // The part of `checks` that `cargo xtask check` runs: the console, the live view, and a simulation.
     {
       name: "smoke",
-      testMatch: /(console\/(navigation|security|topics)|health|tests\/produce)\.spec\.ts$/,
+      testMatch: /(console\/(navigation|problems|security|topics)|tests\/produce)\.spec\.ts$/,
       grepInvert: /@soak/,
     },
     { name: "speed", testMatch: "*.speed.ts" },

@@ -9,7 +9,7 @@ import { expect, test } from "./harness/test";
 
 test("a new node shows the landing page, which opens the configured sandbox", async ({ page }) => {
   await open(page, "topology");
-  await expect(page.getByText("Your cluster is running. It has 1 broker and no topics yet.")).toBeVisible();
+  await expect(page.getByText("The cluster is healthy. It has 1 broker and no topics yet.")).toBeVisible();
   await expect(page.getByRole("link", { name: "Topology" })).toHaveAttribute("aria-current", "page");
   for (const name of ["Metrics", "Health", "Readiness"]) {
     await expect(await page.request.get((await page.getByRole("link", { name }).getAttribute("href")) ?? "")).toBeOK();
@@ -104,7 +104,7 @@ test.describe.serial("three nodes with a real client", () => {
   }) => {
     await expect(page.getByText("It has 3 brokers and no topics yet.")).toBeVisible();
     await fill();
-    await expect(narration(page)).toHaveText("Your cluster is healthy. Only analytics has lag: 7 records on orders.");
+    await expect(narration(page)).toHaveText("The cluster is healthy. Only analytics has lag: 7 records on orders.");
     await expect(entity(page, /^Broker \d, running/)).toHaveCount(3);
     await expect(entity(page, "P0 on Broker 3, leader")).toBeVisible();
     await expectCleanLayout(page);
@@ -154,16 +154,14 @@ test.describe.serial("three nodes with a real client", () => {
 
   test("a killed broker and its partitions are reported until it restarts", async ({ page }) => {
     await page.setViewportSize({ width: 390, height: 844 });
-    const problem = page.getByRole("region", { name: "Unhealthy partitions" });
+    const problem = page.getByRole("region", { name: "Problems" });
     cluster.writeLine("kill 2");
-    await expect(narration(page)).toContainText(
-      "Broker 2 is down. 67 partitions are under-replicated, 50 of them internal.",
-    );
+    await expect(narration(page)).toHaveText("The cluster is degraded. Broker 2 is down.");
     await expect(entity(page, /^Broker 2, (stopped|fenced)/)).toBeVisible();
-    await expect(problem.getByRole("row", { name: "P2 of orders" })).toContainText("under-replicated");
+    await expect(problem.getByRole("row", { name: "out of sync" })).toContainText(/67 partitions of .*orders/);
     await expectCleanLayout(page);
     cluster.writeLine("start 2");
-    await expect(narration(page)).toContainText("Your cluster is healthy.");
+    await expect(narration(page)).toContainText("The cluster is healthy.");
     await expect(problem).toBeHidden();
   });
 

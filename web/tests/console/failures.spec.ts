@@ -39,15 +39,17 @@ test("the pages show what a killed broker affects and what is unknown, until it 
 
   cluster.writeLine("kill 2");
   const problems = page.getByRole("region", { name: "Problems" });
-  await expect(problems).toHaveText(/^Broker 2 is down\..*1 partition has no leader/);
+  await expect(problems).toHaveText(/^Broker 2 is down\..*There is no leader for fragile-0\./);
   await expect(problems.locator('a[href="explore/run/broker-crash"]').first()).toBeVisible();
   await expect(rowOf(page, "fragile", "Affected partitions")).toContainText("Offline");
   await expect(rowOf(page, /orders.*Under-replicated/, "Affected partitions")).toHaveCount(3);
   await expectAccessibleInBothThemes(page);
 
-  await follow(page, "Open broker 2");
-  await expect(page.getByText("ottla broker remove 2")).toBeVisible();
-  await page.goBack();
+  await follow(page, "Open the brokers");
+  await follow(page, "Broker 2");
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("Broker 2");
+  await expect(problems).toHaveText(/^Broker 2 is down\..*Start broker 2/);
+  await follow(page, "Overview");
   await follow(page, "Affected topics");
   await expect(rowOf(page, "orders")).toContainText("3 under-replicated");
   await expect(rowOf(page, "unaffected")).toBeHidden();
@@ -66,7 +68,8 @@ test("the pages show what a killed broker affects and what is unknown, until it 
   await follow(page, "Overview");
   await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
   await expect(page.getByRole("table", { name: "Affected partitions" })).toBeHidden();
+  await expect(problems).toContainText("The preferred replica does not lead");
   await problems.getByRole("button", { name: "Elect leaders" }).click();
   await applyChange(page, "Elect");
-  await expect(page.getByText("not led by the preferred leader")).toBeHidden();
+  await expect(page.getByText("The preferred replica does not lead")).toBeHidden();
 });

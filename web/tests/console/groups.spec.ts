@@ -24,8 +24,8 @@ test("a stopped group is diagnosed, and its offsets can be rewound ten minutes a
   await cluster.ottla(["group", "seek", group, "--create", "--offsets", "replayed-0=4", "--yes"]);
   await page.goto("groups");
   await follow(page, group);
-  await expect(page.getByText("The group has no members")).toBeVisible();
-  await expect(page.getByRole("link", { name: "See it in the explorer" })).toHaveAttribute("href", /consumer-crash/);
+  await expect(page.getByText(`Group ${group} has no members`)).toBeVisible();
+  await expect(page.getByRole("link", { name: "Learn more" })).toHaveAttribute("href", /consumer-crash/);
   await follow(page, "Open the next record to consume");
   await expect(page.getByRole("region", { name: "Value" })).toContainText("age 4");
   await page.goBack();

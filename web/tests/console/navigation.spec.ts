@@ -1,3 +1,4 @@
+import type { Health, Overview, Problem } from "../../src/console/api/schema";
 import { expect, expectAccessibleInBothThemes, expectLoaded, follow, rowOf, test } from "../harness/console";
 import { expectAccessible } from "../harness/layout";
 import { startProxy } from "../harness/proxy";
@@ -13,6 +14,18 @@ const TOUR = [
   "Schemas",
   "orders-value",
 ];
+
+const STALLED: Problem = {
+  kind: "stalled_groups",
+  area: "groups",
+  severity: "failing",
+  title: "Stalled",
+  subjects: [{ type: "group", group: "billing" }],
+  sentence: "Group billing does not commit.",
+  remedy: [{ text: "Restart its consumers.", command: null }],
+  lesson: null,
+  effects: [],
+};
 
 test("the overview shows health, throughput, lag and brokers", async ({ page }) => {
   await page.goto("./");
@@ -32,12 +45,16 @@ test("the overview leads with a group that needs action, however far abandoned g
     const { items } = (await (await route.fetch()).json()) as { items: { id: string }[] };
     const billing = items.find(({ id }) => id === "billing");
     const old = { ...billing, member_count: 0, lag_records_at_least: 1e6, verdict: "no_members", problem: null };
-    const problem = { verdict: "stalled", partitions: ["orders-0"], cause: "No commits.", advice: null };
-    const groups = [...Array.from("abcde", (id) => ({ ...old, id })), { ...billing, problem }];
+    const groups = [...Array.from("abcde", (id) => ({ ...old, id })), { ...billing, problem: STALLED.title }];
     await route.fulfill({ json: { items: groups, warnings: [] } });
   });
+  await page.route("**/console/overview", async (route) => {
+    const overview = (await (await route.fetch()).json()) as Overview;
+    const health: Health = { ...overview.health, applications_with_problems: 1, problems: [STALLED] };
+    await route.fulfill({ json: { ...overview, health } });
+  });
   await page.goto("./");
-  await expect(page.getByText("1 group needs attention")).toBeVisible();
+  await expect(page.getByText("1 application needs attention")).toBeVisible();
   await expect(page.getByRole("link", { name: "Open billing" })).toBeInViewport();
   await expect(rowOf(page, /Stalled|No members/, "Consumer groups").first()).toContainText("billing");
   await follow(page, "All groups");

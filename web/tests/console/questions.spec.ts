@@ -1,7 +1,15 @@
 // Stages an operator's questions on three processes with real clients. Each answer is two clicks from the Overview.
 
 import type { Page } from "@playwright/test";
-import { clientOf, expect, expectAccessibleInBothThemes, expectLoaded, follow, rowOf } from "../harness/console";
+import {
+  clientOf,
+  expect,
+  expectAccessibleInBothThemes,
+  expectLoaded,
+  follow,
+  problemOf,
+  rowOf,
+} from "../harness/console";
 import { Kcat } from "../harness/kcat";
 import { expectCleanLayout, findViewportProblems } from "../harness/layout";
 import { startProcesses, type Node } from "../harness/node";
@@ -92,7 +100,8 @@ test("which client causes the load, is throttled, or uses which library?", async
 
 test("whose records are rejected, even after that client has left?", async ({ page, staged }) => {
   await follow(page, "Clients");
-  await expect(rowOf(page, "MESSAGE_TOO_LARGE")).toHaveText([/uploader.*avatars/]);
+  await expect(rowOf(page, "Records rejected")).toHaveText([/uploader.*avatars/]);
+  await expect(problemOf(page, '"uploader"')).toContainText("topic avatars are rejected with MESSAGE_TOO_LARGE.");
   await follow(page, "uploader");
   staged.kcat.stop(["uploader"]);
   await expect(page.getByRole("main")).toContainText(/Connections0 left/);
@@ -103,7 +112,7 @@ test("whose records are rejected, even after that client has left?", async ({ pa
 test("a client's mistake links to the figure that explains it", async ({ page }) => {
   await follow(page, "Clients");
   await follow(page, "web");
-  await page.locator(".finding", { hasText: "acks=1" }).getByRole("link").first().click();
+  await problemOf(page, "acks=1").getByRole("link", { name: "Learn more" }).click();
   await page.waitForURL(/learn\/.*#/);
   await expect(page.locator(`figure${new URL(page.url()).hash}`)).toBeInViewport({ ratio: 0.9 });
 });

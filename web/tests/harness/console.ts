@@ -34,6 +34,10 @@ export const test = base.extend<object, { cluster: Node; clusterFlags: string }>
 export const rowOf = (page: Page, text: string | RegExp, table?: string) =>
   page.getByRole("table", { name: table, exact: true }).getByRole("row").filter({ hasText: text });
 
+/** Returns the banners of the problems that contain `text`. */
+export const problemOf = (page: Page, text: string | RegExp) =>
+  page.getByRole("region", { name: "Problems" }).locator(".callout").filter({ hasText: text });
+
 /** Follows a link by its exact name. */
 export const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
 

@@ -43,9 +43,5 @@ function BrokerStatus({ state, restriction, offline_log_dirs }: BrokerSummary) {
 function Disk({ size_bytes, free_bytes }: BrokerSummary) {
   if (size_bytes === null || free_bytes === null) return <>—</>;
   const fraction = size_bytes / (size_bytes + free_bytes);
-  return (
-    <Meter fraction={fraction}>
-      {bytes(free_bytes)} free
-    </Meter>
-  );
+  return <Meter fraction={fraction}>{bytes(free_bytes)} free</Meter>;
 }

@@ -5,10 +5,13 @@ import { queryParam } from "../router";
 import { numberColumn } from "../ui/columns";
 import { QueryCheckbox, Search, searched } from "../ui/fields";
 import { Name } from "../ui/name";
+import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
 import { CLIENT_COLUMNS } from "./columns";
 import { coverage, Listing } from "./listing";
-import { clientHref, clientName, isProblem, isThrottled, libraryNames, severity, topicsOf, totalRate } from "./model";
+import { clientHref, clientName, failureOf, isThrottled, libraryNames, topicsOf, totalRate } from "./model";
+
+const MAX_PROBLEMS = 3;
 
 const COLUMNS: Column<{ client: Client }>[] = [
   ...CLIENT_COLUMNS,
@@ -21,25 +24,34 @@ const COLUMNS: Column<{ client: Client }>[] = [
     name: "Notes",
     width: 200,
     cell: ({ client }) => <Notes client={client} />,
-    sortBy: ({ client }) => -severity(client),
+    sortBy: ({ client }) => (failureOf(client) ? -Infinity : -client.findings.length),
   },
 ];
 
-/** The clients for which `includes` is true, busiest first. */
-export function ClientList({ includes = () => true }: { includes?(client: Client): boolean }) {
-  return <Listing>{(listing) => <ClientTable {...listing} items={listing.items.filter(includes)} />}</Listing>;
+/** The clients for which `includes` is true, busiest first. Without that filter, their problems come first. */
+export function ClientList({ includes }: { includes?(client: Client): boolean }) {
+  return (
+    <Listing>
+      {(listing) => (
+        <>
+          {!includes && <ProblemList problems={listing.problems} limit={MAX_PROBLEMS} />}
+          <ClientTable {...listing} items={includes ? listing.items.filter(includes) : listing.items} />
+        </>
+      )}
+    </Listing>
+  );
 }
 
 function ClientTable(listing: ClientListing) {
   const { items } = listing;
   let clients = searched(items, searchText);
-  if (queryParam("problems")) clients = clients.filter((it) => isThrottled(it) || it.errors.some(isProblem));
+  if (queryParam("problems")) clients = clients.filter((it) => isThrottled(it) || failureOf(it));
   if (queryParam("connected")) clients = clients.filter(({ connections }) => connections > 0);
   return (
     <>
       <div class="toolbar">
         <Search label="Search ids, users, topics, libraries" />
-        <QueryCheckbox label="Only rejected or throttled" param="problems" />
+        <QueryCheckbox label="Only failing or throttled" param="problems" />
         <QueryCheckbox label="Only connected" param="connected" />
         <span class="actions">
           {clients.length < items.length && `${number(clients.length)} of `}
@@ -80,13 +92,9 @@ function searchText(client: Client): string {
 
 /** Returns what is notable about a client, most important first. */
 function notesOf(client: Client): { text: string; isBad?: boolean }[] {
-  const problems = new Set(client.errors.filter(isProblem).map(({ error }) => error));
-  if (isThrottled(client)) problems.add("Throttled");
-  return [
-    ...[...problems].map((text) => ({ text, isBad: true })),
-    ...(client.connections === 0 ? [{ text: `Left ${ago(client.last_seen_ms)}` }] : []),
-    ...client.findings.filter(({ title }) => !problems.has(title)).map(({ title }) => ({ text: title })),
-  ];
+  const notes = client.findings.map(({ title, severity }) => ({ text: title, isBad: severity !== "notice" }));
+  const departure = client.connections === 0 ? [{ text: `Left ${ago(client.last_seen_ms)}` }] : [];
+  return [...notes.filter(({ isBad }) => isBad), ...departure, ...notes.filter(({ isBad }) => !isBad)];
 }
 
 function Notes({ client }: { client: Client }) {

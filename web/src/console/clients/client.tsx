@@ -1,13 +1,12 @@
 import { count, number } from "../../text/format";
-import type { Client, ClientFinding } from "../api/schema";
+import type { Client } from "../api/schema";
 import { ago, compact, dateTime, timeSpan } from "../format";
 import { printable } from "../printable";
 import { url } from "../router";
-import { Icon } from "../ui/icon";
 import { Missing } from "../ui/loaded";
 import { Name } from "../ui/name";
 import { Empty, Page, Section, Stats } from "../ui/page";
-import { WithCommands } from "../ui/status";
+import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
 import { CONSUME_COLUMNS, ERROR_COLUMNS, PRODUCE_COLUMNS } from "./columns";
 import { coverage, Listing } from "./listing";
@@ -61,34 +60,12 @@ function Details(client: Client) {
               },
         ]}
       />
-      {client.findings.length > 0 && (
-        <section class="stack" aria-label="Findings">
-          {client.findings.map((finding) => (
-            <Finding {...finding} />
-          ))}
-        </section>
-      )}
+      <ProblemList problems={client.findings} isOwnPage />
       <ByTopic title="Recent errors" rows={client.errors} columns={ERROR_COLUMNS} />
       <ByTopic title="Writes" rows={client.produces} columns={PRODUCE_COLUMNS} />
       <ByTopic title="Reads" rows={client.consumes} columns={CONSUME_COLUMNS} />
       <Origin {...client} />
     </>
-  );
-}
-
-function Finding({ title, text, guide }: ClientFinding) {
-  return (
-    <div class="callout finding">
-      <Icon name="bad" />
-      <div>
-        <b>{title}.</b> <WithCommands text={printable(text)} />
-      </div>
-      {guide && (
-        <a class="link scenario-link" href={guide}>
-          See it in the guide
-        </a>
-      )}
-    </div>
   );
 }
 

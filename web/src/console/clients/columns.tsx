@@ -5,7 +5,7 @@ import { ago, byteRate, bytes, compact } from "../format";
 import { numberColumn, textColumn } from "../ui/columns";
 import { Name } from "../ui/name";
 import type { Column } from "../ui/table";
-import { clientHref, clientName, isProblem, userName } from "./model";
+import { clientHref, clientName, userName } from "./model";
 
 export const CLIENT_COLUMNS: Column<{ client: Client }>[] = [
   {
@@ -34,7 +34,7 @@ export const CONSUME_COLUMNS: Column<ConsumedTopic>[] = [
 ];
 
 export const ERROR_COLUMNS: Column<ClientError>[] = [
-  { name: "Error", cell: (it) => <span class={isProblem(it) ? "bad" : ""}>{it.error}</span>, sortBy: (it) => it.error },
+  textColumn("Error", undefined, (it) => it.error),
   textColumn("Request", 180, (it) => it.api),
   numberColumn("Count", 90, (it) => it.count),
   numberColumn("Last seen", 104, (it) => it.last_seen_ms, ago),

@@ -6,10 +6,10 @@ import { printable } from "../printable";
 import { url } from "../router";
 import { textColumn } from "../ui/columns";
 import { Section } from "../ui/page";
+import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
 import { CLIENT_COLUMNS, CONSUME_COLUMNS, ERROR_COLUMNS, PRODUCE_COLUMNS } from "./columns";
 import { coverage, Listing } from "./listing";
-import { isRoutine } from "./model";
 
 const GROUPS_COLUMN = textColumn<{ client: Client }>(
   "Groups",
@@ -30,7 +30,7 @@ function Usage({ topic, listing }: { topic: string; listing: ClientListing }) {
     );
   const producers = rowsOf(({ produces }) => produces);
   const consumers = rowsOf(({ consumes }) => consumes);
-  const errors = rowsOf(({ errors }) => errors.filter((error) => !isRoutine(error)));
+  const errors = rowsOf(({ errors }) => errors);
   const writers = producers.filter(({ batches }) => batches > 0);
   return (
     <>
@@ -47,6 +47,7 @@ function Usage({ topic, listing }: { topic: string; listing: ClientListing }) {
           )}
         </span>
       </div>
+      <ProblemList problems={listing.problems} />
       {errors.length > 0 && <ByClient title="Recent errors" rows={errors} columns={ERROR_COLUMNS} sort="-Last seen" />}
       <ByClient title="Producers" rows={producers} columns={PRODUCE_COLUMNS} sort="-Rate" />
       <ByClient title="Consumers" rows={consumers} columns={[GROUPS_COLUMN, ...CONSUME_COLUMNS]} sort="-Rate" />

@@ -32,7 +32,7 @@ const COLUMNS: Column<GroupRow>[] = [
     name: "Status",
     width: 200,
     cell: (group) => <GroupVerdict group={group} />,
-    sortBy: ({ problem, verdict }) => describeVerdict(problem?.verdict ?? verdict).join(),
+    sortBy: ({ problem, verdict }) => (problem ? ["bad", problem] : describeVerdict(verdict)).join(),
   },
   {
     name: "Members",

@@ -1,17 +1,16 @@
 import { count } from "../../text/format";
-import type { Group, GroupPartition, LagFinding, LagSample } from "../api/schema";
+import type { Group, GroupPartition, LagFinding, LagSample, Problem } from "../api/schema";
 import { compact, integer, timeSpan } from "../format";
 import { recordLink } from "../records/link";
 import { url } from "../router";
 import { Chart } from "../ui/chart";
 import { numberColumn } from "../ui/columns";
 import { Name } from "../ui/name";
-import { Problem, WithCommands } from "../ui/status";
+import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
-import { RebalanceCause } from "./rebalances";
 import { Verdict, describeVerdict } from "./verdict";
 
-const nameOf = ({ topic, partition }: GroupPartition) => `${topic}-${partition}`;
+const nameOf = ({ topic, partition }: { topic: string; partition: number }) => `${topic}-${partition}`;
 
 const PARTITION: Column<GroupPartition> = {
   name: "Partition",
@@ -29,19 +28,12 @@ const LAG: Column<GroupPartition>[] = [
   numberColumn("Lag", 115, (row) => row.lag_records, integer),
   numberColumn("Time lag", 95, (row) => row.lag_ms, timeSpan),
 ];
-const STATUS: Column<GroupPartition> = {
-  name: "Status",
-  width: 200,
-  cell: ({ verdict }) => <Verdict verdict={verdict} />,
-  sortBy: ({ verdict }) => describeVerdict(verdict).join(),
-};
 const COLUMNS: Column<GroupPartition>[] = [
   PARTITION,
   { name: "Owner", cell: ({ owner }) => (owner === null ? "—" : <Name name={owner} />), sortBy: ({ owner }) => owner },
   COMMITTED,
   { name: "High watermark", width: 130, isNumeric: true, cell: (row) => integer(row.high_watermark) },
   ...LAG,
-  STATUS,
 ];
 const SHARE_COLUMNS: Column<GroupPartition>[] = [
   PARTITION,
@@ -53,22 +45,36 @@ const SHARE_COLUMNS: Column<GroupPartition>[] = [
     ...numberColumn<GroupPartition>("Redeliveries", 120, (row) => row.delivery?.redeliveries, integer),
     hint: "Since the leader loaded the partition for this group",
   },
-  STATUS,
 ];
+
+function statusColumn({ problems }: Group): Column<GroupPartition> {
+  const urgent = problems.flatMap((root) => [root, ...root.effects]).filter(({ severity }) => severity !== "notice");
+  const subjects = urgent.flatMap((problem) => problem.subjects).filter((subject) => subject.type === "partition");
+  const troubled = new Set(subjects.map(nameOf));
+  return {
+    name: "Status",
+    width: 200,
+    cell: (row) => <Verdict verdict={row.verdict} hasProblem={troubled.has(nameOf(row))} />,
+    sortBy: (row) => `${!troubled.has(nameOf(row))} ${describeVerdict(row.verdict).join()}`,
+  };
+}
 
 /** How far a group is behind, why, and since when. */
 export function Lag({ group }: { group: Group }) {
   const samples = withPresent(group);
   // Show no findings if the group's coordinator is unavailable. The page already shows a warning about that.
-  const findings = group.state === "Unknown" ? [] : group.findings;
+  const [worst] = group.state === "Unknown" ? [] : group.findings;
   const times_ms = samples.map(({ time_ms }) => time_ms);
   return (
     <>
       <p class="verdict">
-        {headline(group)} {!findings[0]?.scenario && findings[0]?.cause}
+        {headline(group)} {worst?.note} {worst && describeRates(worst)}
       </p>
-      <RebalanceCause finding={group.timeline.finding} />
-      {findings.map((finding) => finding.scenario && <Finding finding={finding} group={group} />)}
+      <ProblemList
+        problems={group.problems}
+        isOwnPage
+        action={(problem) => <ProblemRecord problem={problem} group={group} />}
+      />
       {samples.length > 0 && (
         <div class="columns">
           <Chart
@@ -87,7 +93,7 @@ export function Lag({ group }: { group: Group }) {
       <Table
         name="Partitions"
         rows={group.partitions}
-        columns={group.group_type === "share" ? SHARE_COLUMNS : COLUMNS}
+        columns={[...(group.group_type === "share" ? SHARE_COLUMNS : COLUMNS), statusColumn(group)]}
         rowKey={nameOf}
         sort="Partition"
         sortParam="sort"
@@ -111,26 +117,17 @@ function headline({ partitions, findings, lag_records, lag_records_at_least, lag
   return `The group is ${records}${lag_ms ? ` (${timeSpan(lag_ms)})` : ""} behind.`;
 }
 
-function Finding({ finding, group }: { finding: LagFinding; group: Group }) {
-  const { verdict, partitions, cause, advice, scenario, consumed_per_second, produced_per_second } = finding;
-  const worst = group.partitions.find((row) => nameOf(row) === partitions[0]);
-  const failing = verdict === "record_failing" && worst?.delivery?.failing_offset;
-  return (
-    <Problem scenario={scenario}>
-      <b>
-        {describeVerdict(verdict)[1]} ({count(partitions.length, "partition")}).
-      </b>{" "}
-      {cause}{" "}
-      {verdict === "slower_than_producers" &&
-        `Records per second: ${compact(produced_per_second)} produced, ${compact(consumed_per_second)} consumed. `}
-      <WithCommands text={advice} />{" "}
-      {worst && failing ? (
-        <NextRecord row={{ ...worst, committed_offset: failing }} text="Open the failing record" />
-      ) : worst?.lag_records ? (
-        <NextRecord row={worst} text="Open the next record to consume" />
-      ) : null}
-    </Problem>
-  );
+/** Links to the record at which a problem holds the group up. */
+function ProblemRecord({ problem: { subjects }, group }: { problem: Problem; group: Group }) {
+  const subject = subjects.find((it) => it.type === "partition");
+  const row = subject && group.partitions.find((it) => nameOf(it) === nameOf(subject));
+  const failing = row?.delivery?.failing_offset;
+  if (failing) return <NextRecord row={{ ...row, committed_offset: failing }} text="Open the failing record" />;
+  return row?.lag_records ? <NextRecord row={row} text="Open the next record to consume" /> : null;
+}
+
+function describeRates({ consumed_per_second: consumed, produced_per_second: produced }: LagFinding) {
+  return consumed !== null && `Records per second: ${compact(produced)} produced, ${compact(consumed)} consumed.`;
 }
 
 function NextRecord({

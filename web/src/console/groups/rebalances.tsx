@@ -1,8 +1,9 @@
 import { ago, dateTime, integer, timeSpan } from "../format";
 import { sentence } from "../api/client";
-import type { Group, RebalanceFinding, TimelineEntry } from "../api/schema";
+import type { Group, TimelineEntry } from "../api/schema";
 import { Name } from "../ui/name";
-import { Problem, ScenarioLink } from "../ui/status";
+import { ProblemList } from "../ui/problem";
+import { ScenarioLink } from "../ui/status";
 import { Table, type Column } from "../ui/table";
 
 /** The description of each trigger and, for a failure, the scenario that explains it. */
@@ -60,12 +61,12 @@ const REPORTED: Column<TimelineEntry>[] = [
 ];
 
 /** A group's recent rebalances with their causes, newest first. */
-export function Rebalances({ group: { timeline } }: { group: Group }) {
+export function Rebalances({ group: { timeline, problems } }: { group: Group }) {
   const { entries, inferred_because } = timeline;
   return (
     <>
       {entries[0] && <p class="verdict">The last rebalance was {ago(entries[0].time_ms)}.</p>}
-      <RebalanceCause finding={timeline.finding} />
+      <ProblemList problems={problems} isOwnPage />
       {!inferred_because && <p class="muted">The list starts when the group's current coordinator took over.</p>}
       {inferred_because && (
         <p class="callout">
@@ -82,18 +83,6 @@ export function Rebalances({ group: { timeline } }: { group: Group }) {
       />
     </>
   );
-}
-
-/** Why a group keeps rebalancing. It is shown as a problem only if its trigger is a failure. */
-export function RebalanceCause({ finding }: { finding: RebalanceFinding | null }) {
-  if (!finding) return null;
-  const scenario = TRIGGERS[finding.trigger]?.[1];
-  const text = (
-    <p>
-      <b>Rebalanced {ago(finding.last_at_ms)}.</b> {finding.cause} {finding.advice}
-    </p>
-  );
-  return scenario ? <Problem scenario={scenario}>{text}</Problem> : <div class="callout">{text}</div>;
 }
 
 function Cause({ trigger, member_id, leave_reason, poll_timeout }: TimelineEntry) {

@@ -16,7 +16,9 @@ export function HealthStatus({ status, applications_with_problems: troubled }: H
   return (
     <>
       <Status tone={tone}>{name}</Status>{" "}
-      {troubled > 0 && <Status tone="bad">{count(troubled, "application needs", "applications need")} attention</Status>}
+      {troubled > 0 && (
+        <Status tone="bad">{count(troubled, "application needs", "applications need")} attention</Status>
+      )}
     </>
   );
 }

@@ -26,10 +26,7 @@ export default function OverviewPage() {
   const overview = useApi<Overview>("overview");
   const groups = useApi<List<GroupRow>>("groups");
   return (
-    <Page
-      title="Overview"
-      status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}
-    >
+    <Page title="Overview" status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}>
       <Loaded resource={overview}>
         {(data) => (
           <>

@@ -5,76 +5,90 @@ import { useState } from "preact/hooks";
 import { Command } from "../../controls/command";
 import { count, number } from "../../text/format";
 import type { Problem, ProblemSubject, Severity } from "../api/schema";
+import { clientHref } from "../clients/model";
 import { printable } from "../printable";
 import { url } from "../router";
 import { Icon } from "./icon";
-import type { Tone } from "./status";
+import { WithCommands, type Tone } from "./status";
 
 const MAX_SHOWN = 8;
 
-export const TONES: Record<Severity, Tone> = { notice: "busy", warning: "bad", degraded: "bad", failing: "bad" };
+const TONES: Record<Severity, Tone> = { notice: "busy", warning: "bad", degraded: "bad", failing: "bad" };
 
-interface ListProps {
-  problems: Problem[];
+interface AdviceProps {
   /** Set it on the page of the problems' subject, which needs no link to itself. */
   isOwnPage?: boolean;
-  /** Returns a button that carries out a remedy. */
+  /** Returns a further link or button for a problem, such as one that carries out the remedy. */
   action?: (problem: Problem) => ComponentChildren;
 }
 
+interface ListProps extends AdviceProps {
+  problems: Problem[];
+  /** How many problems are shown at first. */
+  limit?: number;
+}
+
 /** One banner per problem, with its remedy and its effects. */
-export function ProblemList({ problems, isOwnPage, action }: ListProps) {
+export function ProblemList({ problems, isOwnPage, limit = MAX_SHOWN, action }: ListProps) {
   const [showsAll, setShowsAll] = useState(false);
   if (problems.length === 0) return null;
 
-  const shown = showsAll ? problems : problems.slice(0, MAX_SHOWN);
+  // An open dialog or effect must stay open when other problems come and go.
+  const keyOf = (problem: Problem) =>
+    `${problem.kind} ${problems.filter(({ kind }) => kind === problem.kind).indexOf(problem)}`;
+  const shown = showsAll ? problems : problems.slice(0, limit);
   return (
     <section class="stack" aria-label="Problems">
       {shown.map((problem) => (
-        <div class={TONES[problem.severity] === "bad" ? "callout problem" : "callout"} data-kind={problem.kind}>
+        <div key={keyOf(problem)} class={TONES[problem.severity] === "bad" ? "callout problem" : "callout"}>
           <Icon name={TONES[problem.severity]} />
           <div>
-            <b>{printable(problem.sentence)}</b> <Advice problem={problem} isOwnPage={isOwnPage} />
-            <Effects effects={problem.effects} />
+            <b>{printable(problem.sentence)}</b> <Advice problem={problem} isOwnPage={isOwnPage} action={action} />
+            <Effects effects={problem.effects} action={action} />
           </div>
-          {action?.(problem)}
         </div>
       ))}
       {shown.length < problems.length && (
-        <button class="link" onClick={() => setShowsAll(true)}>
-          Show all {number(problems.length)} problems
-        </button>
+        <div>
+          <button class="link" onClick={() => setShowsAll(true)}>
+            Show all {number(problems.length)} problems
+          </button>
+        </div>
       )}
     </section>
   );
 }
 
-function Advice({ problem: { remedy, subjects, lesson }, isOwnPage }: { problem: Problem; isOwnPage?: boolean }) {
+/** The steps of a problem's remedy, followed by its links. */
+function Advice({ problem, isOwnPage, action }: AdviceProps & { problem: Problem }) {
+  const { remedy, subjects, lesson } = problem;
   const page = isOwnPage ? undefined : subjects[0] && pageOf(subjects[0]);
   return (
-    <>
+    <div class="advice">
       {remedy.map(({ text, command }) => (
         <>
-          {printable(text)} {command && <Command text={printable(command)} />}
+          <WithCommands text={printable(text)} /> {command && <Command text={printable(command)} />}
         </>
       ))}
-      {page && (
-        <a class="link" href={page.href}>
-          Open {printable(page.name)}
-        </a>
-      )}
-      {page && lesson && " · "}
-      {lesson && (
-        <a class="link scenario-link" href={lesson}>
-          Learn more
-        </a>
-      )}
-    </>
+      <div class="advice-links">
+        {action?.(problem)}
+        {page && (
+          <a class="link" href={page.href}>
+            Open {printable(page.name)}
+          </a>
+        )}
+        {lesson && (
+          <a class="link" href={lesson}>
+            Learn more
+          </a>
+        )}
+      </div>
+    </div>
   );
 }
 
 /** The first effect of each kind. Its own remedy is collapsed, because the remedy of the cause also clears it. */
-function Effects({ effects }: { effects: Problem[] }) {
+function Effects({ effects, action }: Pick<AdviceProps, "action"> & { effects: Problem[] }) {
   const firsts = effects.filter(({ kind }, index) => kind !== effects[index - 1]?.kind);
   return (
     <>
@@ -85,7 +99,7 @@ function Effects({ effects }: { effects: Problem[] }) {
             <summary>
               {printable(effect.sentence)} {similar > 0 && `(${count(similar, "similar problem")})`}
             </summary>
-            <Advice problem={effect} />
+            <Advice problem={effect} action={action} />
           </details>
         );
       })}
@@ -96,6 +110,7 @@ function Effects({ effects }: { effects: Problem[] }) {
 function pageOf(subject: ProblemSubject): { href: string; name: string } | undefined {
   switch (subject.type) {
     case "cluster":
+    case "login":
       return undefined;
     case "node":
       // The node may be a dedicated controller, which has no page of its own.
@@ -107,6 +122,6 @@ function pageOf(subject: ProblemSubject): { href: string; name: string } | undef
     case "group":
       return { href: url`groups/${subject.group}`, name: subject.group };
     case "client":
-      return { href: url`clients/${subject.user}/${subject.client_id}`, name: "the client" };
+      return { href: clientHref(subject), name: "the client" };
   }
 }

@@ -55,6 +55,6 @@ export function Meter(props: { fraction: number; children: ComponentChildren }) 
 }
 
 /** A message from the server, whose commands are in backquotes. */
-export function WithCommands({ text }: { text: string | null }) {
-  return <>{text?.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}</>;
+export function WithCommands({ text }: { text: string }) {
+  return <>{text.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}</>;
 }

@@ -3,7 +3,7 @@
 import { NO_GROUP } from "../../cluster/entities";
 import { Table } from "../../cluster/tables";
 import type { Client } from "../../console/api/schema";
-import { clientHref, clientName, isProblem, libraryNames, userName } from "../../console/clients/model";
+import { clientHref, clientName, failureOf, libraryNames, userName } from "../../console/clients/model";
 import { byteRate } from "../../console/format";
 import type { Id, State } from "../../contract";
 import type { Description } from "../../panel/facts";
@@ -28,7 +28,7 @@ export function describeClient(id: Id | null, clients: Map<Id, Client>): Descrip
         value: byteRate(bytes_per_second),
       })),
     ],
-    error: client.errors.find(isProblem)?.error,
+    error: failureOf(client)?.title,
     more: (
       <a class="link" href={clientHref(client)}>
         Open this client

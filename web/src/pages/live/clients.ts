@@ -2,7 +2,7 @@
 
 import { memberId, NO_GROUP } from "../../cluster/entities";
 import type { Client, ProducedTopic } from "../../console/api/schema";
-import { clientName, isProblem, isThrottled, totalRate, userName } from "../../console/clients/model";
+import { clientName, failureOf, isThrottled, totalRate, userName } from "../../console/clients/model";
 import { printable } from "../../console/printable";
 import type { Group, Id, Member, Producer, State } from "../../contract";
 import { count } from "../../text/format";
@@ -102,12 +102,11 @@ function fitGroups({ groups, topics }: State, lines: number): Group[] {
 
 function producerOf(id: string, client: Client, uses: ProducedTopic[]): Producer {
   const acks = new Set(uses.flatMap(({ acks }) => acks));
-  const rejection = client.errors.find((it) => isProblem(it) && uses.some(({ topic }) => topic === it.topic));
   const drawn: Partial<Producer> = {
     id,
     note: `acks=${[...acks].join("/")}${uses.every(({ is_idempotent }) => is_idempotent) ? ", idempotent" : ""}`,
     rate: uses.reduce((sum, { records_per_second }) => sum + records_per_second, 0),
-    error: rejection?.error ?? (isThrottled(client) ? "throttled" : null),
+    error: failureOf(client)?.title ?? (isThrottled(client) ? "throttled" : null),
     faults: [],
     batches: [],
   };

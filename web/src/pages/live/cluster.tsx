@@ -86,7 +86,7 @@ export function LiveCluster({ live, health, feed }: { live: Live; health: Health
             {!past && (
               <>
                 <Problems problems={health.problems} reveal={reveal} />
-<Groups state={view.state} reveal={reveal} />
+                <Groups state={view.state} reveal={reveal} />
                 <Metrics state={state} t_us={t_us} />
                 <Summary {...live} />
               </>

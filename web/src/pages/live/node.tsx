@@ -22,7 +22,7 @@ export function NodeLinks() {
   );
 }
 
-/** Shown for a healthy cluster without topics. Explains how to produce a first record. */
+/** Shown for a cluster without topics or problems. Explains how to produce a first record. */
 export function FirstRecord({ live: { cluster }, text }: { live: Live; text: NarrationText }) {
   const [isCopied, setCopied] = useState(false);
   const command = `ottla produce orders hi --create -b ${cluster.bootstrap}`;

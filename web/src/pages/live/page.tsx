@@ -22,7 +22,7 @@ export default function Page() {
   const [reported, loss] = [feed.live.value, feed.loss.value];
   const live = reported && { ...reported, state: withPrintableNames(reported.state) };
   const checked = useApi<Health>(IS_SITE ? null : "health");
-const health = live && narrateHealth(checked, live.state);
+  const health = live && narrateHealth(checked, live.state);
   if (live && health && (live.state.topics.length > 0 || health.problems.length > 0)) {
     return (
       <>

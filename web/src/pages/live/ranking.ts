@@ -21,10 +21,16 @@ export class TopicRanking {
     return [...this.peaks.keys()].sort((a, b) => this.peakOf(b) - this.peakOf(a));
   }
 
-  /** Puts the `troubled` topics first, in their order. The busiest of the rest follow, and the internal ones last. */
-  sorted(topics: Topic[], troubled: string[] = []): Topic[] {
+  /**
+   * Puts the topics with the most urgent problems first. `troubled` has the topics of each problem, in that order. Of
+   * equally troubled topics, the busiest come first and the internal ones last.
+   */
+  sorted(topics: Topic[], troubled: Set<string>[]): Topic[] {
     const load = ({ id }: Topic) => (isInternal(id) ? -1 : this.peakOf(id));
-const rank = ({ id }: Topic) => (troubled.includes(id) ? troubled.indexOf(id) : troubled.length);
+    const rank = ({ id }: Topic) => {
+      const index = troubled.findIndex((ofProblem) => ofProblem.has(id));
+      return index < 0 ? troubled.length : index;
+    };
     return topics.toSorted((a, b) => rank(a) - rank(b) || load(b) - load(a));
   }
 

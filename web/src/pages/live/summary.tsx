@@ -16,14 +16,19 @@ const MAX_LISTED = 8;
 
 /** Lists the problems. Clicking one selects and shows its subject. */
 export function Problems({ problems, reveal }: { problems: Problem[]; reveal(id: Id): void }) {
-  const rows = problems.map(({ title, sentence, severity, subjects }): Fact => {
+  const rows = problems.map(({ sentence, severity, subjects }): Fact => {
     const id = entityOf(subjects[0]);
-    const name = <span title={printable(sentence)}>{title}</span>;
-    return { name: id ? <button onClick={() => reveal(id)}>{name}</button> : name, value: severity, appearance: "bad" };
+    const text = printable(sentence);
+    const name = id ? <button onClick={() => reveal(id)}>{text}</button> : text;
+    return { name, value: <span class="unbroken">{severity}</span>, appearance: "bad" };
   });
   return (
     <WorstFirst title="Problems" rows={rows}>
-      <p><a class="link" href=".">See the remedies</a></p>
+      <p>
+        <a class="link" href=".">
+          See the remedies
+        </a>
+      </p>
     </WorstFirst>
   );
 }
@@ -40,7 +45,7 @@ export function Groups({ state, reveal }: { state: State; reveal(id: Id, place?:
       ),
       value: <span class="unbroken">{lagCaption(group)}</span>,
     }));
-return <WorstFirst title="Consumer groups" rows={groups} />;
+  return <WorstFirst title="Consumer groups" rows={groups} />;
 }
 
 /** Lists the sizes of the groups at an earlier time. The groups of the incident come first. */
@@ -62,7 +67,7 @@ function WorstFirst({ title, rows, children }: { title: string; rows: Fact[]; ch
     <Section title={title}>
       <Facts rows={rows.slice(0, MAX_LISTED)} />
       {rows.length > MAX_LISTED && <p>And {number(rows.length - MAX_LISTED)} more.</p>}
-{children}
+      {children}
     </Section>
   );
 }

@@ -37,15 +37,15 @@ export function useLiveView(now: State, feed: Feed, problems: Problem[]) {
   });
 
   const unsorted = history.past?.state ?? now;
-const subjects = history.past ? [] : problems.flatMap((problem) => problem.subjects);
-const troubled = subjects.filter((subject) => "partition" in subject);
-const troubledTopics = [...new Set(troubled.map(({ topic }) => topic))];
-const state = { ...unsorted, topics: ranking.sorted(unsorted.topics, troubledTopics) };
+  const troubled = history.past ? [] : problems.map(({ subjects }) => subjects.filter((it) => "partition" in it));
+  const troubledTopics = troubled.map((partitions) => new Set(partitions.map(({ topic }) => topic)));
+  const state = { ...unsorted, topics: ranking.sorted(unsorted.topics, troubledTopics) };
+
+  const worstPartition = troubled.flat().find(({ topic }) => topic === state.topics[0]?.id);
   const excerpts = excerptsOf(state);
   const excerptWith = (id = "") => excerpts.find((excerpt) => shows(excerpt, id));
-  const excerpt = excerptWith(subject) ??
-    excerptWith(entityOf(troubled[0])) ??
-    excerpts[0] ?? { name: "", state };
+  const excerpt = excerptWith(subject) ?? excerptWith(entityOf(worstPartition)) ?? excerpts[0] ?? { name: "", state };
+
   const clients = history.past ? [] : (listing.data?.items ?? []);
   const picture = withClients(excerpt.state, clients);
   const flows = flowsOf(state, picture.state, picture.clients, clients);
