@@ -86,7 +86,8 @@ impl Tracked {
         let Ok(stored) = self.group.offsets.share.get(&lag.partition).copied().transpose() else { return };
         let share_lag = stored.and_then(|it| it.lag);
         let behind = share_lag.map_or(unread, |share_lag| share_lag.min(unread));
-        let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now_ms);
+        let (waited_ms, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now_ms);
+        let ms_since_progress = if lag.share.is_some() { waited_ms } else { waited_ms - history.usual_wait_ms() };
         let is_stalled = ms_since_progress >= STALL_THRESHOLD_MS;
         history.commits.record(committed, end, now_ms);
         let (advance, trend) = if is_stalled { (None, None) } else { history.commits.trend().unzip() };

@@ -2,7 +2,7 @@
 //!
 //! The verdict is the first of these that applies:
 //!
-//! - `unknown`: the coordinator or the partition leader did not respond.
+//! - `unknown`: the coordinator or the partition leader could not report its offsets.
 //! - `partition_offline`: the partition has no available leader.
 //! - `offset_beyond_end`: the committed offset is beyond the high watermark, for example because the log was truncated
 //!   or a client committed too large an offset.
@@ -21,6 +21,8 @@
 //! - `stalled`: the committed offset has not changed for 30 s, and this node cannot see whether the owner fetches.
 //! - `slower_than_producers`: commits have not stalled, but the lag is growing.
 //! - `catching_up`: commits have not stalled, and the lag is not growing.
+//!
+//! For members that commit rarely, the 30 s begin after the longest wait that they have ended with a commit.
 //!
 //! In a share group, the start offset takes the place of the committed offset. [`diagnose_share`] refines this list.
 
@@ -124,7 +126,7 @@ pub(crate) struct Observation {
     pub(crate) last_stable: Offset,
     pub(crate) high_watermark: Offset,
     pub(crate) fetching: Fetching,
-    /// The time since the group last made progress or tracking began, in ms.
+    /// The time since the group last made progress or tracking began, less its usual wait for a commit, in ms.
     pub(crate) ms_since_progress: i64,
     /// The number of rebalances during that time.
     pub(crate) rebalances_since: u32,

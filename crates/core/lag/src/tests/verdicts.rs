@@ -88,6 +88,22 @@ fn stalled_commits_are_diagnosed_from_fetch_activity() {
 }
 
 #[test]
+fn members_that_commit_rarely_are_stalled_only_when_a_commit_is_overdue() {
+    let mut harness = Harness::new(&[40, 100]);
+    assert_eq!(verdict(&harness.after(6)), Some(Verdict::Stalled));
+    for _ in 0..3 {
+        harness.broker.committed[0] += 1;
+        assert_eq!(verdict(&harness.after(6)), Some(Verdict::CatchingUp));
+    }
+    assert_eq!(verdict(&harness.after(4)), Some(Verdict::Stalled));
+
+    // A restart that ends a stall says nothing about the new member.
+    harness.broker.member_id = "b";
+    harness.broker.committed[0] += 1;
+    assert_eq!(verdict(&harness.after(4)), Some(Verdict::Stalled));
+}
+
+#[test]
 fn first_record_after_an_idle_period_is_not_a_stall() {
     let mut harness = Harness::new(&[100, 100]);
     harness.after(10);
