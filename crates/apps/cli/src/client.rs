@@ -211,7 +211,13 @@ fn state(client: &Client) -> Cell {
 }
 
 fn findings(client: &Client) -> Cell {
-    Cell::list(client.findings.iter().map(|finding| finding.kind.name())).warn()
+    let mut kinds = Vec::new();
+    for finding in &client.findings {
+        if !kinds.contains(&finding.kind.name()) {
+            kinds.push(finding.kind.name());
+        }
+    }
+    Cell::list(kinds).warn()
 }
 
 fn age(time_ms: i64) -> Cell {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::{ApiKey, ResponseBody};
+use ottla_protocol::messages::{ApiKey, OffsetCommitResponse, ResponseBody};
 use ottla_protocol::records::Records;
 
 use crate::catalog::Catalog;
@@ -34,6 +34,9 @@ const ROUTINE_ERRORS: [ErrorCode; 4] = [
 /// The errors of a write that concern its transactional id instead of its topic.
 const TRANSACTIONAL_ID_ERRORS: [ErrorCode; 3] =
     [ErrorCode::InvalidProducerEpoch, ErrorCode::ProducerFenced, ErrorCode::TransactionalIdAuthorizationFailed];
+/// The errors of a commit that concern one of its topics instead of its group.
+const COMMITTED_TOPIC_ERRORS: [ErrorCode; 2] =
+    [ErrorCode::UnknownTopicOrPartition, ErrorCode::TopicAuthorizationFailed];
 
 /// A batch that the broker has rejected, and that a retry cannot deliver.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -183,6 +186,7 @@ impl Activity {
                     self.count_topic_error(request.api, topic.error_code, &key, now_ms);
                 }
             }
+            ResponseBody::OffsetCommit(response) => self.count_commit(request, response, now_ms),
             _ => {
                 let mut has_failed = false;
                 body.for_each_error(|code| {
@@ -196,6 +200,27 @@ impl Activity {
                     }
                 }
             }
+        }
+    }
+
+    /// Counts the first error of each topic.
+    fn count_commit(&mut self, request: &RequestSummary, response: &OffsetCommitResponse, now_ms: i64) {
+        let mut has_failed = false;
+        for topic in &response.topics {
+            let Some(failed) = topic.partitions.iter().find(|partition| partition.error_code != 0) else { continue };
+            has_failed = true;
+
+            let error = ErrorCode::from_wire(failed.error_code);
+            let resource = if COMMITTED_TOPIC_ERRORS.contains(&error) {
+                Some(Resource::Topic(TopicKey::new(&topic.name, topic.topic_id)))
+            } else {
+                request.detail.resource()
+            };
+            self.count_error(request.api, error, resource, now_ms);
+        }
+
+        if let (Detail::Membership { group, .. }, false) = (&request.detail, has_failed) {
+            self.groups.see(group, now_ms, || self.memory.take(NAME_BYTES));
         }
     }
 

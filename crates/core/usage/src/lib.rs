@@ -14,6 +14,7 @@ mod recent;
 mod request;
 #[cfg(test)]
 mod tests;
+mod tools;
 mod topics;
 mod tracker;
 
@@ -24,4 +25,5 @@ pub use merge::merge;
 use ottla_protocol::extension::clients as report;
 pub use report::{Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Query, Report, Subscription};
 pub use request::{MAX_NAME_BYTES, Outcome, RequestSummary, TopicKey, shorten};
+pub use tools::is_tool;
 pub use tracker::{Sender, Snapshot, Tracker, TrackerStats};

@@ -2,11 +2,13 @@ use std::net::Ipv4Addr;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Timestamp, TopicId};
+use ottla_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, EndTxnRequest, EndTxnResponse,
-    HeartbeatRequest, HeartbeatResponse, ProduceRequest, ProduceResponse, RequestBody,
+    HeartbeatRequest, HeartbeatResponse, OffsetCommitRequest, OffsetCommitResponse, ProduceRequest, ProduceResponse,
+    RequestBody,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 
@@ -221,4 +223,24 @@ fn one_client_cannot_take_all_memory_and_a_full_tracker_says_so() {
     }
     assert!(!broker.client("9").unwrap().is_truncated);
     assert!(broker.tracker.empty_report(1, 0).is_full);
+}
+
+#[test]
+fn a_failed_commit_names_the_topic_or_the_group_that_caused_it() {
+    for (code, topic, group) in [
+        (ErrorCode::UnknownTopicOrPartition, Some("deleted"), None),
+        (ErrorCode::TopicAuthorizationFailed, Some("deleted"), None),
+        (ErrorCode::UnknownMemberId, None, Some("billing")),
+    ] {
+        let partitions = vec![OffsetCommitResponsePartition { error_code: code.code(), ..Default::default() }; 3];
+        let topics = vec![OffsetCommitResponseTopic { name: "deleted".into(), partitions, ..Default::default() }];
+        let request = OffsetCommitRequest { group_id: "billing".into(), ..Default::default() };
+        let response = OffsetCommitResponse { topics, ..Default::default() };
+
+        let mut broker = Broker::new();
+        broker.send("shop", &request.into(), Outcome::Response(&response.into()));
+
+        let [error] = &broker.client("shop").unwrap().errors[..] else { panic!("{code}") };
+        assert_eq!((error.topic.as_deref(), error.group.as_deref(), error.count), (topic, group, 1));
+    }
 }

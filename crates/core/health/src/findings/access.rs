@@ -103,7 +103,7 @@ impl Finding for DeniedAccess {
             Denial::Describe { topic } => format!("use topic {topic}"),
             Denial::Group { group } => format!("use group {group}"),
             Denial::Transaction { id } => format!("use the transactional id {id}"),
-            Denial::Other { api, error } => format!("complete a {api} request ({error})"),
+            Denial::Other { api, error } => format!("complete its {api} requests ({error})"),
         };
         format!("The ACLs do not allow {} to {action}.", self.clients)
     }
@@ -120,6 +120,10 @@ impl Finding for DeniedAccess {
             }
             Denial::Read { topic } => {
                 Remedy::run("If that is intended use, allow it:", allow("--topic", topic, "read"))
+            }
+            Denial::Describe { topic } if !self.clients.groups.is_empty() => {
+                Remedy::run("If it should read, allow that:", allow("--topic", topic, "read"))
+                    .then_run("If it should write, allow that:", allow("--topic", topic, "write"))
             }
             Denial::Describe { topic } => {
                 Remedy::run("If it should write, allow that:", allow("--topic", topic, "write"))

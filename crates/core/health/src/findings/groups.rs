@@ -352,9 +352,10 @@ pub(crate) struct StalledGroups(pub(crate) Behind);
 impl Finding for StalledGroups {
     const TITLE: &str = "Stalled";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A group has members, but has made no progress in a partition for 30 seconds. On the \
-        partition's leader, the [verdict](../lag.md#verdicts) says whether the owner still fetches. Without any \
-        commit, it is only a notice, because the consumer may have started at the end of the log.";
+    const DOCS: &str = "A group has members, but has made no progress in a partition for 30 seconds, or \
+        for longer if they are known to commit rarely. On the partition's leader, the [verdict](../lag.md#verdicts) \
+        says whether the owner still fetches. Without any commit, it is only a notice, because the consumer may have \
+        started at the end of the log.";
     const LESSON: Option<&str> = Some(SLOW_CONSUMER);
 
     fn subjects(&self) -> Vec<Subject> {
@@ -372,7 +373,10 @@ impl Finding for StalledGroups {
         } else if first.committed.is_none() {
             format!("Group {group} has never committed in {}, so it may have skipped those records.", self.0.names())
         } else {
-            format!("Group {group} has made no progress in {} for 30 s, although records are waiting.", self.0.names())
+            format!(
+                "Group {group} has made no progress in {} for at least 30 s, although records wait.",
+                self.0.names()
+            )
         }
     }
 

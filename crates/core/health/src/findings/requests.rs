@@ -21,7 +21,8 @@ impl Finding for MissingTopics {
     const TITLE: &str = "Topic missing";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A client subscribes to or keeps looking up a topic that does not exist, and that is not \
-        created automatically.";
+        created automatically. It is only a notice if a consumer has lost a topic to a deletion, and still reads \
+        others.";
 
     fn subjects(&self) -> Vec<Subject> {
         self.clients.subjects()
@@ -32,8 +33,15 @@ impl Finding for MissingTopics {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise("If the name is misspelled, correct it in the application.")
-            .then_run("Otherwise create the topic:", Command::new("topic create").arg(&self.topic))
+        Remedy::advise(
+            "If the name is misspelled, correct it in the application. If the topic was deleted on purpose, restart \
+             the application without it.",
+        )
+        .then_run("Otherwise create the topic:", Command::new("topic create").arg(&self.topic))
+    }
+
+    fn severity(&self) -> Severity {
+        if self.clients.is_stuck { Self::SEVERITY } else { Severity::Notice }
     }
 
     fn explained_by(&self) -> Vec<Component> {

@@ -26,7 +26,8 @@ impl Finding for RejectedRecords {
     const TITLE: &str = "Records rejected";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A broker has rejected a producer's records, and a retry does not help. That includes \
-        producers with `acks=0`, which never see the error. The producer must send those records again.";
+        producers with `acks=0`, which never see the error. The producer must send those records again. Java's \
+        producer does that by itself if only a batch is too large, and none of its records.";
 
     fn subjects(&self) -> Vec<Subject> {
         self.clients.subjects()

@@ -11,7 +11,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
-use ottla_usage::{Client, ClientError, FailedLogin, Subscription, is_rejection};
+use ottla_usage::{Client, ClientError, FailedLogin, Subscription, is_rejection, is_tool};
 
 use crate::findings::access::{Denial, DeniedAccess, FailedLogins};
 use crate::findings::clients::Clients;
@@ -55,6 +55,9 @@ const ESSENTIAL_APIS: [ApiKey; 20] = [
     ApiKey::EndTxn,
 ];
 
+/// Those of them that tools also send, only to look at a topic or a group.
+const LOOKUP_APIS: [ApiKey; 4] = [ApiKey::Metadata, ApiKey::ListOffsets, ApiKey::FindCoordinator, ApiKey::OffsetFetch];
+
 /// Why clients fail. The clients of one user with the same cause form one problem.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Cause {
@@ -93,7 +96,7 @@ pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
 fn current_failures(client: &Client) -> Vec<(Cause, ClientError)> {
     let mut failures = Vec::new();
     for error in &client.errors {
-        if let Some(cause) = cause_of(error)
+        if let Some(cause) = cause_of(error, client)
             && is_current(&cause, error, client)
         {
             failures.push((cause, error.clone()));
@@ -103,8 +106,9 @@ fn current_failures(client: &Client) -> Vec<(Cause, ClientError)> {
     // A member keeps sending heartbeats, so silence means that it has gone.
     for Subscription { group, topic, last_seen_ms } in client.missing_subscriptions.iter().cloned() {
         if client.reported_at_ms.saturating_sub(last_seen_ms) < RECENT_MS {
-            failures
-                .push((Cause::MissingTopic { topic }, ClientError { group: Some(group), ..ClientError::default() }));
+            let error =
+                ClientError { topic: Some(topic.clone()), group: Some(group), last_seen_ms, ..Default::default() };
+            failures.push((Cause::MissingTopic { topic }, error));
         }
     }
     failures
@@ -113,7 +117,7 @@ fn current_failures(client: &Client) -> Vec<(Cause, ClientError)> {
 impl Affected {
     fn add(&mut self, client: &Client, error: &ClientError) {
         self.clients.ids.insert(client.client_id.clone());
-        self.clients.is_stuck |= !has_progressed_since(error, client);
+        self.clients.is_stuck |= !has_progressed_since(error, client) && !is_leftover_lookup(error, client);
 
         match &error.group {
             Some(group) => _ = self.clients.groups.insert(group.as_str().into()),
@@ -127,14 +131,15 @@ impl Affected {
 
 /// Returns `None` for an error that clients handle by themselves.
 #[expect(clippy::wildcard_enum_match_arm, reason = "most errors only make a client retry")]
-fn cause_of(error: &ClientError) -> Option<Cause> {
+fn cause_of(error: &ClientError, client: &Client) -> Option<Cause> {
     let code = error.code()?;
     let api = ESSENTIAL_APIS.into_iter().find(|api| api.name() == error.api);
+    let is_admin_request = api.is_none_or(|api| LOOKUP_APIS.contains(&api) && is_tool(&client.client_id));
     if is_denial(code) {
-        return Some(Cause::Denied { denial: denial_of(api, code, error), is_admin_request: api.is_none() });
+        return Some(Cause::Denied { denial: denial_of(api, code, error), is_admin_request });
     }
 
-    let api = api?;
+    let api = api.filter(|_| !is_admin_request)?;
     let ClientError { topic, group, transactional_id, .. } = error.clone();
     Some(match code {
         // A fetch also fails for a moment after a topic is deleted, even if the client no longer needs it.
@@ -177,7 +182,7 @@ fn denial_of(api: Option<ApiKey>, code: ErrorCode, error: &ClientError) -> Denia
     if let Some(topic) = error.topic.clone() {
         return match api {
             Some(ApiKey::Produce) => Denial::Write { topic },
-            Some(ApiKey::Fetch | ApiKey::ShareFetch) => Denial::Read { topic },
+            Some(ApiKey::Fetch | ApiKey::ShareFetch | ApiKey::OffsetCommit) => Denial::Read { topic },
             Some(_) | None => Denial::Describe { topic },
         };
     }
@@ -195,9 +200,13 @@ fn is_current(cause: &Cause, error: &ClientError, client: &Client) -> bool {
     let has_retried = error.count >= MIN_RETRIES;
     let has_recovered = has_progressed_since(error, client) || client.last_connected_ms > error.last_seen_ms;
 
-    if matches!(cause, Cause::BlockedWrites { .. }) {
+    // Any consumer's last commit can follow the deletion of its topic, but some keep retrying it.
+    let is_missing_topic = matches!(cause, Cause::MissingTopic { .. });
+    let is_late_commit = is_missing_topic && error.api == ApiKey::OffsetCommit.name();
+
+    if is_late_commit || matches!(cause, Cause::BlockedWrites { .. }) {
         has_retried && age_ms < RETRY_MS
-    } else if matches!(cause, Cause::MissingTopic { .. }) {
+    } else if is_missing_topic {
         has_retried && counts(age_ms, has_recovered)
     } else {
         counts(age_ms, has_recovered)
@@ -215,6 +224,19 @@ fn has_progressed_since(error: &ClientError, client: &Client) -> bool {
     writes.chain(reads).any(|(topic, used_ms)| {
         used_ms > error.last_seen_ms && error.topic.as_ref().is_none_or(|failed| failed == topic)
     })
+}
+
+/// Returns whether a consumer that still reads other topics looks one up that has probably been deleted under it.
+/// librdkafka does that for a subscription by pattern, without any harm. The failed fetch may lack the topic's name.
+fn is_leftover_lookup(error: &ClientError, client: &Client) -> bool {
+    let is_lookup = error.is_topic_missing && error.api == ApiKey::Metadata.name();
+    let has_lost_topic = client.errors.iter().any(|earlier| {
+        earlier.api == ApiKey::Fetch.name()
+            && matches!(earlier.code(), Some(ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition))
+    });
+    let reads_others = client.consumes.iter().any(|reads| Some(&reads.topic) != error.topic.as_ref());
+
+    is_lookup && has_lost_topic && reads_others
 }
 
 fn to_problem(cause: Cause, Affected { clients, example }: Affected) -> Problem {

@@ -1,7 +1,8 @@
 //! The problems of applications.
 
+use ottla_client_core::ClientConfig;
 use ottla_protocol::ErrorCode;
-use ottla_usage::{Client, ClientError, FailedLogin, ProducedTopic};
+use ottla_usage::{Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic};
 
 use crate::rules::{FAILURE_WINDOW_MS, of_clients, of_failing_clients};
 use crate::{Health, Kind, Severity, Status};
@@ -82,6 +83,37 @@ fn errors_that_clients_handle_are_no_problem() {
     ] {
         assert_eq!(judge(&client("a", error.clone())), None, "{error:?}");
     }
+}
+
+#[test]
+fn a_tool_that_only_looks_is_no_failing_application() {
+    for id in [&ClientConfig::default().client_id, "adminclient-1"] {
+        let judge = |api, code| judge(&client(id, error(api, code)));
+        let denied = |severity| Some((Kind::DeniedAccess, severity));
+
+        assert_eq!(judge("Metadata", ErrorCode::UnknownTopicOrPartition), None);
+        assert_eq!(judge("Metadata", ErrorCode::TopicAuthorizationFailed), denied(Severity::Notice));
+        assert_eq!(judge("FindCoordinator", ErrorCode::GroupAuthorizationFailed), denied(Severity::Notice));
+        assert_eq!(judge("Produce", ErrorCode::TopicAuthorizationFailed), denied(Severity::Failing));
+    }
+}
+
+#[test]
+fn a_deleted_topic_fails_only_the_consumers_that_it_stops() {
+    let severity = |client: &Client| judge(client).map(|(_, severity)| severity);
+
+    let mut consumer = client("a", error("Metadata", ErrorCode::UnknownTopicOrPartition));
+    consumer.consumes.push(ConsumedTopic { topic: "other".into(), ..ConsumedTopic::default() });
+    assert_eq!(severity(&consumer), Some(Severity::Failing), "it has never had the topic");
+
+    consumer.errors.push(ClientError { topic: None, ..error("Fetch", ErrorCode::UnknownTopicId) });
+    assert_eq!(severity(&consumer), Some(Severity::Notice));
+    assert_eq!(severity(&Client { consumes: Vec::new(), ..consumer.clone() }), Some(Severity::Failing));
+
+    let commit = ClientError { api: "OffsetCommit".into(), ..consumer.errors[0].clone() };
+    consumer.errors.push(commit);
+    assert_eq!(severity(&consumer), Some(Severity::Failing), "it keeps retrying a commit");
+    assert_eq!(severity(&Client { reported_at_ms: ERROR_MS + 10_000, ..consumer }), Some(Severity::Notice));
 }
 
 #[test]
