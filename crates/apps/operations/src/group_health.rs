@@ -6,8 +6,10 @@ use futures_util::future::join;
 use ottla_client::admin::GroupType;
 use ottla_client::{Admin, ErrorCode, Result};
 use ottla_health::{Problem, group_by_cause, rules};
-use ottla_lag::GroupLag;
+use ottla_lag::{GroupLag, Verdict};
+use ottla_usage::is_tool;
 
+use crate::activity::ClientQuery;
 use crate::diagnostics::{self, Rebalance};
 use crate::{DETAIL_TIMEOUT, Listing, activity, now_ms, problems};
 
@@ -22,6 +24,20 @@ pub async fn check(admin: &Admin, lag: &GroupLag, rebalances: &[Rebalance]) -> L
     found.items.extend(rules::of_group(lag));
     found.items.extend(rules::of_rebalances(&lag.group.id, rebalances, now_ms()));
     Listing { items: group_by_cause(found.items), warnings: found.warnings }
+}
+
+/// Returns whether a group that looks stopped has a connected client that has committed for it. Such a consumer assigns
+/// itself its partitions, and only its next commits can show that. Apache Kafka does not report its clients.
+pub async fn may_be_self_assigned(admin: &Admin, lag: &GroupLag) -> bool {
+    if !lag.partitions.iter().any(|partition| partition.verdict == Verdict::NoMembers) {
+        return false;
+    }
+
+    let Ok(listing) = activity::clients(&admin.limited_to(DETAIL_TIMEOUT), &ClientQuery::default(), "").await else {
+        return false;
+    };
+    let mut applications = listing.items.iter().filter(|client| !is_tool(&client.client_id));
+    applications.any(|client| client.connections > 0 && client.groups.contains(&*lag.group.id))
 }
 
 /// Lists a group's recent rebalances, oldest first.

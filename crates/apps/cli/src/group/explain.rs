@@ -39,16 +39,22 @@ struct Item<'a> {
 pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
     let mut lag = measure(cx, &mut client, &args.group).await?;
+    let admin = cx.responsive_admin().await?;
+
+    let awaits_commits = group_health::may_be_self_assigned(&admin, &lag).await;
+    let is_conclusive = |lag: &GroupLag| {
+        lag.is_conclusive() && (!awaits_commits || lag.partitions.iter().any(|partition| partition.advance.is_some()))
+    };
+
     let started = Instant::now();
     let progress = cx.progress(format!("Observing the progress of {}", args.group), None);
-    while !lag.is_conclusive() && started.elapsed() < args.observe {
+    while !is_conclusive(&lag) && started.elapsed() < args.observe {
         progress.set_message(format!("{}s of at most {}", started.elapsed().as_secs(), format_duration(args.observe)));
         tokio::time::sleep(INTERVAL).await;
         lag = measure(cx, &mut client, &args.group).await?;
     }
     drop(progress);
 
-    let admin = cx.responsive_admin().await?;
     let history = group_health::rebalances(&admin, &lag).await;
     let mut problems = group_health::check(&admin, &lag, history.as_deref().unwrap_or_default()).await;
     let flags = cx.cluster_flags()?;
