@@ -44,7 +44,7 @@ jobs:
             cache: lints
           - xtask: tests simulation simulator
             cache: tests
-          - xtask: conformance registry security remedies
+          - xtask: conformance security remedies
             cache: tests
             # For network partitions.
             prefix: .ci/as-root

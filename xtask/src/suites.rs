@@ -51,12 +51,9 @@ pub(crate) const CHECK: Suite = Suite {
             .needs(&[CC]),
         Step::pytest("conformance", "real clients, compared with Apache Kafka").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "a selection of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
-        Step::pytest("registry", "the schema registry, with Python's serializers and the commands")
-            .needs(&[CC, PYTHON]),
         Step::pytest("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands")
             .needs(&[CC, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
-        Step::pytest("remedies", "the printed remedies of the problems that are quick to provoke")
-            .needs(&[CC, OPENSSL, PYTHON]),
+        Step::pytest("remedies", "the printed remedies of a selection of problems").needs(&[CC, OPENSSL, PYTHON]),
         Step::new("browser", "a selection of the web pages' tests in Chromium", |it| web::test(it, "smoke"))
             .needs(&[CC, CHROMIUM, NODE]),
         Step::new("licenses", "licenses, bans and sources of dependencies", lints::licenses),

@@ -230,3 +230,23 @@ def test_application_gains_access_step_by_step(drill):
     drill.follow(denial(billing, "read topic orders"), RUN, ("Restart", billing.start))
     billing.await_progress()
     drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_deleting_one_topic_of_a_pattern_fails_no_application(drill, protocol):
+    cluster = drill.start()
+    for topic in ("events.kept", "events.deleted"):
+        cluster.ottla("topic", "create", topic, "--partitions", 1)
+        cluster.ottla("produce", topic, "a")
+    billing = Reading(drill, "billing", r"^events\..*", {"group.protocol": protocol}).start()
+    wait_until(lambda: len(billing.done) == 2, "the consumer lacks a record")
+
+    def count_lookups():
+        clients = drill.displays.command("client", "list")[1]
+        errors = [error for client in clients if client["client_id"] == "billing" for error in client["errors"]]
+        return sum(error["count"] for error in errors if error["api"] == "Metadata")
+
+    cluster.ottla("topic", "delete", "events.deleted", "--yes")
+    wait_until(lambda: count_lookups() >= 3, "librdkafka no longer looks the deleted topic up")
+    drill.displays.check_gone({"missing_topics"}, {})

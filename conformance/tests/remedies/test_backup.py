@@ -78,6 +78,7 @@ def test_remote_segment_cannot_be_read(drill, store, fault):
     events.verify()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("tiering_failing")
 def test_remote_segment_is_lost_for_good(drill, store):
     cluster = drill.start(1, store.settings(backup_interval_ms=0))
@@ -191,6 +192,7 @@ def interrupt_restore(drill, store, *flags):
     segment.write_bytes(intact)
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("unfinished_restores")
 def test_interrupted_restore_is_continued(drill, store):
     orders = start_with_backup(drill, store)

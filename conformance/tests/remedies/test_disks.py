@@ -100,6 +100,7 @@ def test_replicas_leave_a_full_disk(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.needs("linux", "root")
 @pytest.mark.parametrize("advice", [ENLARGE, DELETE_FILES])
 @pytest.mark.provokes("low_disk_space")

@@ -55,6 +55,7 @@ def test_stopped_group_has_unread_records_where_it_never_committed(drill):
     await_done(billing, 1)
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("unassigned_partitions", "offsets_beyond_end")
 def test_offsets_are_stale(drill):
     cluster = drill.start()
@@ -172,3 +173,20 @@ def test_transaction_stays_open(drill):
     drill.follow(drill.expect("blocking_transactions", saying="of shop", group="billing"), ALTERNATIVE, RUN)
     await_done(billing, 4)
     drill.expect_cleared()
+
+
+@pytest.mark.soak
+def test_running_consumer_that_assigns_itself_partitions_is_not_stopped(drill):
+    class Assigning(Reading):
+        def connect(self):
+            consumer = Consumer(self.properties | {"group.id": "billing", "enable.auto.commit": False})
+            consumer.assign([TopicPartition("orders", 0, 0)])
+            return consumer
+
+    cluster = drill.start()
+    cluster.ottla("topic", "create", "orders", "--partitions", 1)
+    cluster.ottla("produce", "orders", *range(200))
+    Assigning(drill, "billing", "orders").start(pause=0.5).await_progress()
+
+    explanation = drill.displays.command("group", "explain", "billing")[1][0]
+    assert (explanation["verdict"], explanation["problems"]) == ("catching_up", [])

@@ -50,6 +50,7 @@ def test_budget_with_a_dynamic_config(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("memory_budgets")
 def test_budget_that_needs_a_restart(drill):
     cluster = drill.start(1, {"ottla.partition.memory.max.bytes": MIN_BUDGET})
@@ -62,6 +63,7 @@ def test_budget_that_needs_a_restart(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("memory_budgets")
 def test_budget_that_a_client_frees(drill):
     cluster = drill.start(1, {"ottla.connection.memory.max.bytes": MIN_BUDGET})
@@ -71,6 +73,7 @@ def test_budget_that_a_client_frees(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("connection_limits")
 def test_application_leaks_connections(drill):
     cluster = drill.start(1, {"max.connections": MAX_CONNECTIONS})
@@ -81,6 +84,7 @@ def test_application_leaks_connections(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("connection_limits")
 def test_application_needs_its_connections(drill):
     cluster = drill.start(1, {"max.connections": MAX_CONNECTIONS})
@@ -93,6 +97,7 @@ def test_application_needs_its_connections(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.needs("openssl")
 @pytest.mark.provokes("expiring_certificates")
 def test_certificate_expires_soon(drill):
@@ -119,6 +124,7 @@ def test_certificate_expires_soon(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.needs("openssl")
 @pytest.mark.provokes("expiring_certificates")
 def test_certificate_of_a_secure_node_expires_soon(drill):

@@ -32,6 +32,7 @@ def test_broker_does_not_return(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("fenced_brokers")
 def test_static_voter_does_not_return(drill):
     cluster = drill.start(4)
@@ -63,6 +64,7 @@ def test_wrong_advertised_address(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("unknown_problems")
 def test_broker_of_a_later_release(drill):
     cluster = DrillCluster(drill.dir, 2, {"max.connections": 400}, controllers=1)
@@ -86,6 +88,7 @@ def test_broker_of_a_later_release(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("different_settings")
 def test_brokers_differ_in_retention(drill):
     cluster = DrillCluster(drill.dir, 2, controllers=1)

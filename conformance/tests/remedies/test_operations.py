@@ -23,6 +23,7 @@ def interrupt_removal(drill):
     return cluster.brokers[3], drill.expect("removals", saying="Broker 4")
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("maintenance")
 def test_maintenance_is_over(drill):
     cluster = drill.start(3)
@@ -32,6 +33,7 @@ def test_maintenance_is_over(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("removals")
 def test_removal_is_finished(drill):
     node, problem = interrupt_removal(drill)
@@ -42,6 +44,7 @@ def test_removal_is_finished(drill):
     node.process.wait(node.stop_timeout)
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("removals")
 def test_removal_is_cancelled(drill):
     _, problem = interrupt_removal(drill)
@@ -51,6 +54,7 @@ def test_removal_is_cancelled(drill):
     drill.cluster.ottla("topic", "create", "everywhere", "--replication-factor", 4)
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("healing_planned")
 def test_operator_applies_the_plan(drill):
     cluster = start_four_brokers(drill, PROMPT_HEALING)
@@ -73,6 +77,7 @@ def test_controller_applies_the_plan(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("repair", ["start", "add"])
 @pytest.mark.provokes("healing_blocked")
 def test_no_broker_can_take_the_replicas(drill, repair):
@@ -84,6 +89,7 @@ def test_no_broker_can_take_the_replicas(drill, repair):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("healing_paused")
 def test_too_many_brokers_are_down(drill):
     cluster = drill.start(2, PROMPT_HEALING | AUTOMATIC, controllers=1)

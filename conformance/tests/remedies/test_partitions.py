@@ -43,6 +43,7 @@ def test_stopped_broker_is_one_problem(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("too_few_replicas")
 def test_topic_has_one_replica(drill):
     cluster = drill.start(3)
@@ -57,6 +58,7 @@ def test_topic_has_one_replica(drill):
     assert "written before" in cluster.ottla("consume", "single", "--from", "@earliest", "--limit", 1)
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("too_few_replicas")
 def test_cluster_is_too_small_for_min_isr(drill):
     cluster = drill.start(2, {"min.insync.replicas": 2}, controllers=1)
@@ -65,6 +67,7 @@ def test_cluster_is_too_small_for_min_isr(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("misplaced_leaders")
 def test_restarted_broker_leads_nothing(drill):
     cluster = drill.start(3, {"auto.leader.rebalance.enable": "false"})
@@ -93,6 +96,7 @@ def lift_throttle(cluster):
         cluster.ottla("config", "set", "--broker", node.number, *rates, "--yes")
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("reassignments", "under_min_isr")
 def test_move_is_in_progress(drill):
     cluster = drill.start(3)

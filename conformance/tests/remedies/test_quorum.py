@@ -97,6 +97,7 @@ def test_one_voter(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("too_few_voters")
 def test_two_static_voters(drill):
     cluster = drill.start(2)

@@ -77,6 +77,7 @@ DAMAGE = {
 }
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("way", DAMAGE)
 @pytest.mark.provokes("unrepairable_records")
 def test_repair_gives_up_only_the_damaged_records(drill, way):
@@ -191,6 +192,7 @@ def test_end_of_the_only_log_is_lost(drill):
     orders.verify()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("offline_replicas", "withdrawn_replicas")
 def test_only_log_cannot_be_opened(drill):
     cluster = drill.start()
@@ -214,6 +216,7 @@ def test_only_log_cannot_be_opened(drill):
     orders.verify()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("failed_coordinators", "unrepairable_records")
 def test_committed_offsets_are_damaged(drill):
     cluster = drill.start(1, ONE_COORDINATOR)

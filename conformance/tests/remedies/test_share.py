@@ -100,6 +100,7 @@ def dead_letters(cluster):
     return cluster.ottla("consume", DEAD_LETTERS, "--exit-at-end", "--quiet").encode().splitlines()
 
 
+@pytest.mark.soak
 @pytest.mark.provokes("dead_letters_failing")
 def test_dead_letter_topic_is_missing(drill):
     jobs = start_queue(drill, count=1)
