@@ -138,8 +138,11 @@ fn cause_of(error: &ClientError, client: &Client) -> Option<Cause> {
     if is_denial(code) {
         return Some(Cause::Denied { denial: denial_of(api, code, error), is_admin_request });
     }
+    if is_admin_request {
+        return None;
+    }
 
-    let api = api.filter(|_| !is_admin_request)?;
+    let api = api?;
     let ClientError { topic, group, transactional_id, .. } = error.clone();
     Some(match code {
         // A fetch also fails for a moment after a topic is deleted, even if the client no longer needs it.
