@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use ottla_health::Problem;
 use ottla_operations::group_health;
-use ottla_operations::lag::{Explanation, Finding, GroupLag, LagClient, explain};
+use ottla_operations::lag::{Explanation, Finding, GroupLag, LagClient, Verdict, explain};
 use serde::Serialize;
 
 use super::lag::{measure, verdict};
@@ -41,14 +41,10 @@ pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     let mut lag = measure(cx, &mut client, &args.group).await?;
     let admin = cx.responsive_admin().await?;
 
-    let awaits_commits = group_health::may_be_self_assigned(&admin, &lag).await;
-    let is_conclusive = |lag: &GroupLag| {
-        lag.is_conclusive() && (!awaits_commits || lag.partitions.iter().any(|partition| partition.advance.is_some()))
-    };
-
+    let needs_observing = !lag.is_conclusive() || group_health::may_be_self_assigned(&admin, &lag).await;
     let started = Instant::now();
     let progress = cx.progress(format!("Observing the progress of {}", args.group), None);
-    while !is_conclusive(&lag) && started.elapsed() < args.observe {
+    while needs_observing && !is_settled(&lag) && started.elapsed() < args.observe {
         progress.set_message(format!("{}s of at most {}", started.elapsed().as_secs(), format_duration(args.observe)));
         tokio::time::sleep(INTERVAL).await;
         lag = measure(cx, &mut client, &args.group).await?;
@@ -68,6 +64,16 @@ pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     }
     report = report.text(explain_problems(&problems.items));
     cx.print(&report.with_warnings(history.err()).with_warnings(&problems.warnings))
+}
+
+/// Returns whether more measurements would tell nothing new. The group of a consumer that keeps crashing is empty or
+/// rebalancing now and then, and that of one that assigns itself partitions is empty until it is seen to commit.
+fn is_settled(lag: &GroupLag) -> bool {
+    let is_committing = lag.partitions.iter().any(|partition| partition.advance.is_some());
+    let is_between_members =
+        lag.partitions.iter().any(|partition| matches!(partition.verdict, Verdict::NoMembers | Verdict::Rebalancing));
+
+    lag.is_conclusive() && (is_committing || !is_between_members)
 }
 
 fn headline(lag: &GroupLag, is_caught_up: bool) -> String {
