@@ -13,7 +13,7 @@
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
 //! - Large Metadata responses, metadata snapshots and the balancer's plans are built on a pool ([`pools`]).
-//! - Jobs on remote storage run on threads of their own ([`remote`](crate::driver::remote)).
+//! - Jobs on remote storage run on threads of their own ([`remote`]).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
 
 mod check;
