@@ -31,8 +31,8 @@ STEPS = ["restore", "start", "join-2", "join-3", "health", "elect", "now", "list
 REJECTIONS = {
     "omit-restore": "only copy",
     "omit-start": "cannot discover the cluster",
-    "omit-join-2": "under-replicated",
-    "omit-join-3": "under-replicated",
+    "omit-join-2": "under_replicated",
+    "omit-join-3": "under_replicated",
     "repeat-restore": "already restored",
     "repeat-start": "The port is in use",
     "repeat-join-2": "in use by another process",
