@@ -48,6 +48,24 @@ def test_static_voter_does_not_return(drill):
 
 
 @pytest.mark.soak
+@pytest.mark.provokes("suspect_brokers")
+def test_broker_keeps_crashing(drill):
+    cluster = drill.start(3, controllers=1)
+    node = cluster.brokers[2]
+    for _ in range(3):
+        node.kill()
+        node.start()
+        cluster.await_state(cluster.check_in_sync)
+
+    problem = drill.expect("suspect_brokers", saying="Broker 3")
+    assert "suspect" in cluster.ottla("broker", "list")
+
+    drill.follow(problem, ("returns to service by itself once it keeps running", lambda: None))
+    drill.expect_cleared()
+    cluster.await_state(cluster.check_balanced)
+
+
+@pytest.mark.soak
 @pytest.mark.provokes("unresponsive_brokers")
 def test_wrong_advertised_address(drill):
     cluster = drill.start(2, controllers=1)

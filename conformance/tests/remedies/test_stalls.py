@@ -50,6 +50,7 @@ def test_hung_disk_of_a_broker(drill):
     drill.expect("under_replicated", cause="hung_disks")
     problem = drill.expect("hung_disks", saying="node 3")
     assert problem["severity"] == "failing"
+    assert "stalled" in cluster.ottla("broker", "list")
 
     drill.follow(problem, ("Repair the device", repair))
     drill.expect_cleared()

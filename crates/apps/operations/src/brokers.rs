@@ -7,13 +7,14 @@ use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
 use ottla_health::snapshot;
+pub use ottla_protocol::extension::status::BrokerCondition;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::reassign::balancer_status;
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
-const RESTRICTIONS_TIMEOUT: Duration = Duration::from_millis(300);
+const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A broker that is registered or has replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -24,8 +25,8 @@ pub struct BrokerSummary {
     pub address: Option<String>,
     /// The rack, if it has one.
     pub rack: Option<String>,
-    /// Whether the broker is up.
-    pub state: BrokerState,
+    /// How well the broker works.
+    pub state: BrokerCondition,
     /// Why it gets no new replicas or leaderships, if that is known.
     pub restriction: Option<Restriction>,
     /// The number of its replicas.
@@ -43,19 +44,6 @@ pub struct BrokerSummary {
     pub log_dirs: Vec<snapshot::LogDir>,
 }
 
-/// Whether a broker is up.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum BrokerState {
-    /// It is live, and responds.
-    Up,
-    /// The cluster considers it live, but it does not respond to this client.
-    Unreachable,
-    /// The cluster does not consider it live.
-    #[default]
-    Down,
-}
-
 /// How an operator has taken a broker out of service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -68,15 +56,17 @@ pub enum Restriction {
     Removing,
 }
 
-/// Adds the restrictions that only the controller knows, unless it does not respond.
-pub async fn add_restrictions(brokers: &mut [BrokerSummary], forwarder: &Admin) {
+/// Adds the conditions and restrictions that only the controller knows, unless it does not respond.
+pub async fn add_statuses(brokers: &mut [BrokerSummary], forwarder: &Admin) {
     // The list of brokers is needed most while there is no controller.
-    let forwarder = forwarder.limited_to(RESTRICTIONS_TIMEOUT);
-    let Ok(Some(status)) = balancer_status(&forwarder).await else { return };
+    let forwarder = forwarder.limited_to(STATUS_TIMEOUT);
+    let Ok(Some(balancer)) = balancer_status(&forwarder).await else { return };
     for broker in brokers {
-        if status.decommissioning.contains(&broker.id) {
+        let status = balancer.broker(broker.id);
+        broker.state = broker.state.max(status.condition);
+        if status.is_being_removed {
             broker.restriction = Some(Restriction::Removing);
-        } else if status.maintenance.contains(&broker.id) {
+        } else if status.is_in_maintenance {
             broker.restriction = Some(Restriction::Maintenance);
         }
     }
@@ -158,13 +148,13 @@ fn summarize(
                 let is_closed =
                     dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online);
                 broker.restriction = is_closed.then_some(Restriction::Cordoned);
-                BrokerState::Up
+                BrokerCondition::Up
             }
             // A rejection is still a response, so the broker is up.
-            Some(Err(Error::Broker { .. })) => BrokerState::Up,
-            Some(Err(_)) => BrokerState::Unreachable,
+            Some(Err(Error::Broker { .. })) => BrokerCondition::Up,
+            Some(Err(_)) => BrokerCondition::Unreachable,
             // The broker has left the cluster since the metadata was read.
-            None => BrokerState::Down,
+            None => BrokerCondition::Down,
         };
     }
     brokers.into_iter().map(|(id, broker)| BrokerSummary { id: id.get(), ..broker }).collect()

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{Metadata, Reassignment};
 use ottla_client::{Admin, TopicPartition};
-use ottla_planner::{Blocked, Disk, Goals, Healing, Mobility, Obstacle};
-use ottla_protocol::balancer::is_excluded;
+use ottla_planner::{Blocked, Disk, Goals, Obstacle};
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::reassign::{BalancerMode, BalancerStatus, Layout, Plan, VoterReplacement, read_moves};
@@ -65,13 +64,7 @@ impl Recommendation {
         let mut layout = Layout::new(metadata, running, Some(status.clone()), None);
         // Most of the time there is nothing to heal, which the free space shows without the size of every replica.
         layout.add_details(admin, Some(&[])).await;
-        restrict(&mut layout, metadata, &status);
-        let healing = Healing {
-            gone: status.gone.iter().copied().collect(),
-            filling: status.filling.iter().copied().collect(),
-            max_disk_percent: status.max_disk_percent,
-        };
-        let goals = match Goals::healing(&layout.inner, &healing) {
+        let goals = match ottla_planner::prepare_healing(&mut layout.inner, &status) {
             Ok(goals) if goals == Goals::default() => return recommendation,
             Ok(goals) => goals,
             Err(pause) => return Self { pause: Some(pause.to_string()), ..recommendation },
@@ -130,22 +123,6 @@ impl Recommendation {
             voters::add(admin, spare, None).await?;
         }
         voters::remove(admin, dead).await
-    }
-}
-
-/// Applies the controller's rules for what self-healing leaves alone.
-fn restrict(layout: &mut Layout, metadata: &Metadata, status: &BalancerStatus) {
-    for (id, broker) in &mut layout.inner.brokers {
-        // A broker that does not report its free space could be filled.
-        broker.is_cordoned |= status.maintenance.contains(id) || broker.disks.is_empty();
-    }
-    for it in &mut layout.inner.partitions {
-        let name = TopicPartition::new(it.topic.clone(), it.partition);
-        let is_foreign = it.mobility == Mobility::Moving && !status.is_moving(&it.topic, it.partition);
-        let is_offline = metadata.partition(&name).is_none_or(|it| it.leader.is_none());
-        if is_foreign || is_offline || is_excluded(&status.excluded_topics, &it.topic) {
-            it.mobility = Mobility::Pinned;
-        }
     }
 }
 

@@ -7,7 +7,7 @@ use ottla_health::snapshot::{Broker, Healing, Liveness, Quorum, Snapshot, Voter}
 use ottla_health::{Problem, rules};
 use ottla_protocol::extension::problem::NodeProblem;
 
-use crate::brokers::{self, BrokerState, BrokerSummary};
+use crate::brokers::{self, BrokerCondition, BrokerSummary};
 use crate::healing::Recommendation;
 use crate::quorum::{QuorumStatus, Role};
 use crate::reassign::{BalancerMode, read_moves};
@@ -54,7 +54,7 @@ pub async fn check_with(reader: Reader<'_>, metadata: &Metadata, brokers: &Listi
 }
 
 fn responding(brokers: &Listing<BrokerSummary>) -> Vec<NodeId> {
-    let up = brokers.items.iter().filter(|broker| broker.state == BrokerState::Up);
+    let up = brokers.items.iter().filter(|broker| broker.state.responds());
     up.map(|broker| NodeId::new(broker.id)).collect()
 }
 
@@ -102,10 +102,12 @@ impl Facts {
     fn add_broker(&mut self, broker: &BrokerSummary, fenced_report: Option<Vec<NodeProblem>>) {
         let node = NodeId::new(broker.id);
         let liveness = match broker.state {
-            BrokerState::Up => Liveness::Up,
-            BrokerState::Unreachable => Liveness::Unresponsive,
-            BrokerState::Down if fenced_report.is_some() => Liveness::Fenced,
-            BrokerState::Down => Liveness::Down,
+            BrokerCondition::Up | BrokerCondition::Suspect | BrokerCondition::Full | BrokerCondition::Stalled => {
+                Liveness::Up
+            }
+            BrokerCondition::Unreachable => Liveness::Unresponsive,
+            BrokerCondition::Down if fenced_report.is_some() => Liveness::Fenced,
+            BrokerCondition::Down => Liveness::Down,
         };
 
         self.snapshot.brokers.insert(node, Broker { liveness, log_dirs: broker.log_dirs.clone() });
@@ -132,6 +134,7 @@ impl Facts {
         }
 
         let Some(status) = balancer else { return };
+        self.snapshot.statuses = self.snapshot.brokers.keys().map(|node| (*node, status.broker(node.get()))).collect();
         self.snapshot.maintenance = status.maintenance.iter().copied().map(NodeId::new).collect();
         self.snapshot.removals = status.decommissioning.iter().copied().map(NodeId::new).collect();
         if status.mode != BalancerMode::Off && self.snapshot.brokers.len() > 1 {
@@ -155,7 +158,7 @@ impl Facts {
 
 /// Returns the report of a broker that is fenced, but still running.
 async fn report_if_fenced(admin: &Admin, metadata: &Metadata, broker: &BrokerSummary) -> Option<Vec<NodeProblem>> {
-    if broker.state != BrokerState::Down {
+    if broker.state != BrokerCondition::Down {
         return None;
     }
     let cluster_id = metadata.cluster_id.as_deref()?;

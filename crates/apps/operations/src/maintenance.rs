@@ -1,14 +1,15 @@
 //! Takes a broker out of leadership without moving data, and finds out when it is safe to stop (ADR 0034).
 
 use futures_util::future::try_join3;
-use ottla_client::admin::{ConfigResource, Metadata, Quorum};
-use ottla_client::{Admin, NodeId, TopicPartition};
+use ottla_client::admin::ConfigResource;
+use ottla_client::{Admin, NodeId};
+use ottla_planner::{PartitionState, QuorumAfterStop, Stop};
 use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
-use crate::reassign::balancer_status;
+use crate::reassign::{BalancerStatus, partition_state, read_moves};
 use crate::text::{abbreviate, plural};
 use crate::topics::min_insync_replicas;
 use crate::voters;
@@ -40,8 +41,8 @@ impl Maintenance {
     /// # Errors
     /// Fails if there is no such broker, or if the active controller runs Apache Kafka.
     pub async fn read(admin: &Admin, broker: i32) -> Result<Self, Error> {
-        let (status, quorum, fenced) =
-            try_join3(balancer_status(admin), admin.describe_quorum(), admin.list_fenced_brokers()).await?;
+        let ((running, status), quorum, fenced) =
+            try_join3(read_moves(admin), admin.describe_quorum(), admin.list_fenced_brokers()).await?;
         let status = status.ok_or_else(|| {
             Rejection::new(Failure::Unsupported, "only a controller that runs Ottla has maintenance")
                 .hint("stop the broker with SIGTERM, which hands its partitions over")
@@ -56,10 +57,29 @@ impl Maintenance {
         }
         // A broker that is being removed may never leave maintenance.
         let others = status.maintenance.iter().filter(|id| **id != broker && !status.decommissioning.contains(id));
-        let mut maintenance = Self { broker, is_active, is_up, others: others.copied().collect(), ..Self::default() };
-        maintenance.check_partitions(admin, &metadata).await?;
-        maintenance.check_quorum(&quorum);
-        Ok(maintenance)
+        let others = others.copied().collect();
+
+        let hosted = metadata.partitions().filter(|(_, partition)| partition.replicas.contains(&node));
+        let hosted = Vec::from_iter(hosted.map(|(name, partition)| partition_state(&name, partition, &running)));
+        let min_isrs = min_insync_replicas(admin, hosted.iter().map(|partition| &*partition.topic)).await;
+
+        let mut stop = Stop::new(broker, &status);
+        for partition in &hosted {
+            stop.add_partition(partition, min_isrs.get(&*partition.topic).cloned().unwrap_or(Ok(1))?);
+        }
+        let voters = Vec::from_iter(quorum.voters.iter().map(|voter| voter.id.get()));
+        stop.add_quorum(&voters, &voters::voters_behind(&quorum, broker));
+
+        Ok(Self {
+            broker,
+            is_active,
+            is_up,
+            leaders: stop.leaders,
+            replicas_behind: stop.replicas_behind,
+            risks: describe_risks(&stop),
+            waiting_for: describe_waits(&stop, &status),
+            others,
+        })
     }
 
     /// Returns whether the broker has handed over what it can, and the other nodes can do without it.
@@ -94,47 +114,37 @@ impl Maintenance {
     pub async fn set(&self, admin: &Admin, is_active: bool) -> ottla_client::Result<()> {
         admin.edit_config_list(&ConfigResource::Cluster, MAINTENANCE_BROKERS, &self.broker.to_string(), is_active).await
     }
+}
 
-    async fn check_partitions(&mut self, admin: &Admin, metadata: &Metadata) -> ottla_client::Result<()> {
-        let node = NodeId::new(self.broker);
-        let hosted = Vec::from_iter(metadata.partitions().filter(|(_, it)| it.replicas.contains(&node)));
-        let min_isr = min_insync_replicas(admin, hosted.iter().map(|(name, _)| &*name.topic)).await;
-        if let Some(error) = min_isr.values().find_map(|it| it.as_ref().err()) {
-            return Err(error.clone());
-        }
-        let mut unreplicated = Vec::<&TopicPartition>::new();
-        let mut behind = Vec::new();
-        for (name, partition) in &hosted {
-            let is_in_sync = partition.isr.contains(&node);
-            let others_in_sync = partition.isr.len() - usize::from(is_in_sync);
-            let needed = min_isr.get(&*name.topic).and_then(|it| it.as_ref().ok()).map_or(1, |it| *it);
-            self.leaders += usize::from(partition.leader == Some(node) && others_in_sync > 0);
-            self.replicas_behind += usize::from(!is_in_sync);
-            if partition.replicas.len() <= needed {
-                unreplicated.push(name);
-            } else if is_in_sync && others_in_sync < needed {
-                behind.push(name);
-            }
-        }
-        let describe = |partitions: &[&TopicPartition], problem: &str| {
-            let count = plural(partitions.len(), "partition");
-            (!partitions.is_empty()).then(|| format!("{problem} for {count}: {}", abbreviate(partitions)))
-        };
-        self.risks.extend(describe(&unreplicated, "too few replicas would remain"));
-        self.waiting_for.extend(describe(&behind, "too few other replicas are in sync"));
-        Ok(())
+fn describe_risks(stop: &Stop<'_>) -> Vec<String> {
+    let mut risks = Vec::new();
+    if !stop.unreplicated.is_empty() {
+        risks.push(format!("too few replicas would remain for {}", name_partitions(&stop.unreplicated)));
     }
+    if let QuorumAfterStop::TooSmall(count) = stop.quorum {
+        risks.push(format!("a quorum of {} has no majority without it", plural(count, "voter")));
+    }
+    risks
+}
 
-    fn check_quorum(&mut self, quorum: &Quorum) {
-        if voters::find(&quorum.voters, self.broker).is_none() {
-            return;
+fn describe_waits(stop: &Stop<'_>, cluster: &BalancerStatus) -> Vec<String> {
+    let mut waits = Vec::new();
+    if !stop.waiting.is_empty() {
+        let mut sentence = format!("too few other replicas are in sync for {}", name_partitions(&stop.waiting));
+        for &broker in &stop.doubtful {
+            let status = cluster.broker(broker);
+            let doubt = if status.is_dependable() { "has not reported back".into() } else { format!("is {status}") };
+            sentence += &format!("; broker {broker} does not count, because it {doubt}");
         }
-        let count = quorum.voters.len();
-        let behind = voters::voters_behind(quorum, self.broker);
-        if count < 3 {
-            self.risks.push(format!("a quorum of {} has no majority without it", plural(count, "voter")));
-        } else if (count - 1 - behind.len()) * 2 <= count {
-            self.waiting_for.push(format!("these voters are down or behind: {}", abbreviate(&behind)));
-        }
+        waits.push(sentence);
     }
+    if let QuorumAfterStop::Waiting(voters) = &stop.quorum {
+        waits.push(format!("these voters are down or behind: {}", abbreviate(voters)));
+    }
+    waits
+}
+
+fn name_partitions(partitions: &[&PartitionState]) -> String {
+    let names = Vec::from_iter(partitions.iter().map(|state| format!("{}-{}", state.topic, state.partition)));
+    format!("{}: {}", plural(names.len(), "partition"), abbreviate(&names))
 }

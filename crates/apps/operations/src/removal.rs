@@ -8,11 +8,12 @@
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, NodeId};
+use ottla_planner::RemovalRisk;
 use ottla_protocol::balancer::DECOMMISSIONING_BROKERS;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::log_dirs::{ALL_LOG_DIRS, cordon};
-use crate::reassign::{BalancerStatus, Layout, Move, Plan, PlanError, balancer_status};
+use crate::reassign::{BalancerStatus, Layout, Move, Plan, PlanError, balancer_status, name_of};
 use crate::text::abbreviate;
 use crate::voters;
 
@@ -47,11 +48,8 @@ impl Removal {
         let is_voter = voters::check_removal(admin, &quorum, broker).await?.is_some();
         let layout = Layout::read_with_moves(admin, admin, None).await?;
         let is_registered = layout.inner.brokers.contains_key(&broker);
-        let is_up = layout.is_up(broker);
-        if is_up && layout.inner.brokers.values().filter(|it| it.is_up).count() == 1 {
-            return Err(Rejection::new(Failure::Unsafe, format!("broker {broker} is the only running broker")).into());
-        }
-        check_leaders(admin, broker).await?;
+        let is_up = layout.status(broker).is_running();
+        check_risks(&layout, broker)?;
         let balancer = layout.balancer.clone();
         let planned = tokio::task::spawn_blocking(move || layout.plan_drain(&[broker])).await;
         let plan = match planned.expect("the planner does not panic") {
@@ -123,16 +121,18 @@ pub async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
     Ok(())
 }
 
-/// Fails if one of the broker's partitions has no leader to copy from. The broker may have the only complete replica.
-async fn check_leaders(admin: &Admin, broker: i32) -> Result<(), Error> {
-    let metadata = admin.metadata().await?;
-    let hosted = metadata.partitions().filter(|(_, it)| it.replicas.contains(&NodeId::new(broker)));
-    let offline = Vec::from_iter(hosted.filter(|(_, it)| it.leader.is_none()).map(|(name, _)| name));
-    if offline.is_empty() {
-        return Ok(());
+fn check_risks(layout: &Layout, broker: i32) -> Result<(), Error> {
+    match ottla_planner::check_removal(&layout.inner, broker) {
+        Ok(()) => Ok(()),
+        Err(RemovalRisk::OnlyBroker) => {
+            Err(Rejection::new(Failure::Unsafe, format!("broker {broker} is the only running broker")).into())
+        }
+        Err(RemovalRisk::OfflinePartitions(indexes)) => {
+            let offline = Vec::from_iter(indexes.iter().map(|index| name_of(&layout.inner.partitions[*index])));
+            Err(Rejection::new(Failure::Unsafe, format!("removing broker {broker} could lose records"))
+                .why(format!("it has replicas of partitions without a leader: {}", abbreviate(&offline)))
+                .hint("start their brokers, or give up the records with `ottla partition elect --unclean`")
+                .into())
+        }
     }
-    let rejection = Rejection::new(Failure::Unsafe, format!("removing broker {broker} could lose records"))
-        .why(format!("it has replicas of partitions without a leader: {}", abbreviate(&offline)))
-        .hint("start their brokers, or give up the records with `ottla partition elect --unclean`");
-    Err(rejection.into())
 }

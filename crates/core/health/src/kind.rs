@@ -63,6 +63,7 @@ kinds! {
     "fenced_brokers": Nodes, nodes::FencedBrokers;
     "unreachable_brokers": Nodes, stalls::UnreachableBrokers;
     "unresponsive_brokers": Nodes, nodes::UnresponsiveBrokers;
+    "suspect_brokers": Nodes, nodes::SuspectBrokers;
     "broken_links": Nodes, stalls::BrokenLinks;
     "failed_log_dirs": Storage, disks::FailedLogDirs;
     "full_disks": Storage, disks::FullDisks;

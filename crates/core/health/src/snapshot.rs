@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client_core::TopicPartition;
 use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::extension::status::{BrokerCondition, BrokerStatus};
 use ottla_protocol::health::Replication;
 use ottla_protocol::ids::NodeId;
 
@@ -12,6 +13,8 @@ use ottla_protocol::ids::NodeId;
 pub struct Snapshot {
     /// The brokers that are registered or have replicas.
     pub brokers: BTreeMap<NodeId, Broker>,
+    /// Their statuses, if the active controller runs Ottla and has responded.
+    pub statuses: BTreeMap<NodeId, BrokerStatus>,
     /// The metadata quorum.
     pub quorum: Quorum,
     /// The partitions. Those whose replicas are all in sync matter only for notices.
@@ -125,6 +128,13 @@ pub struct Healing {
 impl Snapshot {
     pub(crate) fn brokers_with(&self, liveness: Liveness) -> Vec<NodeId> {
         self.brokers.iter().filter(|(_, broker)| broker.liveness == liveness).map(|(id, _)| *id).collect()
+    }
+
+    /// Returns the controller's status of a broker. Without one, a live broker counts as up.
+    pub(crate) fn status(&self, node: NodeId) -> BrokerStatus {
+        let condition = if self.is_up(node) { BrokerCondition::Up } else { BrokerCondition::Down };
+        let assumed = BrokerStatus { is_in_maintenance: self.maintenance.contains(&node), ..condition.into() };
+        self.statuses.get(&node).copied().unwrap_or(assumed)
     }
 
     pub(crate) fn is_up(&self, node: NodeId) -> bool {

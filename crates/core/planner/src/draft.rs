@@ -38,8 +38,10 @@ pub(crate) enum Urgency {
 pub(crate) struct Broker {
     pub(crate) id: i32,
     pub(crate) rack: usize,
+    /// Whether it is neither down nor stalled.
     pub(crate) is_up: bool,
     pub(crate) accepts_replicas: bool,
+    pub(crate) is_last_resort: bool,
     /// The sum of the weights of its replicas, by class.
     pub(crate) load: [u64; 2],
     /// The size of its replicas of both classes.
@@ -132,8 +134,7 @@ impl<'a> Draft<'a> {
         self.brokers[broker].hosted.iter().flatten().map(|(_, partition)| *partition)
     }
 
-    /// Returns whether an optional goal may move the partition. A reassignment completes only once all its replicas are
-    /// in sync.
+    /// Returns whether an optional goal may move the partition. One that lacks a replica is not put at further risk.
     pub(crate) fn is_free(&self, partition: usize) -> bool {
         let placement = self.placement(partition);
         placement.mobility == Mobility::Free
@@ -168,6 +169,11 @@ impl<'a> Draft<'a> {
         self.rack_count(partition, target, source) <= self.rack_count(partition, source, source)
     }
 
+    /// Returns whether the broker could have a replica that the partition needs, if it has the space.
+    fn is_last_resort(&self, partition: usize, broker: usize) -> bool {
+        self.brokers[broker].is_last_resort && !self.replicas(partition).contains(&broker)
+    }
+
     /// Returns whether the broker could have a replica of the partition, if it has the space.
     pub(crate) fn is_candidate(&self, partition: usize, broker: usize) -> bool {
         self.brokers[broker].accepts_replicas && !self.replicas(partition).contains(&broker)
@@ -179,16 +185,22 @@ impl<'a> Draft<'a> {
         needed_bytes < capacity_bytes[urgency as usize]
     }
 
-    /// Returns the best broker for a new replica, or to take over the one on `source`. Prefers the rack with the fewest
-    /// other replicas of the partition, then a disk below the limit, and then the least loaded broker.
+    /// Returns the best broker for a new replica, or to take over the one on `source`. Prefers a broker that accepts
+    /// replicas, then the rack with the fewest other replicas of the partition, then a disk below the limit, and then
+    /// the least loaded broker.
     pub(crate) fn best_target(&self, partition: usize, source: Option<usize>, urgency: Urgency) -> Option<usize> {
         let (class, _) = self.class_and_weight(partition);
-        let fits = |it: &usize| self.is_candidate(partition, *it) && self.has_space(partition, *it, urgency);
+        let is_allowed = |broker: usize| match urgency {
+            Urgency::Optional => self.is_candidate(partition, broker),
+            Urgency::Required => self.is_last_resort(partition, broker),
+        };
+        let fits = |it: &usize| is_allowed(*it) && self.has_space(partition, *it, urgency);
         (0..self.brokers.len()).filter(fits).min_by_key(|&it| {
             let is_tight = !self.has_space(partition, it, Urgency::Optional);
-            let Broker { load, bytes_per_second, .. } = self.brokers[it];
+            let Broker { accepts_replicas, load, bytes_per_second, .. } = self.brokers[it];
             let rack_count = self.rack_count(partition, it, source);
-            (rack_count, is_tight, load[class as usize], bytes_per_second, self.topic_count(partition, it))
+            let topic_count = self.topic_count(partition, it);
+            (!accepts_replicas, rack_count, is_tight, load[class as usize], bytes_per_second, topic_count)
         })
     }
 
@@ -197,7 +209,7 @@ impl<'a> Draft<'a> {
         if self.placement(partition).mobility == Mobility::Pinned {
             return Err(Obstacle::Pinned);
         }
-        if !(0..self.brokers.len()).any(|it| self.is_candidate(partition, it)) {
+        if !(0..self.brokers.len()).any(|it| self.is_last_resort(partition, it)) {
             return Err(Obstacle::NoBroker);
         }
         self.best_target(partition, source, Urgency::Required).ok_or(Obstacle::NoSpace)
@@ -303,8 +315,9 @@ fn brokers_of(layout: &Layout, max_disk_percent: Option<u8>) -> Vec<Broker> {
         brokers.push(Broker {
             id,
             rack,
-            is_up: broker.is_up,
+            is_up: !broker.status.condition.is_outage(),
             accepts_replicas: broker.accepts_replicas(),
+            is_last_resort: broker.is_last_resort(),
             capacity_bytes: [optional, required],
             disks,
             ..Broker::default()

@@ -14,6 +14,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
     for (id, reason) in brokers {
         let Some(source) = draft.index_of(*id) else { continue };
         draft.brokers[source].accepts_replicas = false;
+        draft.brokers[source].is_last_resort = false;
         replicas.extend(draft.hosted(source).map(|partition| (partition, source, *reason)));
     }
     // Place the largest first, while there is the most space.

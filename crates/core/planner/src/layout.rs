@@ -5,6 +5,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_protocol::extension::status::BrokerStatus;
+
+use crate::partition::PartitionState;
 
 /// Free space that is enough on any volume. Other programs often fill most of a large one, as on a workstation.
 const AMPLE_BYTES: u64 = 10 << 30;
@@ -25,10 +28,8 @@ pub struct Layout {
 pub struct Broker {
     /// `broker.rack`. Brokers without a rack count as one rack.
     pub rack: Option<String>,
-    /// Whether the broker is running and unfenced.
-    pub is_up: bool,
-    /// Whether the broker is closed to new replicas.
-    pub is_cordoned: bool,
+    /// How well it works, and what operators have decided about it.
+    pub status: BrokerStatus,
     /// Its online log directories, as far as it has reported them.
     pub disks: Vec<Disk>,
 }
@@ -71,6 +72,10 @@ pub struct Placement {
     pub replicas: Vec<i32>,
     /// The brokers that are still copying the partition.
     pub copying: Vec<i32>,
+    /// The brokers that lose their replica when the reassignment in progress ends.
+    pub leaving: Vec<i32>,
+    /// Whether the partition has no leader.
+    pub is_offline: bool,
     /// Whether one of the replicas is in a failed log directory (KIP-858). Its broker may be up.
     pub has_offline_replica: bool,
     /// Which goals may move the partition.
@@ -133,8 +138,19 @@ impl Broker {
     /// Returns whether a plan may add replicas to this broker.
     #[must_use]
     pub fn accepts_replicas(&self) -> bool {
-        let has_open_disk = self.disks.is_empty() || self.disks.iter().any(|it| !it.is_cordoned);
-        self.is_up && !self.is_cordoned && has_open_disk
+        self.status.accepts_replicas() && self.has_open_disk()
+    }
+
+    /// Returns whether a plan may add a replica that a partition needs, if no other broker accepts it.
+    #[must_use]
+    pub fn is_last_resort(&self) -> bool {
+        self.status.is_last_resort() && self.has_open_disk()
+    }
+
+    /// Returns whether one of its log directories is not cordoned, or none is known.
+    #[must_use]
+    pub fn has_open_disk(&self) -> bool {
+        self.disks.is_empty() || self.disks.iter().any(|disk| !disk.is_cordoned)
     }
 }
 
@@ -172,6 +188,24 @@ impl Disk {
 
     fn share_bytes(&self, percent: u64) -> u64 {
         (u128::from(self.total_bytes) * u128::from(percent) / 100).try_into().unwrap_or(u64::MAX)
+    }
+}
+
+impl From<PartitionState> for Placement {
+    /// Returns the placement without its size and write rate, which [`Layout::add_disk`] adds.
+    fn from(state: PartitionState) -> Self {
+        Self {
+            partition: state.partition,
+            replicas: state.target_replicas(),
+            copying: state.adding.iter().copied().filter(|broker| !state.isr.contains(broker)).collect(),
+            is_offline: state.leader.is_none(),
+            has_offline_replica: state.has_offline_replica,
+            mobility: if state.is_moving() { Mobility::Moving } else { Mobility::Free },
+            leaving: state.removing,
+            topic: state.topic,
+            size_bytes: None,
+            bytes_per_second: 0,
+        }
     }
 }
 

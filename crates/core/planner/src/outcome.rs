@@ -28,6 +28,8 @@ pub struct Move {
 pub enum Reason {
     /// This broker has been down for too long, or is no longer registered.
     BrokerGone(i32),
+    /// This broker is running, but has been stalled or crashing for too long.
+    BrokerFailing(i32),
     /// An operator is emptying this broker.
     BrokerDrained(i32),
     /// The partition has fewer replicas than requested.
@@ -68,6 +70,7 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BrokerGone(id) => write!(f, "broker {id} is gone"),
+            Self::BrokerFailing(id) => write!(f, "broker {id} keeps failing"),
             Self::BrokerDrained(id) => write!(f, "broker {id} is being emptied"),
             Self::DiskUsage(id) => write!(f, "a disk of broker {id} is above the limit"),
             Self::FewReplicas => f.write_str("it has too few replicas"),

@@ -7,17 +7,23 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use ottla_collections::OrdSet;
+use ottla_protocol::extension::balancer::BalancerStatus;
+use ottla_protocol::extension::status::{BrokerCondition, BrokerStatus};
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 
+use super::healing::healing_goals;
 use super::*;
 
 const GIB: u64 = 1 << 30;
 
 /// Creates brokers 1, 2, ... with one character of `racks` each, where `-` means no rack.
 fn layout(racks: &str, partitions: &[(&str, &[i32])]) -> Layout {
-    let broker =
-        |rack: char| Broker { rack: (rack != '-').then(|| rack.to_string()), is_up: true, ..Broker::default() };
+    let broker = |rack: char| Broker {
+        rack: (rack != '-').then(|| rack.to_string()),
+        status: BrokerCondition::Up.into(),
+        ..Broker::default()
+    };
     let partitions = (0..).zip(partitions).map(|(partition, (topic, replicas))| Placement {
         topic: (*topic).into(),
         partition,
@@ -93,9 +99,12 @@ fn rack_count(layout: &Layout, replicas: &[i32]) -> usize {
 }
 
 fn heal(layout: &Layout, gone: &[i32], filling: &[i32]) -> Plan {
-    let gone = gone.iter().copied().collect();
-    let healing = Healing { gone, filling: filling.iter().copied().collect(), max_disk_percent: 80 };
-    plan(layout, &Goals::healing(layout, &healing).unwrap())
+    let mut layout = layout.clone();
+    for id in gone {
+        broker(&mut layout, *id).status.is_gone = true;
+    }
+    let balancer = BalancerStatus { filling: filling.to_vec(), max_disk_percent: 80, ..BalancerStatus::default() };
+    plan(&layout, &healing_goals(&layout, &balancer).unwrap())
 }
 
 #[test]
@@ -181,9 +190,9 @@ fn balance_passes_leadership_along_a_chain_without_copying() {
 }
 
 #[test]
-fn cordoned_brokers_get_no_replicas() {
+fn brokers_that_are_being_removed_get_no_replicas() {
     let mut layout = layout("aabb", &[("t", &[1, 2][..]); 8]);
-    broker(&mut layout, 3).is_cordoned = true;
+    broker(&mut layout, 3).status.is_being_removed = true;
     for plan in [plan(&layout, &Goals::balance()), plan(&layout, &Goals::drain(&[1])), heal(&layout, &[], &[3])] {
         assert!(!plan.moves.is_empty() && plan.moves.iter().all(|it| !it.to.contains(&3)), "{plan:?}");
     }
@@ -192,7 +201,7 @@ fn cordoned_brokers_get_no_replicas() {
 #[test]
 fn healing_waits_for_a_broker_until_it_is_gone() {
     let mut layout = layout("----", &[("t", &[1, 2, 3][..]); 4]);
-    broker(&mut layout, 3).is_up = false;
+    broker(&mut layout, 3).status = BrokerCondition::Down.into();
     assert_eq!(heal(&layout, &[], &[]), Plan::default());
     let plan = heal(&layout, &[3], &[]);
     assert_eq!(plan.moves.iter().map(|it| it.reason).collect::<Vec<_>>(), [Reason::BrokerGone(3); 4]);
@@ -201,15 +210,58 @@ fn healing_waits_for_a_broker_until_it_is_gone() {
 }
 
 #[test]
+fn only_a_suspect_broker_is_a_last_resort_and_no_other_that_is_out_of_service_gets_a_replica() {
+    let in_maintenance = BrokerStatus { is_in_maintenance: true, ..BrokerCondition::Up.into() };
+    let keeps_crashing = BrokerStatus { is_gone: true, ..BrokerCondition::Suspect.into() };
+    let unusable = [BrokerCondition::Full, BrokerCondition::Stalled, BrokerCondition::Unreachable].map(Into::into);
+    let targets_with = |racks: &str, status: BrokerStatus| {
+        let mut layout = layout(racks, &[("t", &[1, 2][..]); 4]);
+        broker(&mut layout, 3).status = status;
+        OrdSet::from_iter(plan(&layout, &Goals::drain(&[1])).moves.into_iter().flat_map(|planned| planned.to))
+    };
+
+    for status in unusable.into_iter().chain([in_maintenance, keeps_crashing]) {
+        assert_eq!(targets_with("---", status), OrdSet::new(), "{status:?}");
+        assert_eq!(targets_with("----", status), OrdSet::from_iter([2, 4]), "{status:?}");
+    }
+    assert_eq!(targets_with("----", BrokerCondition::Suspect.into()), OrdSet::from_iter([2, 4]));
+    assert_eq!(targets_with("---", BrokerCondition::Suspect.into()), OrdSet::from_iter([2, 3]));
+}
+
+#[test]
+fn healing_replaces_a_broker_that_stays_stalled_or_keeps_crashing() {
+    for condition in [BrokerCondition::Stalled, BrokerCondition::Suspect] {
+        let mut layout = layout("----", &[("t", &[1, 2, 3][..]); 4]);
+        broker(&mut layout, 3).status = condition.into();
+        assert_eq!(heal(&layout, &[], &[]), Plan::default(), "broker 4 is not filled while broker 3 may return");
+
+        let reasons = Vec::from_iter(heal(&layout, &[3], &[]).moves.iter().map(|planned| planned.reason));
+        assert_eq!(reasons, [Reason::BrokerFailing(3); 4]);
+    }
+}
+
+#[test]
+fn a_silent_broker_pauses_only_what_can_wait() {
+    let balancer = BalancerStatus { max_disk_percent: 80, ..BalancerStatus::default() };
+    let mut silent = with_disks(layout("-----", &[("t", &[1, 2, 3][..]); 8]), &[0; 4]);
+    assert_eq!(prepare_healing(&mut silent.clone(), &balancer), Err(Pause::Silent(5)));
+
+    broker(&mut silent, 1).status = BrokerStatus { is_gone: true, ..BrokerCondition::Down.into() };
+    let goals = prepare_healing(&mut silent, &balancer).unwrap();
+    let moves = plan(&silent, &goals).moves;
+    assert!(moves.len() == 8 && moves.iter().all(|planned| planned.to.contains(&4)), "{moves:?}");
+}
+
+#[test]
 fn healing_pauses_when_many_brokers_are_down() {
     let pause = |brokers: i32, down| {
         let mut layout = striped(brokers.try_into().unwrap(), brokers, 100);
-        (1..=down).for_each(|id| broker(&mut layout, id).is_up = false);
-        Goals::healing(&layout, &Healing::default()).err()
+        (1..=down).for_each(|id| broker(&mut layout, id).status = BrokerCondition::Down.into());
+        healing_goals(&layout, &BalancerStatus::default()).err()
     };
     assert_eq!([pause(3, 1), pause(5, 2), pause(50, 10)], [None; 3]);
-    assert_eq!(pause(4, 2), Some(TooManyDown { down: 2, brokers: 4 }));
-    assert_eq!(pause(50, 11), Some(TooManyDown { down: 11, brokers: 50 }));
+    assert_eq!(pause(4, 2), Some(Pause::TooManyDown { down: 2, brokers: 4 }));
+    assert_eq!(pause(50, 11), Some(Pause::TooManyDown { down: 11, brokers: 50 }));
 }
 
 #[test]
@@ -234,7 +286,7 @@ fn healing_repairs_racks_only_if_all_brokers_have_one() {
 #[test]
 fn healing_ignores_uneven_sizes_between_old_brokers() {
     let layout = with_sizes(layout("--", &[("t", &[1]), ("t", &[1]), ("t", &[2])]), [50 * GIB, 50 * GIB, GIB]);
-    assert_eq!(Goals::healing(&layout, &Healing::default()), Ok(Goals::default()));
+    assert_eq!(healing_goals(&layout, &BalancerStatus::default()), Ok(Goals::default()));
 }
 
 #[test]
@@ -340,7 +392,7 @@ proptest! {
         others_gib in prop::collection::vec(0..90_u64, 6),
     ) {
         let mut layout = with_disks(layout, &others_gib);
-        broker(&mut layout, 1).is_up = false;
+        broker(&mut layout, 1).status = BrokerCondition::Down.into();
         layout.partitions.iter_mut().step_by(3).for_each(|it| it.mobility = Mobility::Pinned);
         let plan = heal(&layout, &[1], &[]);
         prop_assert!(plan.moves.iter().all(|it| it.partition % 3 != 0));

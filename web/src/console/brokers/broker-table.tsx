@@ -34,7 +34,13 @@ export function BrokerTable({ brokers }: { brokers: BrokerSummary[] }) {
   return <Table name="Brokers" rows={brokers} rowKey={({ id }) => id} columns={COLUMNS} />;
 }
 
+/** Whether the broker is live and responds to requests, however well it serves them. */
+export function responds({ state }: BrokerSummary): boolean {
+  return state !== "down" && state !== "unreachable";
+}
+
 function BrokerStatus({ state, restriction, offline_log_dirs }: BrokerSummary) {
+  if (state === "suspect") return <Status tone="busy">Suspect</Status>;
   if (state !== "up") return <Status tone="bad">{capitalize(state)}</Status>;
   if (offline_log_dirs.length > 0) return <Status tone="bad">Disk failed</Status>;
   return restriction ? <Status tone="idle">{capitalize(restriction)}</Status> : <Status tone="ok">Up</Status>;

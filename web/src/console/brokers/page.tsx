@@ -9,7 +9,7 @@ import { Loaded } from "../ui/loaded";
 import { NotFound, Page, Tabs } from "../ui/page";
 import { ProblemList } from "../ui/problem";
 import { BalanceButton, ElectButton } from "./balancing";
-import { BrokerTable } from "./broker-table";
+import { BrokerTable, responds } from "./broker-table";
 import { Healing } from "./healing";
 import { MaintenanceButton, MaintenanceState, RemoveButton } from "./lifecycle";
 import { Quorum } from "./quorum";
@@ -67,7 +67,7 @@ function Broker({ id, tab }: { id: string; tab: string }) {
       {broker?.restriction === "maintenance" && <ReadinessToStop id={id} />}
       {broker && <BrokerTable brokers={[broker]} />}
       <Tabs base={url`brokers/${id}`} tabs={TABS} current={tab} />
-      {tab === "" && (broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+      {tab === "" && (!broker || responds(broker)) && <ConfigTable kind="broker" name={id} />}
       {tab === "clients" && <ClientList includes={({ brokers }) => brokers.includes(Number(id))} />}
       {tab === "events" && <EventSearch about={`broker:${id}`} />}
       {!Object.hasOwn(TABS, tab) && <NotFound />}

@@ -18,6 +18,8 @@ use crate::units::plural;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the command waits before it says for what.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(1);
+/// The shortest time between two notes, if the reason keeps changing.
+const NOTE_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -107,13 +109,17 @@ async fn wait(
     pending: impl Fn(&Maintenance) -> Option<String>,
 ) -> Result<Maintenance> {
     let progress = cx.progress(format!("Waiting for broker {broker}"), None);
-    let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
+    let explain_at = Instant::now() + EXPLAIN_AFTER;
+    let mut last_note: Option<(String, Instant)> = None;
     loop {
         let state = Maintenance::read(admin, broker).await;
         let state = state.map_err(|error| Error::from(error).hint("run the command again to continue"))?;
         let Some(reason) = pending(&state) else { return Ok(state) };
-        if explain_at.take_if(|at| *at <= Instant::now()).is_some() {
+
+        let is_news = last_note.as_ref().is_none_or(|(told, at)| *told != reason && at.elapsed() >= NOTE_INTERVAL);
+        if is_news && explain_at <= Instant::now() {
             cx.note(format!("Waiting for broker {broker}: {reason}."));
+            last_note = Some((reason.clone(), Instant::now()));
         }
         progress.set_message(reason);
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -7,7 +7,7 @@ mod remove;
 use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
-use ottla_operations::brokers::{self, BrokerState, BrokerSummary, Restriction};
+use ottla_operations::brokers::{self, BrokerCondition, BrokerSummary, Restriction};
 use ottla_operations::log_dirs::{ALL_LOG_DIRS, cordon};
 use ottla_operations::reassign::Plan;
 
@@ -115,18 +115,21 @@ async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Re
 async fn list(cx: &Context) -> Result<Report> {
     let (admin, forwarder) = cx.responsive_admins().await?;
     let mut brokers = brokers::list(&admin, &admin.metadata().await?).await;
-    brokers::add_restrictions(&mut brokers.items, &forwarder).await;
+    brokers::add_statuses(&mut brokers.items, &forwarder).await;
     let header = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE", "FREE"];
     let table = Table::new(header, brokers.items.iter().map(row));
     Ok(Report::new("Broker", &brokers.items).table(table).with_warnings(&brokers.warnings))
 }
 
 fn row(broker: &BrokerSummary) -> [Cell; 8] {
+    let name = Cell::from(broker.state.name());
     let state = match broker.state {
-        BrokerState::Up if broker.offline_log_dirs.is_empty() => Cell::from("up").good(),
-        BrokerState::Up => Cell::from("log_dir_failed").warn(),
-        BrokerState::Unreachable => Cell::from("unreachable").bad(),
-        BrokerState::Down => Cell::from("down").bad(),
+        BrokerCondition::Up if broker.offline_log_dirs.is_empty() => name.good(),
+        BrokerCondition::Up => Cell::from("log_dir_failed").warn(),
+        BrokerCondition::Suspect => name.warn(),
+        BrokerCondition::Full | BrokerCondition::Stalled | BrokerCondition::Unreachable | BrokerCondition::Down => {
+            name.bad()
+        }
     };
     let state = match broker.restriction {
         None => state,

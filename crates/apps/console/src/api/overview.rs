@@ -110,8 +110,14 @@ async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartiti
         forwarder,
         may_describe_configs: &|topic| user.may(Operation::DescribeConfigs, ResourceType::Topic, topic),
     };
-    let (mut found, groups) =
-        tokio::join!(health::check_with(reader, metadata, &brokers), groups::measure(user.clone(), None));
+    let mut listed = brokers.items.clone();
+    let add_statuses = async {
+        if let Some(forwarder) = forwarder {
+            brokers::add_statuses(&mut listed, forwarder).await;
+        }
+    };
+    let (mut found, groups, ()) =
+        tokio::join!(health::check_with(reader, metadata, &brokers), groups::measure(user.clone(), None), add_statuses);
 
     // A coordinator that is down is a problem of the cluster, and the pages on groups say which are missing.
     match groups {
@@ -121,7 +127,7 @@ async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartiti
 
     let mut health = Health::new(found.items, found.warnings);
     health.select_cluster(&user.session.clients.flags);
-    (brokers.items, health)
+    (listed, health)
 }
 
 /// A page needs the subjects only for its links, and one dead broker can affect every partition.

@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join;
-use ottla_client::admin::{LogDir, Metadata, Reassignment};
-use ottla_client::{Admin, ErrorCode, TopicPartition};
-use ottla_planner::{self as planner, Blocked, Broker, Disk, Goals, Mobility, Obstacle, Placement, Replica};
+use ottla_client::admin::{LogDir, Metadata, PartitionDescription, Reassignment};
+use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
+use ottla_planner::{
+    self as planner, Blocked, Broker, Disk, Goals, Mobility, Obstacle, PartitionState, Placement, Replica,
+};
 use ottla_protocol::extension::balancer::BalancerStatus;
+use ottla_protocol::extension::status::{BrokerCondition, BrokerStatus};
 
 use super::balancer::read_moves;
 use super::plan::{BrokerLoad, Move, Plan, PlanError};
@@ -58,7 +61,7 @@ impl Layout {
         Ok(layout)
     }
 
-    /// Returns the layout without sizes, disks and fenced brokers.
+    /// Returns the layout without sizes and disks. The fenced brokers have no racks, and may be missing.
     pub(crate) fn new(
         metadata: &Metadata,
         running: &BTreeMap<TopicPartition, Reassignment>,
@@ -66,27 +69,26 @@ impl Layout {
         selected: Option<&[TopicPartition]>,
     ) -> Self {
         let mut inner = planner::Layout::default();
-        for it in &metadata.brokers {
-            let id = it.id.get();
-            let is_cordoned = balancer.as_ref().is_some_and(|it| it.decommissioning.contains(&id));
-            inner.brokers.insert(id, Broker { rack: it.rack.clone(), is_up: true, is_cordoned, disks: Vec::new() });
+        for broker in &metadata.brokers {
+            let id = broker.id.get();
+            // Apache Kafka's controller only knows whether a broker is fenced.
+            let status = balancer.as_ref().map_or(BrokerCondition::Up.into(), |balancer| balancer.broker(id));
+            inner.brokers.insert(id, Broker { rack: broker.rack.clone(), status, disks: Vec::new() });
         }
+        if let Some(balancer) = &balancer {
+            for (id, _) in &balancer.conditions {
+                let status = BrokerStatus { condition: BrokerCondition::Down, ..balancer.broker(*id) };
+                inner.brokers.entry(*id).or_insert(Broker { status, ..Broker::default() });
+            }
+        }
+
         let mut names = selected.map_or_else(|| metadata.partitions().map(|(name, _)| name).collect(), <[_]>::to_vec);
         names.sort_unstable();
         names.dedup();
         for name in names {
-            let Some(partition) = metadata.partition(&name) else { continue };
-            let mut placement = Placement {
-                replicas: ids(&partition.replicas),
-                has_offline_replica: !partition.offline_replicas.is_empty(),
-                ..Placement::default()
-            };
-            if let Some(Reassignment { replicas, adding, removing }) = running.get(&name) {
-                placement.replicas = replicas.iter().filter(|it| !removing.contains(it)).map(|it| it.get()).collect();
-                placement.copying = adding.iter().filter(|it| !partition.isr.contains(it)).map(|it| it.get()).collect();
-                placement.mobility = Mobility::Moving;
+            if let Some(partition) = metadata.partition(&name) {
+                inner.partitions.push(partition_state(&name, partition, running).into());
             }
-            inner.partitions.push(Placement { topic: name.topic, partition: name.partition.get(), ..placement });
         }
         Self { inner, balancer }
     }
@@ -96,7 +98,7 @@ impl Layout {
         let admin = admin.limited_to(DETAIL_TIMEOUT);
         let (fenced, log_dirs) = join(admin.list_fenced_brokers(), admin.describe_log_dirs(partitions)).await;
         for it in fenced.into_iter().flatten() {
-            self.inner.brokers.entry(it.id.get()).or_insert(Broker { rack: it.rack, ..Broker::default() });
+            self.inner.brokers.entry(it.id.get()).or_default().rack = it.rack;
         }
         for (id, dirs) in log_dirs.iter().flatten() {
             for dir in dirs.iter().flatten().filter(|it| it.is_online) {
@@ -108,17 +110,19 @@ impl Layout {
     /// Plans to put every partition on `replicas`, which may change the replication factor.
     ///
     /// # Errors
-    /// Fails if `replicas` is empty, has duplicates, or would add a replica to a broker that is not live.
+    /// Fails if `replicas` is empty, has duplicates, or would add a replica to a broker that is down or stalled.
     pub fn plan_move(&self, replicas: &[i32]) -> Result<Plan, PlanError> {
         let partitions = &self.inner.partitions;
         if replicas.is_empty() || (1..replicas.len()).any(|index| replicas[..index].contains(&replicas[index])) {
             return Err(PlanError::InvalidReplicas);
         }
-        for broker in replicas.iter().filter(|broker| !self.is_up(**broker)) {
-            match partitions.iter().filter(|it| it.replicas.contains(broker)).count() {
-                0 => return Err(PlanError::UnknownBroker(*broker)),
-                count if count < partitions.len() => return Err(PlanError::BrokerDown(*broker)),
-                _ => {}
+        for &broker in replicas.iter().filter(|broker| self.status(**broker).condition.is_outage()) {
+            let hosted = partitions.iter().filter(|placement| placement.replicas.contains(&broker)).count();
+            if hosted == 0 && !self.status(broker).is_running() {
+                return Err(PlanError::UnknownBroker(broker));
+            }
+            if hosted < partitions.len() {
+                return Err(self.unavailable(broker));
             }
         }
         let changed = (0..partitions.len()).filter(|it| partitions[*it].replicas != replicas);
@@ -153,8 +157,18 @@ impl Layout {
         if first.obstacle == Obstacle::NoSpace {
             return Err(PlanError::NoSpace(partition));
         }
+
+        // Adding a broker is the wrong advice if one is there, and only out of service.
+        for (id, broker) in &self.inner.brokers {
+            let could_host = !placement.replicas.contains(id) && !goals.evacuate.contains_key(id);
+            let is_temporary = broker.status.is_running() && !broker.status.is_being_removed && broker.has_open_disk();
+            if could_host && is_temporary && !broker.is_last_resort() {
+                return Err(self.unavailable(*id));
+            }
+        }
+
         let replication_factor = placement.replicas.len().max(goals.min_replicas);
-        let open = self.inner.brokers.iter().filter(|(_, it)| it.accepts_replicas()).map(|(id, _)| id);
+        let open = self.inner.brokers.iter().filter(|(_, it)| it.is_last_resort()).map(|(id, _)| id);
         let hosts = BTreeSet::from_iter(open.chain(&placement.replicas).filter(|id| !goals.evacuate.contains_key(id)));
         let brokers = hosts.len();
         Err(PlanError::TooFewBrokers { partition, replication_factor, brokers })
@@ -163,11 +177,12 @@ impl Layout {
     /// Plans to spread each partition over the racks, and to even out the data and the preferred leaders.
     ///
     /// # Errors
-    /// Fails if a broker that has replicas is not live, because the result would be unbalanced once it returns. Also
-    /// fails if a replica is in a failed log directory, because its partition cannot move.
+    /// Fails if a broker that has replicas is down or stalled, because the result would be unbalanced once it returns.
+    /// Also fails if a replica is in a failed log directory, because its partition cannot move.
     pub fn plan_balance(&self) -> Result<Plan, PlanError> {
-        if let Some(broker) = self.inner.replica_counts().into_keys().find(|id| !self.is_up(*id)) {
-            return Err(PlanError::BrokerDown(broker));
+        if let Some(broker) = self.inner.replica_counts().into_keys().find(|id| self.status(*id).condition.is_outage())
+        {
+            return Err(self.unavailable(broker));
         }
         if let Some(placement) = self.inner.partitions.iter().find(|it| it.has_offline_replica) {
             return Err(PlanError::ReplicaOffline(name_of(placement)));
@@ -175,8 +190,13 @@ impl Layout {
         Ok(self.plan(&Goals::balance()).0)
     }
 
-    pub(crate) fn is_up(&self, broker: i32) -> bool {
-        self.inner.brokers.get(&broker).is_some_and(|it| it.is_up)
+    pub(crate) fn status(&self, broker: i32) -> BrokerStatus {
+        self.inner.brokers.get(&broker).map(|broker| broker.status).unwrap_or_default()
+    }
+
+    fn unavailable(&self, broker: i32) -> PlanError {
+        let status = self.status(broker);
+        if status.is_running() { PlanError::OutOfService { broker, status } } else { PlanError::BrokerDown(broker) }
     }
 
     pub(crate) fn plan(&self, goals: &Goals) -> (Plan, Vec<Blocked>) {
@@ -186,7 +206,7 @@ impl Layout {
 
     /// Returns the plan for some partition indexes, each with its new replicas and the reason.
     fn plan_of(&self, changes: impl Iterator<Item = (usize, Vec<i32>, Option<String>)>) -> Plan {
-        let live = self.inner.brokers.keys().filter(|id| self.is_up(**id));
+        let live = self.inner.brokers.keys().filter(|id| self.status(**id).is_running());
         let mut loads = BTreeMap::from_iter(live.map(|id| (*id, BrokerLoad::default())));
         let mut targets = Vec::from_iter(self.inner.partitions.iter().map(|it| it.replicas.clone()));
         let mut moves = Vec::new();
@@ -215,7 +235,31 @@ impl Layout {
     }
 }
 
-fn name_of(placement: &Placement) -> TopicPartition {
+/// Returns a partition in the planner's terms. `running` must have been read before the metadata.
+pub(crate) fn partition_state(
+    name: &TopicPartition,
+    partition: &PartitionDescription,
+    running: &BTreeMap<TopicPartition, Reassignment>,
+) -> PartitionState {
+    let mut state = PartitionState {
+        topic: name.topic.clone(),
+        partition: name.partition.get(),
+        leader: partition.leader.map(NodeId::get),
+        replicas: ids(&partition.replicas),
+        isr: ids(&partition.isr),
+        has_offline_replica: !partition.offline_replicas.is_empty(),
+        ..PartitionState::default()
+    };
+
+    if let Some(Reassignment { replicas, adding, removing }) = running.get(name) {
+        state.replicas = ids(replicas);
+        state.adding = ids(adding);
+        state.removing = ids(removing);
+    }
+    state
+}
+
+pub(crate) fn name_of(placement: &Placement) -> TopicPartition {
     TopicPartition::new(placement.topic.clone(), placement.partition)
 }
 
@@ -246,7 +290,8 @@ mod tests {
             size_bytes: Some(100),
             ..Placement::default()
         });
-        let brokers = (1..=brokers).map(|id| (id, Broker { is_up: true, ..Broker::default() })).collect();
+        let brokers =
+            (1..=brokers).map(|id| (id, Broker { status: BrokerCondition::Up.into(), ..Broker::default() })).collect();
         Layout { inner: planner::Layout { brokers, partitions: placements.collect() }, balancer: None }
     }
 
@@ -276,6 +321,18 @@ mod tests {
         let too_few = PlanError::TooFewBrokers { partition, replication_factor: 3, brokers: 2 };
         assert_eq!(layout.plan_drain(&[3]), Err(too_few));
         assert_eq!(layout.plan_drain(&[4]), Err(PlanError::UnknownBroker(4)));
+    }
+
+    #[test]
+    fn no_plan_copies_to_a_stalled_broker_or_advises_adding_one_instead() {
+        let mut layout = layout(3, &[&[1, 2], &[1, 3]]);
+        let status = BrokerCondition::Stalled.into();
+        layout.inner.brokers.get_mut(&3).unwrap().status = status;
+
+        for plan in [layout.plan_move(&[3]), layout.plan_drain(&[2]), layout.plan_replication(3), layout.plan_balance()]
+        {
+            assert_eq!(plan, Err(PlanError::OutOfService { broker: 3, status }));
+        }
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub use ottla_protocol::extension::balancer::{BalancerMode, BalancerStatus, Vote
 pub use self::balancer::balancer_status;
 pub(crate) use self::balancer::read_moves;
 pub use self::layout::Layout;
-pub(crate) use self::layout::disk_of;
+pub(crate) use self::layout::{disk_of, name_of, partition_state};
 pub use self::plan::{BrokerLoad, Move, Plan, PlanError};
 pub use self::progress::Progress;
 

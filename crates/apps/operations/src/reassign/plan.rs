@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client::TopicPartition;
+use ottla_protocol::extension::status::BrokerStatus;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -65,6 +66,14 @@ pub enum PlanError {
     /// The broker has replicas, but is not live.
     #[error("broker {0} has replicas, but is not running")]
     BrokerDown(i32),
+    /// The plan needs a broker that is running, but takes no replicas now.
+    #[error("broker {broker} is needed for this, but is {status}")]
+    OutOfService {
+        /// The broker's id.
+        broker: i32,
+        /// Its status.
+        status: BrokerStatus,
+    },
     /// A replica of the partition is in a failed log directory.
     #[error("{0} has a replica in a failed log directory")]
     ReplicaOffline(TopicPartition),
@@ -95,6 +104,9 @@ impl From<PlanError> for Error {
             PlanError::UnknownBroker(_) => rejection(Failure::NotFound).hint("`ottla broker list` shows the brokers"),
             PlanError::BrokerDown(id) => {
                 rejection(Failure::Conflict).hint(format!("start it, or remove it with `ottla broker remove {id}`"))
+            }
+            PlanError::OutOfService { .. } => {
+                rejection(Failure::Conflict).hint("`ottla cluster health` says how to bring it back into service")
             }
             PlanError::ReplicaOffline(_) => rejection(Failure::Conflict)
                 .hint("`ottla cluster health` names the directory; repair it, and restart its node"),

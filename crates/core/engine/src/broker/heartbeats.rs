@@ -1,11 +1,12 @@
 //! Broker heartbeats: liveness, unfencing, controlled shutdown, and offline and cordoned log directories
-//! (KIP-631, KIP-858, KIP-1066).
+//! (KIP-631, KIP-858, KIP-1066). They also carry the broker's own condition (ADR 0040).
 //!
 //! A remote controller gets periodic heartbeats, because it fences a broker that stays silent. A controller on the same
 //! node gets a heartbeat only when there is a change to report, so that an idle node does no work.
 
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
@@ -20,7 +21,7 @@ use crate::primitives::time::Mono;
 const FAST_HEARTBEAT_INTERVAL_MS: i64 = 20;
 
 /// The heartbeat schedule: when the next periodic heartbeat is due, and any backoff.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Heartbeats {
     due: Option<Mono>,
     backoff_until: Option<Mono>,
@@ -29,6 +30,24 @@ pub(super) struct Heartbeats {
     last_contact: Mono,
     /// The quorum epoch of the metadata image when the last heartbeat was sent.
     quorum_epoch: i32,
+    /// How well the broker works, as far as it can tell.
+    condition: BrokerCondition,
+    /// The condition in the last heartbeat. `None` if that has failed.
+    reported_condition: Option<BrokerCondition>,
+}
+
+impl Default for Heartbeats {
+    fn default() -> Self {
+        Self {
+            due: None,
+            backoff_until: None,
+            has_local_controller: false,
+            last_contact: Mono::default(),
+            quorum_epoch: 0,
+            condition: BrokerCondition::Up,
+            reported_condition: Some(BrokerCondition::Up),
+        }
+    }
 }
 
 impl Heartbeats {
@@ -46,6 +65,11 @@ impl Heartbeats {
     /// Returns whether the active controller is on this node.
     pub(super) const fn has_local_controller(&self) -> bool {
         self.has_local_controller
+    }
+
+    /// Sets the condition that heartbeats report. Returns whether it has changed.
+    pub(super) fn set_condition(&mut self, condition: BrokerCondition) -> bool {
+        core::mem::replace(&mut self.condition, condition) != condition
     }
 
     /// Sends a heartbeat if it is due or if there is a change to report. Does nothing during a backoff or while another
@@ -66,8 +90,14 @@ impl Heartbeats {
         let known = registered.cordoned_log_dirs.as_deref().unwrap_or_default();
         let is_cordoning_new =
             cordoned.as_ref().is_some_and(|ids| ids.len() != known.len() || !ids.iter().all(|id| known.contains(id)));
-        let has_update =
-            (is_ready && registered.is_fenced) || !offline_log_dirs.is_empty() || want_shut_down || is_cordoning_new;
+        // A new controller assumes that the broker is up.
+        let is_condition_new = self.reported_condition != Some(self.condition)
+            || (is_controller_new && self.condition != BrokerCondition::Up);
+        let has_update = (is_ready && registered.is_fenced)
+            || !offline_log_dirs.is_empty()
+            || want_shut_down
+            || is_cordoning_new
+            || is_condition_new;
         let is_backing_off = self.backoff_until.is_some_and(|until| cx.now.mono < until);
         // A node without any online log directory sends no heartbeat, because it is about to exit.
         if !(has_update || is_due)
@@ -78,7 +108,7 @@ impl Heartbeats {
         {
             return;
         }
-        let request = BrokerHeartbeatRequest {
+        let mut request = BrokerHeartbeatRequest {
             broker_id: node.get(),
             broker_epoch: registered.epoch.get(),
             current_metadata_offset: cx.image.end_offset.get() - 1,
@@ -88,6 +118,8 @@ impl Heartbeats {
             cordoned_log_dirs: if is_cordoning_new || !self.has_local_controller { cordoned } else { None },
             ..Default::default()
         };
+        self.condition.add_to_heartbeat(&mut request);
+        self.reported_condition = Some(self.condition);
         self.quorum_epoch = cx.image.epoch;
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }
@@ -101,6 +133,7 @@ impl Heartbeats {
     ) -> bool {
         let interval_ms = cx.config.lifecycle.heartbeat_interval_ms.max(1);
         if response.error_code != 0 {
+            self.reported_condition = None;
             self.delay(interval_ms, cx);
             return false;
         }

@@ -30,6 +30,9 @@ impl Controller {
     ) -> Result<(), String> {
         let base_offset = raft.log_end_offset();
         let committed = metadata.image();
+        self.now = now.mono;
+        self.confirmation_offset = base_offset;
+        self.load_histories();
         let mut append = |controller: &mut Self, raft: &mut Raft| {
             let appended = controller.append_emitted(Batches::Several, committed, now, raft, effects);
             appended.map_err(|reason| to_api_error(reason).message)

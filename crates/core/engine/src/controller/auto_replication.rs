@@ -11,6 +11,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::status::BrokerStatus;
 use ottla_protocol::ids::NodeId;
 
 use super::Controller;
@@ -73,7 +74,8 @@ impl Controller {
     fn expand(&mut self, system: &SystemTopic) {
         let Some(topic) = self.image.topics.by_name(&system.name).cloned() else { return };
         let target_count = usize::try_from(system.replication_factor).unwrap_or(1);
-        let is_open = |node: &NodeId| self.image.is_active(*node) && !self.settings.decommissioning.contains(node);
+        // Nothing would repeat the expansion when a broker's maintenance ends.
+        let is_open = |node: &NodeId| BrokerStatus { is_in_maintenance: false, ..self.status(*node) }.is_last_resort();
         let brokers: Vec<NodeId> = self.image.brokers.keys().copied().filter(is_open).collect();
         let target_count = target_count.min(brokers.len());
         let mut load = self.log_dir_load();

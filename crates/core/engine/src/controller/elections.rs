@@ -4,7 +4,7 @@
 //! `auto.leader.rebalance.enable`, the controller schedules a rebalance when any partition gets a non-preferred leader.
 //! The rebalance runs after the delay set by `leader.imbalance.check.interval.seconds`, and elects every preferred
 //! replica that is back in the ISR by then. If the replica's broker has restarted or left maintenance, the delay is
-//! only `ottla.leader.return.delay.ms` from when it is in sync.
+//! only `ottla.leader.return.delay.ms` from when it is in sync and no longer suspect.
 
 use alloc::format;
 use alloc::string::String;
@@ -77,11 +77,12 @@ impl Controller {
         self.rebalance_at = None;
         let mut changes = Vec::new();
         let mut shared = None;
-        let mut out_of_sync = OrdSet::<NodeId>::new();
+        let mut awaited = OrdSet::<NodeId>::new();
         'topics: for topic in self.image.topics.iter() {
             for (id, partition) in topic.iter().filter(|(_, partition)| is_imbalanced(partition)) {
                 self.has_imbalance = true;
-                out_of_sync.extend(partition.replicas.first().filter(|node| !partition.isr.contains(node)));
+                let is_ready = |node: &NodeId| partition.isr.contains(node) && self.status(*node).is_dependable();
+                awaited.extend(partition.replicas.first().filter(|node| !is_ready(node)));
                 let config = self.election_config(topic, &mut shared);
                 let next = partition.clone();
                 changes.extend(self.plan_change(
@@ -99,9 +100,20 @@ impl Controller {
             }
         }
         if self.rebalance_at.is_none() {
-            self.returning.retain(|node| out_of_sync.contains(node));
+            self.returning.retain(|node| awaited.contains(node));
+            self.rebalance_at = self.next_return_of_suspect(now);
         }
         self.emit_all(changes);
+    }
+
+    /// Returns when the first of the returning brokers that have crashed repeatedly may lead again.
+    fn next_return_of_suspect(&self, now: Mono) -> Option<Mono> {
+        let RebalanceConfig { check_interval_ms, return_delay_ms, .. } = self.config.leader_rebalance;
+        let ends = self.returning.iter().filter_map(|node| self.histories.get(node)?.suspect_until(now));
+        let return_at = ends.min()?.plus_ms(return_delay_ms?);
+
+        // The other brokers must not wait longer for the periodic rebalance.
+        Some(return_at.min(now.plus_ms(check_interval_ms)))
     }
 
     pub(super) fn elect_leaders(&mut self, request: &ElectLeadersRequest, version: i16) -> ElectLeadersResponse {
@@ -151,7 +163,7 @@ impl Controller {
         let partition = topic.partition(id).ok_or_else(|| unknown(format!("partition as {name}-{index}")))?;
         let (is_needed, preference) = match kind {
             ElectionType::Preferred => {
-                (partition.leader.as_ref() != partition.replicas.first(), Preference::FirstReplica)
+                (partition.leader.as_ref() != partition.replicas.first(), Preference::RequestedFirstReplica)
             }
             ElectionType::Unclean => {
                 let best = self.best_reported_log(LogId { topic_id: topic.id, partition: id }, partition);

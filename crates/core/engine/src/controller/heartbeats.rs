@@ -17,6 +17,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord, RequestBody,
@@ -46,16 +47,19 @@ impl Controller {
         self.sessions.mark_dead(node, now.mono);
     }
 
-    /// Renews the sender's session if `body` is a heartbeat. This happens even while the controller cannot append
-    /// records.
-    pub(super) fn record_heartbeat(&mut self, body: &RequestBody, operation: Operation) {
-        let RequestBody::BrokerHeartbeat(request) = body else { return };
-        if let Ok(node) = self.check_epoch(request.broker_id, request.broker_epoch)
-            && !operation.is_local
-        {
+    /// Renews the sender's session and takes its condition, if `body` is a heartbeat. This happens even while the
+    /// controller cannot append records. Returns whether the broker has become a better leader.
+    pub(super) fn record_heartbeat(&mut self, body: &RequestBody, operation: Operation) -> bool {
+        let RequestBody::BrokerHeartbeat(request) = body else { return false };
+        let Ok(node) = self.check_epoch(request.broker_id, request.broker_epoch) else { return false };
+        let previous_rank = self.status(node).leader_rank();
+
+        if !operation.is_local {
             self.sessions.touch(node, operation.now);
             self.sessions.update_metadata_offset(node, request.current_metadata_offset);
         }
+        self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
+        self.status(node).leader_rank() < previous_rank
     }
 
     pub(super) fn heartbeat(

@@ -173,7 +173,7 @@ impl Controller {
             has_eligible_replicas: self.has_eligible_leader_replicas(),
             preference,
             can_lead: &can_lead,
-            maintenance: &self.settings.maintenance,
+            status: &|node| self.status(node),
             leaving: excluded.node,
             unclean: if excluded.is_unclean { excluded.node } else { None },
         };

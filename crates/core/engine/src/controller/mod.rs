@@ -18,6 +18,7 @@ mod elections;
 mod feature_updates;
 mod features;
 mod heartbeats;
+mod history;
 mod ids;
 mod leadership;
 mod membership;
@@ -36,6 +37,7 @@ mod registration;
 mod requests;
 mod restored_topics;
 mod sessions;
+mod statuses;
 #[cfg(test)]
 pub(crate) mod tests;
 mod topics;
@@ -48,7 +50,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_access::quota::Throttler;
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::voters_record::Voter;
@@ -69,6 +71,7 @@ pub(crate) use recovery::LogRequest;
 pub(crate) use requests::{ControllerRequest, ControllerResponse, Forwarded, Requester};
 
 use balancer::Balancer;
+use history::History;
 use ids::IdSource;
 use recovery::Recoveries;
 use requests::Pending;
@@ -102,6 +105,12 @@ pub(crate) struct Controller {
     /// Operations waiting for a commit, in log order.
     pending: VecDeque<Pending>,
     sessions: Sessions,
+    /// The time of the current operation, which the statuses of the brokers depend on.
+    now: Mono,
+    /// One entry per registered broker.
+    histories: OrdMap<NodeId, History>,
+    /// The offset of the record that last put a broker into maintenance, or of this controller's first one.
+    confirmation_offset: Offset,
     recoveries: Recoveries,
     voter_changes: VoterChanges,
     /// How much of the mutation quota each client has used. A new controller starts from zero.
@@ -128,6 +137,9 @@ impl Controller {
     pub(crate) fn new(image: Image, config: Arc<NodeConfig>, seed: u128, epoch: i32) -> Self {
         Self {
             sessions: Sessions::new(config.lifecycle.session_timeout_ms),
+            now: Mono::default(),
+            histories: OrdMap::new(),
+            confirmation_offset: Offset::ZERO,
             recoveries: Recoveries::new(epoch),
             mutations: Throttler::new(config.security.controller_quota_burst_seconds.into()),
             budgets: Budgets::default(),
@@ -164,6 +176,7 @@ impl Controller {
         self.records.clear();
         self.find_recoveries();
         self.load_balancer();
+        self.load_histories();
     }
 
     /// Once all records are committed, replaces the controller's image with a clone of the committed image, so that the
@@ -203,6 +216,7 @@ impl Controller {
         let record = record.into();
         let replayed: Result<(), ReplayError> = self.image.replay(&record);
         replayed.expect("the controller validates a record against the image before emitting it");
+        self.track_histories(&record);
         self.track_imbalance(&record);
         self.track_recoveries(&record);
         self.track_balancer(&record);

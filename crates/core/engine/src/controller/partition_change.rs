@@ -5,7 +5,7 @@
 //! - If the current leader is in the ISR and can lead, it stays the leader. A preferred election instead picks the
 //!   first replica, if that replica is in the ISR and can lead.
 //! - If other ISR members can lead, the first of them in assignment order is elected.
-//!   Both rules pass over a broker in maintenance, unless no other member of the ISR can lead.
+//!   Only the members with the best [`LeaderRank`] count, but a leader gives way to them only if it is in maintenance.
 //! - If the ISR is empty, the first ELR member that can lead is elected and becomes the only ISR member.
 //! - If the ISR is empty and no ELR member can lead, the replica chosen by [unclean recovery](super::recovery) is
 //!   elected. If the partition has only one replica and that replica is in the last known ELR, it is elected without a
@@ -24,7 +24,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_collections::OrdSet;
+use ottla_protocol::extension::status::{BrokerStatus, LeaderRank};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::PartitionChangeRecord;
 
@@ -40,6 +40,8 @@ pub(super) enum Preference {
     Leader,
     /// The first replica in the assignment.
     FirstReplica,
+    /// The first replica even if its broker is suspect, because an operator has requested it.
+    RequestedFirstReplica,
     /// The replica with the best log, used only if no ISR or ELR member can lead.
     BestLog(NodeId),
 }
@@ -55,8 +57,8 @@ pub(super) struct Rules<'a> {
     pub(super) preference: Preference,
     /// Returns whether a broker is active and its replica is online.
     pub(super) can_lead: &'a dyn Fn(NodeId) -> bool,
-    /// The brokers in maintenance.
-    pub(super) maintenance: &'a OrdSet<NodeId>,
+    /// Returns a broker's status.
+    pub(super) status: &'a dyn Fn(NodeId) -> BrokerStatus,
     /// A replica whose broker is leaving the ISR.
     pub(super) leaving: Option<NodeId>,
     /// A replica that may have lost records that it had acknowledged.
@@ -163,21 +165,14 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
 /// Elects a leader, if any replica qualifies.
 fn elect(next: &mut Partition, rules: &Rules<'_>) {
     let can_lead = rules.can_lead;
-    let has_choice = next.isr.iter().any(|node| !rules.maintenance.contains(node) && can_lead(*node));
-    let is_in_sync =
-        |node: &NodeId| next.isr.contains(node) && can_lead(*node) && !(has_choice && rules.maintenance.contains(node));
-    let first = |predicate: &dyn Fn(&NodeId) -> bool| next.replicas.iter().copied().find(predicate);
-    let preferred = match rules.preference {
-        Preference::FirstReplica => next.replicas.first().copied().filter(is_in_sync),
-        Preference::Leader | Preference::BestLog(_) => None,
-    };
-    if let Some(leader) = preferred.or(next.leader.filter(is_in_sync)).or_else(|| first(&is_in_sync)) {
+    if let Some(leader) = in_sync_leader(next, rules) {
         next.leader = Some(leader);
         return;
     }
+
     let is_eligible = |node: &NodeId| next.eligible_leader_replicas.contains(node) && can_lead(*node);
     if next.isr.is_empty()
-        && let Some(leader) = first(&is_eligible)
+        && let Some(leader) = next.replicas.iter().copied().find(is_eligible)
     {
         next.leader = Some(leader);
         next.isr = Vec::from([leader]);
@@ -191,6 +186,29 @@ fn elect(next: &mut Partition, rules: &Rules<'_>) {
         next.last_known_elr.clear();
         next.leader_recovery_state = RECOVERING;
     }
+}
+
+/// Picks a leader from the ISR, if a member can lead.
+fn in_sync_leader(partition: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
+    let is_candidate = |node: &NodeId| partition.isr.contains(node) && (rules.can_lead)(*node);
+    let rank = |node: NodeId| (rules.status)(node).leader_rank();
+    let best = partition.replicas.iter().copied().filter(is_candidate).min_by_key(|node| rank(*node))?;
+
+    if let Some(first) = partition.replicas.first().copied().filter(is_candidate) {
+        let is_preferred = match rules.preference {
+            Preference::FirstReplica => first == best,
+            Preference::RequestedFirstReplica => first == best || rank(first) == LeaderRank::Suspect,
+            Preference::Leader | Preference::BestLog(_) => false,
+        };
+        if is_preferred {
+            return Some(first);
+        }
+    }
+
+    // A stalled leader hands over by itself, under the conditions of ADR 0032.
+    let Some(leader) = partition.leader.filter(is_candidate) else { return Some(best) };
+    let gives_way = (rules.status)(leader).is_in_maintenance && rank(best) < rank(leader);
+    Some(if gives_way { best } else { leader })
 }
 
 /// Picks a leader that may lack committed records, if the rules allow one.

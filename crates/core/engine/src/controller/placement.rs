@@ -21,14 +21,18 @@ impl Controller {
             let has_usable_dir = broker.log_dirs.iter().any(|log_dir| !cordoned.contains(log_dir));
             !broker.is_in_controlled_shutdown && (has_usable_dir || broker.log_dirs.is_empty())
         };
-        let usable =
-            self.image.brokers.iter().filter(|(id, it)| is_usable(it) && !self.settings.decommissioning.contains(id));
-        let candidate = |(id, broker): (&NodeId, &Broker)| Candidate {
-            node: *id,
-            rack: broker.rack.clone(),
-            is_fenced: broker.is_fenced,
-        };
-        let candidates = usable.map(candidate).collect();
+        let usable = self.image.brokers.iter().filter(|(_, broker)| is_usable(broker));
+        let mut usable = Vec::from_iter(usable.map(|(id, broker)| (*id, broker, self.status(*id))));
+        usable.retain(|(.., status)| !status.is_being_removed);
+
+        // Like a fenced broker, one that is not among the best gets replicas only where the others are too few.
+        let best_rank = usable.iter().map(|(.., status)| status.leader_rank()).min();
+        let mut candidates = Vec::new();
+        for (node, broker, status) in usable {
+            let is_avoided = !status.is_running() || Some(status.leader_rank()) != best_rank;
+            candidates.push(Candidate { node, rack: broker.rack.clone(), is_avoided });
+        }
+
         let mut racks = Racks::new(candidates, |bound| self.ids.below(bound));
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
         let count = usize::try_from(replication_factor).unwrap_or(0);
@@ -37,7 +41,7 @@ impl Controller {
                 "Replication factor must be larger than 0, or -1 to use the default; it is {replication_factor}"
             ));
         }
-        if !racks.has_unfenced_broker() {
+        if !racks.has_leader() {
             return reject("Unable to replicate the partition: all brokers are currently fenced or cordoned".into());
         }
         if count > racks.len() {
@@ -51,13 +55,13 @@ impl Controller {
         Ok((0..partitions).map(|_| racks.place(count)).collect())
     }
 
-    /// Returns a new partition's initial state: the active replicas form the ISR, and the first of them that is not in
-    /// maintenance is the leader.
+    /// Returns a new partition's initial state: the active replicas form the ISR, and the first of those with the
+    /// best rank is the leader.
     ///
     /// Returns `None` if no replica is active.
     pub(super) fn new_partition(&mut self, replicas: Vec<NodeId>, load: &mut LogDirLoad) -> Option<Partition> {
         let isr: Vec<NodeId> = replicas.iter().copied().filter(|node| self.image.is_active(*node)).collect();
-        let leader = *isr.iter().min_by_key(|node| self.settings.maintenance.contains(node))?;
+        let leader = *isr.iter().min_by_key(|node| self.status(**node).leader_rank())?;
         let directories = replicas.iter().map(|node| load.pick(*node)).collect();
         Some(Partition {
             replicas,

@@ -1,8 +1,8 @@
 //! Rack-aware replica placement.
 //!
-//! A partition's replicas span as many racks as possible, and its leader is an unfenced broker. Within these
-//! constraints, leaders and replicas are spread evenly over racks, and over the brokers of each rack. A fenced broker
-//! gets a replica only if every unfenced broker in its rack already has a replica of that partition.
+//! A partition's replicas span as many racks as possible, and its leader is not an avoided broker. Within these
+//! constraints, leaders and replicas are spread evenly over racks, and over the brokers of each rack. An avoided broker
+//! gets a replica only if every other broker in its rack already has a replica of that partition.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -16,13 +16,14 @@ use ottla_protocol::ids::NodeId;
 pub(super) struct Candidate {
     pub(super) node: NodeId,
     pub(super) rack: Option<String>,
-    pub(super) is_fenced: bool,
+    /// Whether the broker is fenced, or has a worse status than another.
+    pub(super) is_avoided: bool,
 }
 
 #[derive(Debug)]
 struct Member {
     node: NodeId,
-    is_fenced: bool,
+    is_avoided: bool,
     /// Leaders placed on this broker so far.
     leads: usize,
     /// Replicas placed on this broker so far.
@@ -42,8 +43,8 @@ impl Racks {
     /// first partitions of all topics from landing on the same brokers.
     pub(super) fn new(candidates: Vec<Candidate>, mut random_below: impl FnMut(usize) -> usize) -> Self {
         let mut racks: OrdMap<Option<String>, Vec<Member>> = OrdMap::new();
-        for Candidate { node, rack, is_fenced } in candidates {
-            racks.entry(rack).or_default().push(Member { node, is_fenced, leads: 0, replicas: 0 });
+        for Candidate { node, rack, is_avoided } in candidates {
+            racks.entry(rack).or_default().push(Member { node, is_avoided, leads: 0, replicas: 0 });
         }
         let mut racks: Vec<_> = racks.into_values().collect();
         for rack in &mut racks {
@@ -59,17 +60,15 @@ impl Racks {
         self.racks.iter().map(Vec::len).sum()
     }
 
-    pub(super) fn has_unfenced_broker(&self) -> bool {
-        self.racks.iter().flatten().any(|member| !member.is_fenced)
+    /// Returns whether any broker can lead a new partition.
+    pub(super) fn has_leader(&self) -> bool {
+        self.racks.iter().flatten().any(|member| !member.is_avoided)
     }
 
-    /// Returns the replicas for the next partition, leader first. Requires at least `replicas` brokers, one of them
-    /// unfenced.
+    /// Returns the replicas for the next partition, leader first. Requires at least `replicas` brokers, one of which
+    /// can lead.
     pub(super) fn place(&mut self, replicas: usize) -> Vec<NodeId> {
-        assert!(
-            0 < replicas && replicas <= self.len() && self.has_unfenced_broker(),
-            "{replicas} replicas on {self:?}"
-        );
+        assert!(0 < replicas && replicas <= self.len() && self.has_leader(), "{replicas} replicas on {self:?}");
         let first = self.rotation % self.racks.len();
         let mut rack = first;
         let leader = loop {
@@ -96,8 +95,8 @@ impl Racks {
 
     fn take_leader(&mut self, rack: usize) -> Option<NodeId> {
         let has_racks = self.racks.len() > 1;
-        let unfenced = self.racks[rack].iter_mut().filter(|member| !member.is_fenced);
-        let leader = unfenced.min_by_key(|member| (member.leads, has_racks.then_some(member.replicas)))?;
+        let able = self.racks[rack].iter_mut().filter(|member| !member.is_avoided);
+        let leader = able.min_by_key(|member| (member.leads, has_racks.then_some(member.replicas)))?;
         leader.leads += 1;
         leader.replicas += 1;
         Some(leader.node)
@@ -117,7 +116,7 @@ impl Racks {
         let free = members.iter_mut().enumerate().filter(|(_, member)| !placed.contains(&member.node));
         let order = |index: usize| (index + count - shift % count) % count;
         let (_, follower) = free.min_by_key(|(index, member)| {
-            (member.is_fenced, member.replicas, has_racks.then_some(Reverse(member.leads)), order(*index))
+            (member.is_avoided, member.replicas, has_racks.then_some(Reverse(member.leads)), order(*index))
         })?;
         follower.replicas += 1;
         Some(follower.node)
@@ -141,7 +140,7 @@ mod tests {
                 candidates.push(Candidate {
                     node: NodeId::new(i32::try_from(index * 100 + member).unwrap()),
                     rack: Some(format!("{index}")),
-                    is_fenced: member >= *unfenced,
+                    is_avoided: member >= *unfenced,
                 });
             }
         }
@@ -189,9 +188,9 @@ mod tests {
             seed in any::<usize>(),
         ) {
             let candidates = candidates(&shape);
-            let fenced: OrdSet<_> = candidates.iter().filter(|it| it.is_fenced).map(|it| it.node).collect();
+            let fenced: OrdSet<_> = candidates.iter().filter(|it| it.is_avoided).map(|it| it.node).collect();
             let mut racks = Racks::new(candidates, |bound| seed % bound);
-            prop_assume!(racks.has_unfenced_broker());
+            prop_assume!(racks.has_leader());
             let count = requested.min(racks.len());
             let placed: Vec<_> = (0..60).map(|_| racks.place(count)).collect();
             for replicas in &placed {

@@ -136,7 +136,7 @@ impl Controller {
         };
         let mut response = ListPartitionReassignmentsResponse { error_message: None, topics, ..Default::default() };
         if request.unknown_tagged_fields.iter().any(|(tag, _)| tag == BALANCER_STATUS_TAG) {
-            response.unknown_tagged_fields.push(BALANCER_STATUS_TAG, self.balancer_status(raft, now));
+            response.unknown_tagged_fields.push(BALANCER_STATUS_TAG, self.encode_balancer_status(raft, now));
         }
         response
     }

@@ -50,6 +50,7 @@ impl Controller {
         if epoch.is_none() {
             let has_stopped_cleanly = previous.is_some_and(|it| it.epoch.get() == request.previous_broker_epoch);
             self.returning.extend(previous.map(|_| node));
+            self.set_crashed(node, !has_stopped_cleanly);
             self.sessions.end(node);
             self.remove_from_isrs_with_unconfirmed(node, !has_stopped_cleanly);
             self.remove_from_isrs(node, !has_stopped_cleanly);

@@ -126,7 +126,8 @@ impl Controller {
             kraft_version: committed.kraft_version,
             is_local: matches!(request.from, Requester::Broker(_)),
         };
-        self.record_heartbeat(&request.body, operation);
+        self.now = now.mono;
+        let has_broker_recovered = self.record_heartbeat(&request.body, operation);
         let body = ControllerBody::of(&request.body)?;
         if let ControllerBody::DescribeQuorum(body) = body {
             return Some(ControllerResponse { to: request.from, body: raft.describe(body, now).into() });
@@ -137,7 +138,16 @@ impl Controller {
         if let Err(error) = raft.check_appends() {
             return request.error_response(&to_api_error(error));
         }
+
+        let maintenance = self.settings.maintenance.clone();
         let response = self.dispatch(&request, body, operation, raft);
+        if self.settings.maintenance.difference(&maintenance).next().is_some() {
+            self.confirmation_offset = operation.base_offset;
+        }
+        if has_broker_recovered {
+            self.on_broker_recovered();
+        }
+
         let is_for_quorum = self.voters_for_log.is_some();
         if let Some(voters) = self.voters_for_log.take() {
             raft.upgrade_kraft_version(voters, now, effects);
@@ -218,6 +228,7 @@ impl Controller {
 
     /// Runs the timers that are due: session expiration, leader rebalancing, unclean recovery and self-healing.
     pub(crate) fn tick(&mut self, committed: &Image, now: Now, raft: &mut Raft, effects: &mut Effects) {
+        self.now = now.mono;
         let expired = self.sessions.next_expired(now.mono, |node| self.image.is_unfenced(node));
         let is_rebalance_due = self.rebalance_at.is_some_and(|at| at <= now.mono);
         if raft.check_appends().is_err() {
@@ -243,6 +254,7 @@ impl Controller {
             };
             self.remove_from_isrs_with_unconfirmed(expired, false);
             self.fence_broker(expired);
+            self.set_crashed(expired, true);
         } else if is_rebalance_due {
             cause = MetadataCause::Operation(ControllerOperation::LeaderRebalance);
         }

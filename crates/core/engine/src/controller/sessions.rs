@@ -98,6 +98,11 @@ impl Sessions {
         }
     }
 
+    /// Returns whether a broker has reported that it has applied the metadata record at `offset`.
+    pub(super) fn has_applied(&self, node: NodeId, offset: Offset) -> bool {
+        self.brokers.get(&node).is_some_and(|session| session.metadata_offset >= offset.get())
+    }
+
     /// Stores `end_offset`, the offset after the last metadata record of a broker's controlled shutdown.
     pub(super) fn begin_shutdown(&mut self, node: NodeId, end_offset: Offset) {
         self.shutdowns.insert(node, end_offset);

@@ -214,6 +214,7 @@ impl Node {
         loop {
             let (broker, mut cx) = self.broker(io);
             broker.flush_coordinators(&mut cx);
+            broker.report_condition(&cx);
             if !self.requests.has_local_messages() && !self.broker.has_controller_requests() {
                 break;
             }

@@ -5,6 +5,7 @@ pub mod coverage;
 pub(crate) mod deadlines;
 pub(crate) mod disk_progress;
 pub(crate) mod endpoint;
+pub(crate) mod hold_down;
 pub(crate) mod id_map;
 pub(crate) mod random;
 pub(crate) mod regex;

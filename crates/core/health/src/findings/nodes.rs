@@ -110,6 +110,39 @@ impl Finding for UnresponsiveBrokers {
     }
 }
 
+pub(crate) struct SuspectBrokers {
+    pub(crate) node: NodeId,
+}
+
+impl Finding for SuspectBrokers {
+    const TITLE: &str = "Broker suspect";
+    const SEVERITY: Severity = Severity::Warning;
+    const DOCS: &str = "A broker is running, but has crashed or lost its session at least twice within minutes, or is \
+        late with its heartbeats. It leads only what no other broker can, for a time that doubles with each failure. \
+        Self-healing replaces it if it keeps failing. See [Broker status](../self-healing.md#broker-status).";
+    const IS_VISIBLE_TO_NODES: bool = false;
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&[self.node])
+    }
+
+    fn sentence(&self) -> String {
+        format!("Broker {} has failed repeatedly, or is late with its heartbeats.", self.node)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(format!(
+            "Find the cause in the logs of broker {} and of its kernel. It returns to service by itself once it keeps \
+             running.",
+            self.node
+        ))
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        vec![Component::Node(self.node)]
+    }
+}
+
 pub(crate) struct UnknownProblems {
     pub(crate) node: NodeId,
     pub(crate) reason: String,

@@ -2,10 +2,11 @@
 
 use ottla_planner::Disk;
 use ottla_protocol::extension::problem::{NodeProblem, Stall, StallKind};
+use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::disks::{FailedLogDirs, LowDiskSpace};
-use crate::findings::nodes::{DifferentSettings, FencedBrokers, UnresponsiveBrokers};
+use crate::findings::nodes::{DifferentSettings, FencedBrokers, SuspectBrokers, UnresponsiveBrokers};
 use crate::findings::operations::{HealingBlocked, HealingPaused, HealingPlanned, Maintenance, Removals};
 use crate::findings::quorum::{LaggingVoters, NoController, TooFewVoters};
 use crate::findings::stalls::HungDisks;
@@ -18,7 +19,7 @@ const MIN_VOTERS: usize = 3;
 pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     for (&node, broker) in &snapshot.brokers {
         match broker.liveness {
-            Liveness::Up => {}
+            Liveness::Up => problems.extend(check_suspect(snapshot, node)),
             Liveness::Unresponsive => problems.push(Problem::new(UnresponsiveBrokers { node })),
             Liveness::Fenced | Liveness::Down => problems.push(fenced_broker(snapshot, node, broker.liveness)),
         }
@@ -36,14 +37,26 @@ pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     check_operations(snapshot, problems);
 }
 
+/// A broker that has just recovered from a stall is suspect too, but reports that itself.
+fn check_suspect(snapshot: &Snapshot, node: NodeId) -> Option<Problem> {
+    let reports_own_stall = snapshot.reports.iter().any(|(reporter, report)| {
+        *reporter == node && matches!(report, NodeProblem::Stall(stall) if stall.kind != StallKind::Follower)
+    });
+    if snapshot.status(node).condition != BrokerCondition::Suspect || reports_own_stall {
+        return None;
+    }
+    Some(Problem::new(SuspectBrokers { node }))
+}
+
 fn fenced_broker(snapshot: &Snapshot, node: NodeId, liveness: Liveness) -> Problem {
-    let live = snapshot.brokers_with(Liveness::Up);
+    let mut targets = snapshot.brokers_with(Liveness::Up);
+    targets.retain(|other| snapshot.status(*other).is_last_resort());
 
     let mut has_replicas = false;
     let mut is_replaceable = true;
     for partition in snapshot.partitions.iter().filter(|partition| partition.replicas.contains(&node)) {
         has_replicas = true;
-        is_replaceable &= partition.leader.is_some() && live.iter().any(|other| !partition.replicas.contains(other));
+        is_replaceable &= partition.leader.is_some() && targets.iter().any(|other| !partition.replicas.contains(other));
     }
 
     let is_running = liveness == Liveness::Fenced;

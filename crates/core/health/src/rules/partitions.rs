@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_protocol::extension::status::LeaderRank;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::partitions::{
@@ -89,10 +90,12 @@ fn awaited_replicas(snapshot: &Snapshot, partition: &Partition) -> Vec<NodeId> {
     awaited
 }
 
-/// A broker in maintenance has given up its leaderships on purpose, and an election would not return them.
+/// The controller keeps the leaderships from a broker in maintenance, or one that is not up, on purpose.
 fn has_misplaced_leader(snapshot: &Snapshot, partition: &Partition) -> bool {
     let (Some(leader), Some(preferred)) = (partition.leader, partition.replicas.first()) else { return false };
-    leader != *preferred && partition.isr.contains(preferred) && !snapshot.maintenance.contains(preferred)
+    leader != *preferred
+        && partition.isr.contains(preferred)
+        && snapshot.status(*preferred).leader_rank() == LeaderRank::Normal
 }
 
 /// Finds the topics that need every replica of one of their partitions. `partitions` are sorted by topic.

@@ -4,22 +4,24 @@ use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::status::{BrokerCondition, BrokerStatus};
 use crate::ErrorCode;
 
 /// `ottla.balancer.mode`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BalancerMode {
     /// Health checks show no plan.
     Off,
     /// Health checks show the plan, and an operator applies it.
+    #[default]
     Recommend,
     /// The controller applies the plan.
     On,
 }
 
 /// The settings of the controller's balancer, and the states of the brokers.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BalancerStatus {
     /// `ottla.balancer.mode`.
     pub mode: BalancerMode,
@@ -33,7 +35,17 @@ pub struct BalancerStatus {
     pub throttle_bytes_per_second: u64,
     /// `ottla.balancer.excluded.topics`.
     pub excluded_topics: Vec<String>,
-    /// The brokers that have been down for so long that their replicas are replaced.
+    /// The topics that a restore is writing.
+    #[serde(default)]
+    pub restoring_topics: Vec<String>,
+    /// The registered brokers that are not up, with their conditions.
+    #[serde(default)]
+    pub conditions: Vec<(i32, BrokerCondition)>,
+    /// The unfenced brokers that have not reported back since maintenance last began, or since this controller became
+    /// active. Their conditions may be outdated.
+    #[serde(default)]
+    pub unconfirmed: Vec<i32>,
+    /// The brokers that have been down, stalled or crashing for so long that their replicas are replaced.
     pub gone: Vec<i32>,
     /// The new brokers that the balancer has begun to fill.
     pub filling: Vec<i32>,
@@ -69,6 +81,18 @@ impl BalancerStatus {
     /// CORRUPT_MESSAGE if the data is anything else.
     pub fn decode(data: &[u8]) -> Result<Self, ErrorCode> {
         serde_json::from_slice(data).map_err(|_| ErrorCode::CorruptMessage)
+    }
+
+    /// Returns the status of a registered broker.
+    #[must_use]
+    pub fn broker(&self, id: i32) -> BrokerStatus {
+        let listed = self.conditions.iter().find(|(broker, _)| *broker == id);
+        BrokerStatus {
+            condition: listed.map_or(BrokerCondition::Up, |(_, condition)| *condition),
+            is_gone: self.gone.contains(&id),
+            is_in_maintenance: self.maintenance.contains(&id),
+            is_being_removed: self.decommissioning.contains(&id),
+        }
     }
 
     /// Returns whether the balancer is moving a partition.

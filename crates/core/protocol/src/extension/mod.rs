@@ -12,5 +12,6 @@ pub mod rebalance;
 pub mod remote;
 pub mod report;
 pub mod share;
+pub mod status;
 pub mod tags;
 pub mod traffic;

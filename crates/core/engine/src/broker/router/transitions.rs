@@ -1,5 +1,6 @@
 //! Starts and stops the components as the broker moves through its [`lifecycle`].
 
+use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::log::{LogId, StartupScan};
 
 use super::Broker;
@@ -145,6 +146,14 @@ impl Broker {
                     cx.complete(waiting, Response::close("the node is stopping"));
                 }
             }
+        }
+    }
+
+    /// Tells the controller at once if a stall or a full disk has begun or ended.
+    pub(crate) fn report_condition(&mut self, cx: &Context<'_>) {
+        let of_disks = if self.log_dirs.has_full() { BrokerCondition::Full } else { BrokerCondition::Up };
+        if self.heartbeats.set_condition(self.stalls.condition().max(of_disks)) {
+            self.maybe_send_heartbeat(cx);
         }
     }
 

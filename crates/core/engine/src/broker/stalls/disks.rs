@@ -9,9 +9,9 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogId, Ticket};
 
-use super::hold_down::HoldDown;
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
 use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInFlight};
+use crate::primitives::hold_down::HoldDown;
 
 /// A job that has waited for this many samples may turn out to hang.
 const SUSPECT_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;

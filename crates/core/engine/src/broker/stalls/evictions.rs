@@ -8,8 +8,8 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::LogId;
 
-use super::hold_down::HoldDown;
 use super::sample::Sample;
+use crate::primitives::hold_down::HoldDown;
 
 /// The evictions that show a broker to be slow.
 #[derive(Debug, Clone, Default)]

@@ -10,8 +10,8 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::LogId;
 
-use super::hold_down::HoldDown;
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
+use crate::primitives::hold_down::HoldDown;
 use crate::replica::ReplicationProgress;
 
 /// How long a follower may be stalled if its broker has already been excluded from another partition.

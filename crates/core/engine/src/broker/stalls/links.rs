@@ -6,8 +6,8 @@
 
 use ottla_protocol::ids::NodeId;
 
-use super::hold_down::HoldDown;
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
+use crate::primitives::hold_down::HoldDown;
 
 /// After a pause of this process, the first sample may come before the responses that have arrived.
 const MIN_SAMPLES: u64 = 2;

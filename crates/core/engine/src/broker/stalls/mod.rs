@@ -12,19 +12,19 @@
 //! | this broker is isolated | a follower is silent, and so is the controller | its leaders send their clients away |
 //!
 //! Only a partition's leader acts, so two brokers cannot both take a replica out of the same ISR. Each action lasts
-//! until a [`hold_down`] timer has expired. [`saturation`] keeps nodes that are all slow from blaming each other.
+//! until a [`HoldDown`] timer has expired. [`saturation`] keeps nodes that are all slow from blaming each other.
 
 mod disks;
 mod evictions;
 mod findings;
 mod followers;
-mod hold_down;
 mod links;
 mod sample;
 mod saturation;
 
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::{LogId, Ticket};
 
@@ -35,6 +35,7 @@ use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
 use crate::interface::event::{Stall, StallKind};
 use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInFlight};
+use crate::primitives::hold_down::HoldDown;
 use crate::primitives::time::Mono;
 use crate::replica::Replica;
 
@@ -42,7 +43,6 @@ use disks::Disks;
 use evictions::Evictions;
 use findings::{Findings, Subject};
 use followers::Followers;
-use hold_down::HoldDown;
 use links::BrokenLink;
 use sample::{SAMPLES_PER_TIMEOUT, Sample};
 use saturation::Saturation;
@@ -256,6 +256,17 @@ impl Stalls {
     /// Returns whether this node has a stall of its own, so that some of its leaders may have to hand over.
     pub(super) fn is_stalled(&self) -> bool {
         self.findings.iter().any(|stall| stall.is_current && stall.kind != StallKind::Follower)
+    }
+
+    /// Returns what this node's own stalls make of it. It stays suspect during their hold-down.
+    pub(super) fn condition(&self) -> BrokerCondition {
+        if self.is_stalled() {
+            BrokerCondition::Stalled
+        } else if self.findings.iter().any(|stall| stall.kind != StallKind::Follower) {
+            BrokerCondition::Suspect
+        } else {
+            BrokerCondition::Up
+        }
     }
 
     /// Returns why a leader should hand its partition over, if it should.

@@ -17,10 +17,9 @@ mod survey;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::OrdSet;
 use ottla_protocol::balancer::MOVING_PARTITIONS;
 use ottla_protocol::extension::balancer::BalancerMode;
-use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeLogDirsResponse, MetadataRecord};
 
 use self::planning::Snapshot;
@@ -47,11 +46,9 @@ const RELIEF_PAUSE_INTERVALS: i64 = 4;
 
 #[derive(Debug, Default)]
 pub(super) struct Balancer {
-    /// Since when each fenced broker has been fenced, as far as this controller knows.
-    down_since: OrdMap<NodeId, Mono>,
     /// The topics that have [`MOVING_PARTITIONS`].
     moving_topics: OrdSet<String>,
-    /// Whether a record may have changed the brokers or the settings since the last [`Controller::schedule_balancer`].
+    /// Whether a record may have changed the settings or the moves since the last [`Controller::schedule_balancer`].
     is_outdated: bool,
     phase: Phase,
     /// When the next round is due. `None` unless the mode is `on`.
@@ -102,7 +99,7 @@ impl Controller {
     }
 
     /// Keeps the settings and the moves in progress up to date with an emitted record.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "no other record affects brokers or settings")]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "no other record affects the settings or the moves")]
     pub(super) fn track_balancer(&mut self, record: &MetadataRecord) {
         match record {
             MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
@@ -111,9 +108,6 @@ impl Controller {
             MetadataRecord::ConfigRecord(it) if it.name == MOVING_PARTITIONS => {
                 self.balancer.moving_topics.insert(it.resource_name.clone());
             }
-            MetadataRecord::RegisterBrokerRecord(_)
-            | MetadataRecord::BrokerRegistrationChangeRecord(_)
-            | MetadataRecord::UnregisterBrokerRecord(_) => {}
             _ => return,
         }
         self.balancer.is_outdated = true;
@@ -125,8 +119,6 @@ impl Controller {
         if !core::mem::take(&mut balancer.is_outdated) {
             return;
         }
-        let fenced = self.image.brokers.iter().filter(|(_, broker)| broker.is_fenced);
-        balancer.down_since = fenced.map(|(id, _)| (*id, *balancer.down_since.get(id).unwrap_or(&now))).collect();
         if !balancer.moving_topics.is_empty() {
             balancer.poll_at.get_or_insert(now.plus_ms(POLL_MS));
         }
@@ -156,7 +148,9 @@ impl Controller {
                 self.replace_voter(now, raft, effects);
                 self.begin_survey(Detail::Space, now.mono);
             }
-            Phase::Surveying(survey) if survey.deadline() <= now.mono => self.begin_plan(committed, now.mono, effects),
+            Phase::Surveying(survey) if survey.deadline() <= now.mono => {
+                self.begin_plan(committed, now.mono, raft, effects);
+            }
             Phase::Idle | Phase::Surveying(_) | Phase::Planning(_) => {}
         }
     }
@@ -197,6 +191,7 @@ impl Controller {
         if !IS_INCLUDED || !matches!(self.balancer.phase, Phase::Planning(number) if number == planned.number) {
             return;
         }
+        self.now = now.mono;
         self.balancer.phase = Phase::Idle;
         if raft.check_appends().is_err() || self.kafka_pause().is_some() {
             return;
@@ -231,13 +226,14 @@ impl Controller {
     }
 
     fn begin_survey(&mut self, detail: Detail, now: Mono) {
-        let brokers = self.image.brokers.iter().filter(|(_, broker)| broker.is_active()).map(|(id, _)| *id);
-        let (survey, requests) = Survey::begin(detail, brokers, &mut self.balancer.last_number, now);
+        // A stalled broker gets no replicas, and would delay the round until the survey times out.
+        let brokers = self.image.brokers.keys().copied().filter(|id| !self.status(*id).condition.is_outage());
+        let (survey, requests) = Survey::begin(detail, brokers.collect(), &mut self.balancer.last_number, now);
         self.balancer.requests.extend(requests);
         self.balancer.phase = Phase::Surveying(survey);
     }
 
-    fn begin_plan(&mut self, committed: &Image, now: Mono, effects: &mut Effects) {
+    fn begin_plan(&mut self, committed: &Image, now: Mono, raft: &Raft, effects: &mut Effects) {
         self.balancer.last_number += 1;
         let number = self.balancer.last_number;
         let Phase::Surveying(survey) = core::mem::replace(&mut self.balancer.phase, Phase::Planning(number)) else {
@@ -245,20 +241,12 @@ impl Controller {
         };
         let snapshot = Snapshot {
             image: committed.clone(),
-            settings: self.settings.clone(),
-            gone: self.gone_brokers(now).collect(),
+            status: self.balancer_status(raft, now),
             may_relieve_disks: self.balancer.relief_at <= now,
             survey,
         };
         let plan = move || Input::MovesPlanned(PlannedMoves { number, verdict: snapshot.plan() }.into());
         effects.push(Effect::Compute(Deferred::new(plan)));
-    }
-
-    /// Returns the brokers that have been fenced for too long, except for those in maintenance.
-    fn gone_brokers(&self, now: Mono) -> impl Iterator<Item = NodeId> {
-        let is_overdue = move |since: &Mono| since.plus_ms(self.settings.node_timeout_ms) <= now;
-        let overdue = self.balancer.down_since.iter().filter(move |(_, since)| is_overdue(since));
-        overdue.map(|(id, _)| *id).filter(|id| !self.settings.maintenance.contains(id))
     }
 
     /// Returns the reason for a pause if a registered broker is not Ottla. It would not throttle the moves, and during

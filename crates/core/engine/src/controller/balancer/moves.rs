@@ -89,10 +89,11 @@ impl Controller {
 
     /// Returns whether the conditions under which a move was planned still hold.
     fn is_current(&self, planned: &PlannedMove, partition: &Partition) -> bool {
-        let is_open = |id: &NodeId| self.image.is_active(*id) && !self.settings.decommissioning.contains(id);
+        let is_open = |id: &NodeId| self.status(*id).is_last_resort();
         let is_needed = match planned.reason {
-            Reason::BrokerGone(id) => {
-                !self.image.is_unfenced(NodeId::new(id)) && !self.settings.maintenance.contains(&NodeId::new(id))
+            Reason::BrokerGone(id) | Reason::BrokerFailing(id) => {
+                let node = NodeId::new(id);
+                self.status(node).is_gone || !self.image.brokers.contains_key(&node)
             }
             Reason::BrokerDrained(_)
             | Reason::DiskUsage(_)

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::extension::balancer::{self, BalancerStatus};
+use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::NodeId;
 
 use super::IS_INCLUDED;
@@ -16,11 +17,11 @@ use crate::quorum::raft::{Raft, VoterReplacement};
 
 impl Controller {
     /// Returns the value of [`BALANCER_STATUS_TAG`](ottla_protocol::extension::tags::BALANCER_STATUS_TAG).
-    pub(in crate::controller) fn balancer_status(&self, raft: &Raft, now: Mono) -> Bytes {
-        if !IS_INCLUDED {
-            return Bytes::new();
-        }
+    pub(in crate::controller) fn encode_balancer_status(&self, raft: &Raft, now: Mono) -> Bytes {
+        if IS_INCLUDED { self.balancer_status(raft, now).encode() } else { Bytes::new() }
+    }
 
+    pub(super) fn balancer_status(&self, raft: &Raft, now: Mono) -> BalancerStatus {
         let ids = |nodes: &OrdSet<NodeId>| Vec::from_iter(nodes.iter().map(|id| id.get()));
         let mut moves = Vec::new();
         for topic in &self.balancer.moving_topics {
@@ -31,27 +32,48 @@ impl Controller {
             spare: replacement.spare.map(NodeId::get),
         });
 
-        let status = BalancerStatus {
+        let mut balancer = BalancerStatus {
             mode: self.settings.mode,
             pause: self.kafka_pause(),
             last_pause: if self.balancer.round_at.is_some() { self.balancer.pause.clone() } else { None },
             max_disk_percent: self.settings.max_disk_percent,
             throttle_bytes_per_second: self.settings.throttle_bytes_per_second,
             excluded_topics: self.settings.excluded_topics.clone(),
-            gone: ids(&self.gone_brokers(now).collect()),
+            restoring_topics: self.image.configs.restoring_topics().map(Into::into).collect(),
+            conditions: Vec::new(),
+            unconfirmed: Vec::new(),
+            gone: Vec::new(),
             filling: ids(&self.settings.filling),
             maintenance: ids(&self.settings.maintenance),
             decommissioning: ids(&self.settings.decommissioning),
             moves,
             voter,
         };
-        status.encode()
+
+        for &node in self.image.brokers.keys() {
+            let status = self.status(node);
+            if status.condition != BrokerCondition::Up {
+                balancer.conditions.push((node.get(), status.condition));
+            }
+            if status.is_gone {
+                balancer.gone.push(node.get());
+            }
+            if self.is_unconfirmed(node) {
+                balancer.unconfirmed.push(node.get());
+            }
+        }
+        balancer
     }
 
     pub(super) fn find_voter_replacement(&self, raft: &Raft, now: Mono) -> Option<VoterReplacement> {
         let is_in_service = |id| !self.settings.maintenance.contains(&id);
         let endpoints_of = |id| {
-            let is_spare = is_in_service(id) && !self.settings.decommissioning.contains(&id);
+            let status = self.status(id);
+            let is_spare = if self.image.brokers.contains_key(&id) {
+                status.accepts_replicas()
+            } else {
+                !status.is_in_maintenance && !status.is_being_removed
+            };
             if is_spare { self.registered_endpoints(id) } else { None }
         };
         raft.find_voter_replacement(now, self.settings.node_timeout_ms, is_in_service, endpoints_of)

@@ -44,7 +44,7 @@ pub(super) struct Survey {
 impl Survey {
     pub(super) fn begin(
         detail: Detail,
-        brokers: impl Iterator<Item = NodeId>,
+        brokers: Vec<NodeId>,
         last_number: &mut u64,
         now: Mono,
     ) -> (Self, Vec<SurveyRequest>) {

@@ -15,3 +15,4 @@ mod memory;
 mod reassignments;
 mod recovery;
 mod registration;
+mod statuses;

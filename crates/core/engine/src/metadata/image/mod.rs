@@ -18,6 +18,7 @@ mod topics;
 use alloc::string::String;
 
 use ottla_collections::OrdMap;
+use ottla_planner::PartitionState;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
@@ -132,5 +133,19 @@ impl Image {
     #[must_use]
     pub fn is_active(&self, node: NodeId) -> bool {
         self.brokers.get(&node).is_some_and(Broker::is_active)
+    }
+
+    /// Iterates over all partitions in the planner's terms, sorted by topic and index.
+    pub fn partition_states(&self) -> impl Iterator<Item = PartitionState> {
+        self.topics.iter().flat_map(|topic| topic.entries()).map(|(topic, id, partition)| PartitionState {
+            topic: topic.name.clone(),
+            partition: id.get(),
+            leader: partition.leader.map(NodeId::get),
+            replicas: node_ids_to_wire(&partition.replicas),
+            isr: node_ids_to_wire(&partition.isr),
+            adding: node_ids_to_wire(&partition.adding),
+            removing: node_ids_to_wire(&partition.removing),
+            has_offline_replica: partition.replicas.iter().any(|node| !self.is_log_dir_online(*node, partition)),
+        })
     }
 }

@@ -249,7 +249,8 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(Portable, Nothing),
         Supported,
         "Whether a node that hangs, is slow or cannot be reached gives up its leaderships, and whether leaders remove \
-         such followers from the ISR before replica.lag.time.max.ms. With false, stalls are only reported.",
+         such followers from the ISR before replica.lag.time.max.ms. With false, such a node keeps its \
+         work, and only its status changes.",
     ),
     key(
         "ottla.stall.timeout.ms",

@@ -9,6 +9,8 @@ use ottla_storage::Operation;
 use super::scenarios::SECOND_US;
 use super::{Plan, Simulation};
 use crate::history::MachineFault;
+use crate::simulation::machine::{Calls, DiskStall};
+use crate::simulation::sick_node::Sickness;
 
 const MODE: &str = "ottla.balancer.mode";
 const THROTTLE: &str = "ottla.balancer.throttle.bytes.per.second";
@@ -61,6 +63,11 @@ impl Simulation {
         self.eventually("the broker is empty", |sim| sim.replicas_on(3) == 0);
     }
 
+    fn hang_disk(&mut self, broker: usize) {
+        let hang = DiskStall { calls: Calls::All, log_dir: None, period_us: None, until: u64::MAX };
+        self.inject(FIRST_BROKER + broker, Sickness::Disk(hang), u64::MAX);
+    }
+
     fn replicas_on(&self, broker: usize) -> usize {
         self.metadata.partitions().filter(|(.., it)| it.replicas.contains(&self.broker(broker))).count()
     }
@@ -105,6 +112,29 @@ fn a_dead_broker_is_replaced_only_if_healing_is_on() {
     sim.eventually("the broker has no replicas", |sim| sim.replicas_on(0) == 0);
     assert_eq!(sim.isr_size(), 3);
     sim.finish_healing();
+}
+
+#[test]
+fn a_broker_that_stays_stalled_is_replaced() {
+    let mut sim = Simulation::healing(5);
+    sim.configure(MODE, "on");
+    sim.hang_disk(0);
+    sim.eventually("the broker has no replicas", |sim| sim.replicas_on(0) == 0);
+    assert!(sim.machines[FIRST_BROKER].is_running());
+}
+
+#[test]
+fn a_stalled_broker_gets_no_replica_of_a_dead_one() {
+    let mut sim = Simulation::healing(5);
+    sim.configure("ottla.balancer.node.timeout.ms", "900000");
+    sim.hang_disk(3);
+    sim.configure(MODE, "on");
+    sim.eventually("the hang is found", |sim| sim.machines[FIRST_BROKER + 3].node().unwrap().problems().count() > 0);
+
+    sim.crash(FIRST_BROKER);
+    sim.configure("ottla.balancer.node.timeout.ms", "600");
+    sim.eventually("the dead broker has no replicas", |sim| sim.replicas_on(0) == 0);
+    assert!(sim.partition().replicas.contains(&sim.broker(4)));
 }
 
 #[test]

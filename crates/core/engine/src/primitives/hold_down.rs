@@ -1,6 +1,6 @@
-//! Keeps a faulty disk, link or follower out of service until it has worked for a while.
+//! Keeps a faulty disk, link, follower or broker out of service until it has worked for a while.
 
-use crate::primitives::time::Mono;
+use super::time::Mono;
 
 /// The first hold-down time, in stall timeouts.
 const FIRST_HOLD_TIMEOUTS: i64 = 2;
@@ -12,14 +12,14 @@ const MEMORY_TIMEOUTS: i64 = 120;
 /// A hold-down timer. Its time doubles whenever the fault recurs, so that an intermittent fault does not make
 /// leadership flap.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct HoldDown {
+pub(crate) struct HoldDown {
     until: Option<Mono>,
     doublings: u32,
 }
 
 impl HoldDown {
     /// Records that the fault is present. `timeout_ms` is the stall timeout.
-    pub(super) fn restart(&mut self, now: Mono, timeout_ms: i64) {
+    pub(crate) fn restart(&mut self, now: Mono, timeout_ms: i64) {
         if self.is_forgotten(now, timeout_ms) {
             self.doublings = 0;
         } else if !self.is_running(now) {
@@ -28,12 +28,29 @@ impl HoldDown {
         self.until = Some(now.plus_ms((FIRST_HOLD_TIMEOUTS * timeout_ms) << self.doublings));
     }
 
-    pub(super) fn is_running(&self, now: Mono) -> bool {
-        self.until.is_some_and(|until| now < until)
+    /// Records the end of a fault that needed no hold-down while it lasted, such as a crash. The first one is forgiven,
+    /// and each further one doubles the time, even if the timer is still running.
+    pub(crate) fn recover(&mut self, now: Mono, timeout_ms: i64) {
+        if self.is_forgotten(now, timeout_ms) {
+            *self = Self { until: Some(now), doublings: 0 };
+            return;
+        }
+
+        self.until = Some(now.plus_ms((FIRST_HOLD_TIMEOUTS * timeout_ms) << self.doublings));
+        self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
+    }
+
+    /// Returns when the timer expires, if it is running.
+    pub(crate) fn end(&self, now: Mono) -> Option<Mono> {
+        self.until.filter(|until| now < *until)
+    }
+
+    pub(crate) fn is_running(&self, now: Mono) -> bool {
+        self.end(now).is_some()
     }
 
     /// Returns whether a fault would count as the first one.
-    pub(super) fn is_forgotten(&self, now: Mono, timeout_ms: i64) -> bool {
+    pub(crate) fn is_forgotten(&self, now: Mono, timeout_ms: i64) -> bool {
         self.until.is_none_or(|until| until.plus_ms(MEMORY_TIMEOUTS * timeout_ms) <= now)
     }
 }
