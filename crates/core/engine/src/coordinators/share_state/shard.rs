@@ -23,6 +23,9 @@ use crate::interface::input::RequestId;
 use crate::metadata::{SHARE_STATE_TOPIC, SharePartitionKey};
 use crate::primitives::time::Now;
 
+/// The error of a read or a write if the share-partition has no state.
+const UNINITIALIZED: ErrorCode = ErrorCode::InvalidRequest;
+
 /// The share-partitions of one shard, during an operation.
 type SharePartitions<'a> = ShardHandle<'a, ShareShard>;
 
@@ -193,7 +196,9 @@ impl SharePartitions<'_> {
         let key = completion.key.clone();
         let change = self.plan(&key, operation, cx).unwrap_or_else(|code| {
             completion.error = Some(code);
-            None
+            // A leader takes this error for a loss of the state, but a successor of this coordinator may have
+            // initialized it. A deposed coordinator cannot commit the tombstone, which changes nothing (ADR 0031).
+            (code == UNINITIALIZED).then_some(Change::Tombstone)
         });
         self.write(change.map(|change| StateRecord { key, change }).into_iter().collect(), Some(completion), cx);
     }
@@ -295,7 +300,7 @@ impl SharePartitions<'_> {
 }
 
 fn check_leader(latest: Option<Header>, leader_epoch: LeaderEpoch) -> Result<Header, ErrorCode> {
-    let latest = latest.ok_or(ErrorCode::InvalidRequest)?;
+    let latest = latest.ok_or(UNINITIALIZED)?;
     let is_fenced = leader_epoch.get() >= 0 && leader_epoch < latest.leader_epoch;
     if is_fenced { Err(ErrorCode::FencedLeaderEpoch) } else { Ok(latest) }
 }

@@ -88,8 +88,6 @@ fn invalid_keys_and_partitions_are_rejected() {
     let partition = |index| LogId { partition: ottla_protocol::ids::PartitionId::new(index), ..log };
     assert_eq!(run(&mut m, partition(-1), initialize(1, 0)), Err(ErrorCode::InvalidRequest));
     assert_eq!(run(&mut m, partition(2), initialize(1, 0)), Err(ErrorCode::UnknownTopicOrPartition));
-    assert_eq!(run(&mut m, log, read(0)), Err(ErrorCode::InvalidRequest));
-    assert_eq!(run(&mut m, log, write((0, 0), 1, 0, &[])), Err(ErrorCode::InvalidRequest));
     assert_eq!(run(&mut m, log, StateOperation::ReadSummary).unwrap().start_offset, None);
     run(&mut m, log, StateOperation::Delete).unwrap();
     let response = m.request(9, produce(1, SHARE_STATE_TOPIC, vec![(0, batch(&["a"], None))]));
@@ -156,6 +154,24 @@ fn no_response_precedes_the_records_that_it_depends_on() {
     m.release();
     let start_offsets = ids.map(|id| results(&mut m, id).remove(0).map(|it| it.start_offset.map(Offset::get)));
     assert_eq!(start_offsets, [Ok(None), Ok(None), Ok(Some(7)), Err(ErrorCode::FencedLeaderEpoch), Ok(Some(7))]);
+}
+
+/// A deposed coordinator lacks the state that its successor has initialized, and commits nothing.
+#[test]
+fn missing_state_is_reported_only_by_a_coordinator_that_can_commit() {
+    let (mut m, log) = start(&[]);
+    for operation in [read(0), write((0, 0), 1, 0, &[])] {
+        m.hold(|job| matches!(job, Effect::Disk(DiskJob::Append(..))));
+        let id = send(&mut m, log, &[operation]);
+        assert!(m.take_response(id).is_none());
+
+        m.release();
+        assert_eq!(results(&mut m, id), [Err(ErrorCode::InvalidRequest)]);
+    }
+
+    run(&mut m, log, initialize(1, 7)).unwrap();
+    m.restart();
+    assert_eq!(stored(&mut m, log), (7, 0, vec![]));
 }
 
 #[test]
