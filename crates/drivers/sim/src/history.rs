@@ -1,21 +1,22 @@
 //! The history of client operations and their results. It is the only input of most checkers.
 
+mod circumstances;
 mod describe;
+mod excuses;
 mod exemptions;
 mod incarnation;
 mod share;
 mod transaction;
 
-use std::cell::RefCell;
 use std::fmt;
-use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 
-pub use self::exemptions::{Exemptions, Tally};
+pub use self::circumstances::{Circumstances, FaultWindow, FsyncLoss, MachineFault, Retention};
+pub use self::excuses::Excuses;
+pub use self::exemptions::{Excuse, Exemptions, Tally};
 pub use self::incarnation::TopicIncarnation;
 pub use self::share::{DeadLetter, SHARE_GROUP, ShareOp, ShareRules, Verdict};
 pub use self::transaction::{
@@ -298,112 +299,14 @@ pub struct History {
     pub operations: Vec<Operation>,
     /// All topic incarnations, in the order in which clients learned of them.
     pub incarnations: Vec<TopicIncarnation>,
-    /// The data lost to dropped fsyncs.
-    pub losses: Vec<FsyncLoss>,
-    /// The periods in which machines had faults that can justify errors.
-    pub fault_windows: Vec<FaultWindow>,
-    /// The replicas that were emptied because their leader had deleted what they had, each with its new start offset.
-    pub resets: Vec<(LogId, i64)>,
-    /// When a machine served clients without knowing a topic that was created while it was starting, in µs.
-    pub late_topics: OrdMap<(TopicId, usize), Range<u64>>,
-    /// The partitions for which a reassignment was requested.
-    pub reassigned: Vec<LogId>,
-    /// The partitions that were added to a topic, each with the time until which some node did not know it.
-    pub added_partitions: Vec<(LogId, u64)>,
-    /// The replicas that were deleted, each with its machine and the time.
-    pub deleted_replicas: Vec<(usize, LogId, u64)>,
-    /// The transactional requests that arrived late.
-    pub late_requests: Vec<LateRequest>,
     /// The contents of each partition at the end, read directly from storage.
     pub final_logs: Vec<(Tp, FinalLog)>,
     /// The configs of the share group, if there is one.
     pub share_rules: Option<ShareRules>,
     /// The records of the share group's dead-letter topic at the end.
     pub dead_letters: Vec<DeadLetter>,
-    /// What the checkers have exempted so far. See [`Self::exempts`].
-    pub exemptions: RefCell<Exemptions>,
-}
-
-/// Records lost in a power failure because of a dropped fsync, that is, an fsync that the disk reported as successful
-/// without persisting the data. Earlier records must survive. From the first lost offset onward the log may be
-/// truncated, and earlier responses about those offsets are invalid.
-///
-/// As in Kafka, recovery trusts the batches below the recovery point, so the log may instead keep a hole that the
-/// replica does not know of. Later responses about the offsets in the hole are then unreliable too, for two reasons.
-/// First, the replica may acknowledge a retry of a lost batch, because it detects duplicates from its producer state
-/// without reading the log. Second, an intact replica may serve the lost records, and the replica with the hole may
-/// then become the leader. The durability guarantees assume a disk that honors fsync.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FsyncLoss {
-    /// The partition.
-    pub tp: Tp,
-    /// The first offset that may have been lost.
-    pub from: i64,
-    /// The log end offset after recovery. The offsets from `from` up to this one (exclusive) may be a hole.
-    pub recovered_end: i64,
-    /// The latest time at which a response sent before the loss could have reached a client, in µs of simulation time.
-    pub observed_until: u64,
-}
-
-impl FsyncLoss {
-    /// Returns whether a response about `offset` that was received at `observed_at` may describe the log as it was
-    /// before this loss.
-    #[must_use]
-    pub const fn may_outdate(&self, offset: i64, observed_at: u64) -> bool {
-        let may_have_hole = self.from < self.recovered_end;
-        observed_at <= self.observed_until || (may_have_hole && offset < self.recovered_end)
-    }
-}
-
-/// The kind of fault in a fault window.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MachineFault {
-    /// The disk was full.
-    DiskFull,
-    /// The disk returned I/O errors until the node restarted.
-    DiskFailed,
-    /// Files of partition logs were damaged.
-    Damaged,
-    /// Disk jobs were slow or hung.
-    DiskStalled,
-    /// The node was down or shutting down.
-    Down,
-    /// The node was paused, or its network links were partitioned or slow. Requests may have been held back.
-    Isolated,
-    /// The node led this partition according to its own metadata, although newer metadata had taken that leadership
-    /// away. This can outlast any fault of the node itself, because no node gets metadata while the quorum has no
-    /// leader.
-    DeposedLeader(LogId),
-    /// The same for a partition of `__consumer_offsets`.
-    DeposedCoordinator,
-    /// The same for a partition of `__share_group_state`.
-    DeposedShareCoordinator,
-    /// The node restarted before its full disk had let it create this log, and waited for a leader to copy it from.
-    MissingLog(LogId),
-    /// The node could not read this log from remote storage, because of a fault or because the segment was deleted.
-    RemoteReadFailed(LogId),
-}
-
-/// A period in which a machine had a fault. The checkers accept errors during this period that they would otherwise
-/// report as anomalies.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FaultWindow {
-    /// The machine's index.
-    pub machine: usize,
-    /// The kind of fault.
-    pub kind: MachineFault,
-    /// When the fault started, in µs of simulation time.
-    pub from: u64,
-    /// When service must be back to normal, in µs of simulation time.
-    pub until: u64,
-}
-
-impl FaultWindow {
-    /// Returns whether the operation was in flight during this window.
-    #[must_use]
-    pub const fn overlaps(&self, op: &Operation) -> bool {
-        self.from <= op.completed && self.until >= op.invoked
-    }
+    /// What may excuse an operation, and how often it has. See [`Self::exempts`].
+    pub excuses: Excuses,
 }
 
 /// The contents of a partition's log at the end of the simulation.
@@ -413,10 +316,6 @@ pub struct FinalLog {
     pub log_start_offset: i64,
     /// The offset that the next record would take.
     pub log_end_offset: i64,
-    /// The highest log end offset that any replica had when it applied retention, or 0.
-    pub retention_end_offset: i64,
-    /// The most uncommitted offsets that any replica had when it applied retention.
-    pub retention_uncommitted: i64,
     /// The size of the log's batches, including those below the log start offset that are still stored.
     pub size_bytes: i64,
     /// All records from the log start offset onward, in order.
@@ -429,7 +328,7 @@ pub struct FinalLog {
     pub retention_ms: Option<i64>,
     /// `retention.bytes` of the topic, if any.
     pub retention_bytes: Option<i64>,
-    /// The wall clock at the end, plus the most that a broker's clock has been ahead, in ms since the epoch.
+    /// The wall clock at the end, in ms since the epoch.
     pub now: i64,
 }
 
@@ -478,17 +377,20 @@ impl History {
     }
 
     /// Returns all records that readers and share consumers received, followed by those of the final logs. A received
-    /// record is omitted if a dropped fsync invalidated it, unless its value could not be decoded.
-    pub fn observed_records(&self) -> impl Iterator<Item = (&Tp, &ReadRecord)> {
-        let polled = self.polls().flat_map(|(op, tp, _, response)| {
+    /// record is omitted if a dropped fsync invalidated it, unless its value could not be decoded. That counts as an
+    /// exemption of `check`.
+    pub fn observed_records(&self, check: &'static str) -> impl Iterator<Item = (&Tp, &ReadRecord)> {
+        let polled = self.polls().flat_map(move |(op, tp, _, response)| {
             let valid = response
                 .records
                 .iter()
-                .filter(|r| r.value.is_err() || !self.is_invalidated(tp, r.offset, op.completed));
+                .filter(move |r| r.value.is_err() || !self.exempts_invalidated(check, tp, r.offset, op.completed));
             valid.map(move |r| (tp, r))
         });
-        let received = self.share_operations().filter_map(|(_, kind)| match kind {
-            ShareOp::Receive { tp, record, .. } if !self.is_invalidated(tp, record.offset, 0) => Some((tp, record)),
+        let received = self.share_operations().filter_map(move |(_, kind)| match kind {
+            ShareOp::Receive { tp, record, .. } if !self.exempts_invalidated(check, tp, record.offset, 0) => {
+                Some((tp, record))
+            }
             _ => None,
         });
         polled
@@ -496,78 +398,35 @@ impl History {
             .chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
     }
 
-    /// Returns whether the responding machine was deposed as the operation's leader or coordinator, without knowing it.
-    /// Such a node commits nothing, but can serve stale state: as in Apache Kafka, reads are served without a lease. A
-    /// fault alone excuses nothing. Always false without replication.
+    /// Counts an operation that `check` examines, and returns whether `applies` finds an excuse for it. This is the only
+    /// way for a checker to read the [`Circumstances`].
     #[must_use]
-    pub fn may_be_stale(&self, op: &Operation) -> bool {
-        let is_for_coordinator = matches!(
-            op.kind,
-            OpKind::Commit { .. }
-                | OpKind::Committed { .. }
-                | OpKind::Own { .. }
-                | OpKind::JoinOrHeartbeat { .. }
-                | OpKind::DescribeGroup { .. }
-        );
-        self.faults_of_server(op).any(|fault| match fault {
-            MachineFault::DeposedCoordinator => is_for_coordinator,
-            MachineFault::DeposedLeader(log) => !is_for_coordinator && op.kind.tp().is_some_and(|tp| tp.may_be(log)),
-            _ => false,
-        })
+    pub fn exempts(&self, check: &'static str, excuse: Excuse, applies: impl FnOnce(&Circumstances) -> bool) -> bool {
+        self.excuses.exempts(check, excuse, applies)
     }
 
-    /// Returns whether the responding replica had this kind of fault during the operation.
+    /// Returns whether an operation is wrong and has no excuse. Call it for the correct operations too, because they
+    /// count as examined.
     #[must_use]
-    pub fn server_had_fault(&self, kind: MachineFault, op: &Operation) -> bool {
-        self.faults_of_server(op).any(|fault| fault == kind)
+    pub fn is_unexcused(
+        &self,
+        check: &'static str,
+        is_wrong: bool,
+        excuse: Excuse,
+        applies: impl FnOnce(&Circumstances) -> bool,
+    ) -> bool {
+        !self.exempts(check, excuse, |circumstances| is_wrong && applies(circumstances)) && is_wrong
     }
 
-    fn faults_of_server(&self, op: &Operation) -> impl Iterator<Item = MachineFault> {
-        let machine = op.server.map(|server| server.machine);
-        let windows = self.fault_windows.iter().filter(move |it| Some(it.machine) == machine && it.overlaps(op));
-        windows.map(|window| window.kind)
-    }
-
-    /// Returns whether a leader may have written a retry at offset `second` without knowing of the original at `first`.
-    /// As in Apache Kafka, a replica that was emptied has no producer state for the batches that it skipped, and
-    /// neither has one in whose log a dropped fsync has left a hole.
+    /// Exempts an operation if a dropped fsync invalidates its response about `offset`, received at `observed_at`.
     #[must_use]
-    pub fn may_have_forgotten(&self, tp: &Tp, first: i64, second: i64) -> bool {
-        self.resets.iter().any(|(log, at)| tp.may_be(*log) && first < *at && *at <= second)
-            || self.losses_of(tp).any(|loss| loss.from <= first && first < loss.recovered_end && first < second)
+    pub fn exempts_invalidated(&self, check: &'static str, tp: &Tp, offset: i64, observed_at: u64) -> bool {
+        self.exempts(check, Excuse::DroppedFsync, |it| it.is_invalidated(tp, offset, observed_at))
     }
 
-    /// Returns whether the response may have come from a broker that had just started, and did not know `topic` yet.
+    /// Exempts an operation if a deposed leader or coordinator has responded to it.
     #[must_use]
-    pub fn may_lack_topic(&self, op: &Operation, topic: TopicId) -> bool {
-        self.late_topics.iter().any(|(&(id, machine), period)| {
-            let is_server = op.server.is_none_or(|server| server.machine == machine);
-            id == topic && is_server && period.start <= op.completed && op.invoked <= period.end
-        })
-    }
-
-    /// Returns whether an operation is about an added partition that some node did not know yet at time `at`.
-    #[must_use]
-    pub fn is_on_new_partition(&self, op: &Operation, at: u64) -> bool {
-        let Some(tp) = op.kind.tp() else { return false };
-        self.added_partitions.iter().any(|(log, until)| tp.may_be(*log) && at <= *until)
-    }
-
-    /// Counts an operation that the checker `name` examines, and returns `is_exempt`.
-    #[must_use]
-    pub fn exempts(&self, name: &'static str, is_exempt: bool) -> bool {
-        self.exemptions.borrow_mut().add(name, Tally { examined: 1, exempted: is_exempt.into() });
-        is_exempt
-    }
-
-    /// Returns whether a dropped fsync invalidates a response about `offset` that was received at `observed_at`.
-    #[must_use]
-    pub fn is_invalidated(&self, tp: &Tp, offset: i64, observed_at: u64) -> bool {
-        self.losses_of(tp).any(|loss| offset >= loss.from && loss.may_outdate(offset, observed_at))
-    }
-
-    /// Returns the fsync losses that may apply to this partition.
-    pub fn losses_of(&self, tp: &Tp) -> impl Iterator<Item = &FsyncLoss> {
-        self.losses.iter().filter(|loss| loss.tp.may_equal(tp))
+    pub fn exempts_stale(&self, check: &'static str, op: &Operation) -> bool {
+        self.exempts(check, Excuse::LeaderChange, |it| it.may_be_stale(op))
     }
 }

@@ -313,13 +313,21 @@ fn some_seeds_evict_and_readmit_member_for_every_protocol() {
 #[test]
 fn some_seeds_lose_records_to_dropped_fsyncs() {
     let is_applicable = |seed: &u64| Plan::of(*seed).drops_fsyncs;
-    assert!((0..60).filter(is_applicable).any(|seed| !report(seed, InjectedBug::None).history.losses.is_empty()));
+    assert!(
+        (0..60).filter(is_applicable).any(|seed| !report(seed, InjectedBug::None)
+            .history
+            .excuses
+            .record()
+            .losses
+            .is_empty())
+    );
 }
 
 /// Returns whether, within one fault window of this kind, a storage error was followed by an acknowledged write.
 fn keeps_serving(seed: u64, kind: MachineFault) -> bool {
-    let history = report(seed, InjectedBug::None).history;
-    history.fault_windows.iter().filter(|window| window.kind == kind).any(|window| {
+    let mut history = report(seed, InjectedBug::None).history;
+    let windows = history.excuses.record().fault_windows.clone();
+    windows.iter().filter(|window| window.kind == kind).any(|window| {
         let is_during = |op: &&Operation| op.invoked > window.from && op.completed < window.until;
         let mut during = history.operations.iter().filter(is_during);
         during.any(|op| op.error == Some("KAFKA_STORAGE_ERROR"))

@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result};
 use ottla_protocol::coverage::Mark;
-use ottla_sim::history::Exemptions;
+use ottla_sim::history::{Exemptions, Tally};
 use ottla_sim::{Disaster, Feature, Features, Plan, Report, Simulation};
 
 /// The flags that modify the simulation plan generated from a seed.
@@ -98,8 +98,10 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
                     restores.fetch_add(u64::from(report.restores), Ordering::Relaxed);
                     operations.fetch_add(report.history.operations.len() as u64, Ordering::Relaxed);
                     crashes.fetch_add(u64::from(report.crashes), Ordering::Relaxed);
-                    let mut total = exemptions.lock().unwrap_or_else(PoisonError::into_inner);
-                    report.history.exemptions.borrow().iter().for_each(|(name, tally)| total.add(name, tally));
+                    exemptions
+                        .lock()
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .merge(report.history.excuses.exemptions());
                     if !report.anomalies.is_empty() {
                         failed_seeds.fetch_add(1, Ordering::Relaxed);
                         let _ = print_report(&mut io::stderr().lock(), seed, &report);
@@ -147,24 +149,24 @@ pub(super) fn print_coverage<'a>(out: &mut impl io::Write, marks: impl Iterator<
 
 /// Prints what each checker has exempted. Returns `false` if that is too much for a sweep of this many seeds.
 fn print_exemptions(out: &mut impl io::Write, exemptions: &Exemptions, seeds: u64) -> Result<bool> {
-    let mut is_within_limits = true;
-    for (name, tally) in exemptions.iter().filter(|(_, tally)| tally.exempted > 0) {
-        let exempted = tally.exempted;
-        let examined = tally.examined;
-        let percent = tally.percent();
-        writeln!(out, "{name} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
-        let limit = Exemptions::limit(name, seeds);
-        if percent > limit {
-            is_within_limits = false;
-            writeln!(out, "{name} may exempt at most {limit}% of its operations; narrow its exemption")?;
+    for (check, tallies) in exemptions.used() {
+        for (excuse, tally) in tallies {
+            let Tally { examined, exempted } = tally;
+            let percent = tally.percent();
+            writeln!(out, "{check} exempted {exempted} of {examined} operations ({percent:.2}%): {excuse:?}")?;
         }
     }
-    Ok(is_within_limits)
+
+    let exceeded = exemptions.exceeded_limits(seeds);
+    for limit in &exceeded {
+        writeln!(out, "{limit}; narrow its excuses")?;
+    }
+    Ok(exceeded.is_empty())
 }
 
 #[cfg(test)]
 mod tests {
-    use ottla_sim::history::Tally;
+    use ottla_sim::history::Excuse;
 
     use super::*;
 
@@ -180,13 +182,15 @@ mod tests {
 
     #[test]
     fn a_sweep_fails_if_a_checker_exempts_too_much() {
-        let passes = |exempted, seeds| {
-            let mut exemptions = Exemptions::default();
-            exemptions.add("stale-end", Tally { examined: 100, exempted });
+        let passes = |deposed, lost, seeds| {
+            let exemptions = Exemptions::default();
+            exemptions.add("stale-end", Excuse::LeaderChange, Tally { examined: 100, exempted: deposed });
+            exemptions.add("stale-end", Excuse::DroppedFsync, Tally { examined: 10_000, exempted: lost });
             print_exemptions(&mut io::sink(), &exemptions, seeds).unwrap()
         };
-        assert!(passes(5, 40));
-        assert!(!passes(6, 40));
-        assert!(!passes(5, 400));
+        assert!(passes(5, 0, 40) && passes(0, 500, 400));
+        assert!(!passes(6, 0, 40) && !passes(0, 501, 40));
+        assert!(!passes(3, 300, 40), "the shares of a checker's excuses add up");
+        assert!(!passes(5, 0, 400));
     }
 }

@@ -6,8 +6,10 @@ use super::deliveries::Deliveries;
 use super::transactions::Transactions;
 use crate::history::History;
 
+const NAME: &str = "aborted-read";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let transactions = Transactions::of(history);
+    let transactions = Transactions::of(history, NAME);
     let mut found = Vec::new();
     for (op, tp, offset, id) in history.committed_reads() {
         let Some(writer) = transactions.of_value(id) else { continue };
@@ -17,14 +19,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "process {} read value {id} from {tp}@{offset} at {} us, but it is not committed: {}",
                 op.process, op.completed, writer.op
             );
-            found.push(Anomaly { name: "aborted-read", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     if history.share_rules.is_some_and(|rules| rules.is_read_committed) {
         for (tp, offset, deliveries) in Deliveries::of(history).iter() {
             if history.final_log(tp).is_some_and(|log| log.transactions.is_uncommitted(offset)) {
                 let detail = format!("{tp}@{offset} is not committed, but had {}", deliveries[0]);
-                found.push(Anomaly { name: "aborted-read", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
         }
     }

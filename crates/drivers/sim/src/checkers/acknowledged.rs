@@ -29,8 +29,8 @@ impl Batches<'_> {
 }
 
 /// Groups the acknowledged batches by partition. Skips batches whose topic id is unknown, and batches that may have
-/// been lost because the simulated disk dropped an fsync.
-pub(super) fn by_partition(history: &History) -> OrdMap<&Tp, Batches<'_>> {
+/// been lost because the simulated disk dropped an fsync. The latter count as exemptions of `check`.
+pub(super) fn by_partition<'a>(history: &'a History, check: &'static str) -> OrdMap<&'a Tp, Batches<'a>> {
     let mut partitions: OrdMap<_, Batches<'_>> = OrdMap::new();
     for (send, tp, values, base) in history.sends() {
         if send.outcome != Outcome::Ok || tp.id.is_none() {
@@ -38,7 +38,7 @@ pub(super) fn by_partition(history: &History) -> OrdMap<&Tp, Batches<'_>> {
         }
         let Some(base) = base else { continue };
         let end = base.saturating_add_unsigned(values.len() as u64);
-        if !history.is_invalidated(tp, end - 1, send.completed) {
+        if !history.exempts_invalidated(check, tp, end - 1, send.completed) {
             let batches = partitions.entry(tp).or_default();
             batches.ends.push(batches.ends.last().map_or(end, |highest| end.max(*highest)));
             batches.all.push(Acknowledged { send, offsets: base..end });

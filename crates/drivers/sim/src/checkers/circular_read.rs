@@ -9,8 +9,10 @@ use super::Anomaly;
 use super::transactions::{Resolved, Transactions};
 use crate::history::History;
 
+const NAME: &str = "circular-read";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let transactions = Transactions::of(history);
+    let transactions = Transactions::of(history, NAME);
     let sources_of = |reader: &Resolved<'_>| -> OrdSet<usize> {
         let records = reader.transaction.input.iter().flat_map(|input| &input.records);
         let writers = records.filter_map(|(.., id)| transactions.index_of(*id));
@@ -36,7 +38,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let walk = std::iter::successors(remaining.first(), |at| sources[**at].intersection(&remaining).next());
     let anomaly = |at: &usize| {
         let detail = format!("this transaction depends on its own values: {}", transactions.all[*at].op);
-        Anomaly { name: "circular-read", detail }
+        Anomaly { name: NAME, detail }
     };
     walk.skip(remaining.len()).take(1).map(anomaly).collect()
 }

@@ -3,7 +3,9 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
-use crate::history::{History, OpKind};
+use crate::history::{Excuse, History, OpKind};
+
+const NAME: &str = "corrupted-record";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut sent = OrdMap::new();
@@ -13,11 +15,15 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
     }
     let mut found = Vec::new();
-    for (tp, record) in history.observed_records() {
+    for (tp, record) in history.observed_records(NAME) {
+        // If the simulated disk dropped an fsync, records may be corrupt on disk, and the broker serves them unchanged.
+        if history.exempts(NAME, Excuse::DroppedFsync, |it| {
+            record.value.is_err() && it.losses_of(tp).any(|loss| record.offset < 0 || record.offset >= loss.from)
+        }) {
+            continue;
+        }
+
         let wrong = match &record.value {
-            // If the simulated disk dropped an fsync, records may be corrupt on disk, and the broker serves them
-            // unchanged.
-            Err(_) if history.losses_of(tp).any(|loss| record.offset < 0 || record.offset >= loss.from) => None,
             Err(why) => Some(why.clone()),
             Ok(value) => match sent.get(&value.id) {
                 None => Some(format!("value {} was never sent", value.id)),
@@ -34,7 +40,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         };
         if let Some(why) = wrong {
             let detail = format!("{tp}@{}: {why}", record.offset);
-            found.push(Anomaly { name: "corrupted-record", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

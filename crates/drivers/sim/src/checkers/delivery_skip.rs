@@ -3,8 +3,10 @@
 use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
-use super::polls::retained_offsets;
+use super::polls::{first_unexcused, retained_offsets};
 use crate::history::{History, OpKind, Outcome};
+
+const NAME: &str = "delivery-skip";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     // A process that commits for a group is treated as one of its members.
@@ -36,12 +38,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for ((group, tp), committed) in committed {
         let delivered = delivered.get(&(group, tp));
         let retained = if read_committed_groups.contains(group) { &visible } else { &all };
-        let mut below = retained.get(tp).into_iter().flat_map(|retained| retained.range(..committed));
-        if let Some(skipped) = below.find(|offset| delivered.is_none_or(|delivered| !delivered.contains(offset))) {
+        let below = retained.get(tp).into_iter().flat_map(|retained| retained.range(..committed)).copied();
+        let is_skipped = |offset| delivered.is_none_or(|delivered| !delivered.contains(&offset));
+        if let Some(skipped) = first_unexcused(history, NAME, tp, below, is_skipped) {
             let detail = format!(
                 "{group} committed offset {committed} of {tp}, but offset {skipped} was never delivered to a member"
             );
-            found.push(Anomaly { name: "delivery-skip", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

@@ -7,7 +7,9 @@ use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::deliveries::{Deliveries, Delivery};
-use crate::history::{History, ShareOp, Verdict};
+use crate::history::{Excuse, History, ShareOp, Verdict};
+
+const NAME: &str = "double-acquire";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules else { return Vec::new() };
@@ -29,11 +31,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         for (index, delivery) in deliveries.iter().enumerate() {
             let held: Vec<_> = deliveries[..index].iter().filter(|it| delivery.op.completed < held_until(it)).collect();
             let conflict = held.iter().find(|it| it.has_same_leader(delivery));
-            if !history.exempts("double-acquire", conflict.is_none() && !held.is_empty())
+            if !history.exempts(NAME, Excuse::LeaderChange, |_| conflict.is_none() && !held.is_empty())
                 && let Some(held) = conflict
             {
                 let detail = format!("{tp}@{offset} had {delivery}, while it was locked by {held}");
-                found.push(Anomaly { name: "double-acquire", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
         }
     }

@@ -13,7 +13,9 @@ use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::client::SESSION_MS;
-use crate::history::{History, OpKind, Operation};
+use crate::history::{Circumstances, Excuse, History, OpKind, Operation};
+
+const NAME: &str = "double-owner";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut owned: OrdMap<_, Vec<&Operation>> = OrdMap::new();
@@ -31,17 +33,17 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut last_to_end: Option<&Operation> = None;
         for op in owners {
             let overlapping = last_to_end.filter(|other| other.process != op.process && op.invoked < other.completed);
-            let is_exempt = overlapping.is_some_and(|it| {
-                is_excused(history, it, op) || is_excused(history, op, it) || was_renewed_in_vain(history, it, op)
+            let is_exempt = history.exempts(NAME, Excuse::LeaderChange, |it| {
+                overlapping.is_some_and(|other| {
+                    is_excused(it, other, op) || is_excused(it, op, other) || was_renewed_in_vain(it, other, op)
+                })
             });
-            if !history.exempts("double-owner", is_exempt)
-                && let Some(other) = overlapping
-            {
+            if !is_exempt && let Some(other) = overlapping {
                 let detail = format!(
                     "{tp} of {group} was owned by process {} from {} to {} us and by process {} from {} to {} us",
                     other.process, other.invoked, other.completed, op.process, op.invoked, op.completed
                 );
-                found.push(Anomaly { name: "double-owner", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
             if last_to_end.is_none_or(|other| other.completed < op.completed) {
                 last_to_end = Some(op);
@@ -53,17 +55,18 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 /// Returns whether the coordinator that made the assignment in `one`, or that member's last coordinator, was deposed
 /// while the two ownership periods overlapped.
-fn is_excused(history: &History, one: &Operation, other: &Operation) -> bool {
+fn is_excused(circumstances: &Circumstances, one: &Operation, other: &Operation) -> bool {
     let invoked = one.invoked.max(other.invoked);
     let completed = one.completed.min(other.completed);
     let assigned_by = if let OpKind::Own { assigned_by, .. } = one.kind { assigned_by } else { None };
-    let was_deposed = |server| history.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
+    let was_deposed = |server| circumstances.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
     was_deposed(one.server) || was_deposed(assigned_by)
 }
 
 /// Returns whether a deposed coordinator may have renewed the session during which `next` began. Its successor counts
 /// that session from an earlier time.
-fn was_renewed_in_vain(history: &History, earlier: &Operation, next: &Operation) -> bool {
+fn was_renewed_in_vain(circumstances: &Circumstances, earlier: &Operation, next: &Operation) -> bool {
     let invoked = earlier.completed.saturating_sub(u64::from(SESSION_MS) * 1000).max(earlier.invoked);
-    invoked <= next.invoked && history.may_be_stale(&Operation { invoked, completed: next.invoked, ..earlier.clone() })
+    invoked <= next.invoked
+        && circumstances.may_be_stale(&Operation { invoked, completed: next.invoked, ..earlier.clone() })
 }

@@ -3,7 +3,9 @@
 use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
-use crate::history::{History, OpKind};
+use crate::history::{Excuse, History, OpKind};
+
+const NAME: &str = "duplicate";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut may_repeat = OrdSet::new();
@@ -14,7 +16,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     }
     let mut places: OrdMap<_, OrdSet<_>> = OrdMap::new();
     // A retry by topic name may reach a re-created topic, so each topic id may hold the value once.
-    for (tp, record) in history.observed_records().filter(|(tp, _)| tp.id.is_some()) {
+    for (tp, record) in history.observed_records(NAME).filter(|(tp, _)| tp.id.is_some()) {
         if let Ok(value) = &record.value {
             places.entry((value.id, tp.id)).or_default().insert((tp.clone(), record.offset));
         }
@@ -24,13 +26,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         .filter(|((id, _), places)| {
             let mut pairs = places.iter().zip(places.iter().skip(1));
             !may_repeat.contains(id)
-                && pairs.any(|((tp, first), (other, second))| {
-                    tp != other || !history.may_have_forgotten(tp, *first, *second)
+                && history.is_unexcused(NAME, places.len() > 1, Excuse::ForgottenProducer, |it| {
+                    pairs
+                        .all(|((tp, first), (other, second))| tp == other && it.may_have_forgotten(tp, *first, *second))
                 })
         })
         .map(|((id, _), places)| {
             let places: Vec<_> = places.iter().map(|(tp, offset)| format!("{tp}@{offset}")).collect();
-            Anomaly { name: "duplicate", detail: format!("value {id} is at {}", places.join(" and ")) }
+            Anomaly { name: NAME, detail: format!("value {id} is at {}", places.join(" and ")) }
         })
         .collect()
 }

@@ -11,6 +11,8 @@ use ottla_collections::OrdMap;
 use super::Anomaly;
 use crate::history::{History, OpKind};
 
+const NAME: &str = "epoch-regress";
+
 /// A group id and a member id. The member id is `None` for the group epoch.
 type EpochOwner<'a> = (&'a Arc<str>, Option<&'a Arc<str>>);
 
@@ -27,7 +29,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
             _ => continue,
         };
-        if history.exempts("epoch-regress", history.may_be_stale(op)) {
+        if history.exempts_stale(NAME, op) {
             continue;
         }
         let is_authoritative = op.server.is_none() || matches!(op.kind, OpKind::JoinOrHeartbeat { .. });
@@ -39,7 +41,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             if epoch < highest {
                 let owner = member.map_or(group, |member| member);
                 let detail = format!("the epoch of {owner} decreased from {highest} to {epoch} at {} us", op.completed);
-                found.push(Anomaly { name: "epoch-regress", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
             if is_authoritative {
                 let top = observed.last().map_or(epoch, |(_, top)| epoch.max(*top));

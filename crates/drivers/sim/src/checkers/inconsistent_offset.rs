@@ -5,6 +5,8 @@ use ottla_collections::OrdMap;
 use super::Anomaly;
 use crate::history::{History, Outcome};
 
+const NAME: &str = "inconsistent-offset";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut at: OrdMap<_, u64> = OrdMap::new();
     let mut found = Vec::new();
@@ -15,10 +17,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let first = *at.entry((tp.clone(), offset)).or_insert(id);
         if first != id {
             let detail = format!("{tp} offset {offset} holds value {first}, and value {id} ({source})");
-            found.push(Anomaly { name: "inconsistent-offset", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     };
-    for (tp, record) in history.observed_records() {
+    for (tp, record) in history.observed_records(NAME) {
         if let Ok(value) = &record.value {
             observe(tp, record.offset, value.id, "read");
         }
@@ -26,7 +28,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for (op, tp, values, base) in history.sends().filter(|(op, ..)| op.outcome == Outcome::Ok) {
         if let Some(base) = base {
             for (offset, (id, _)) in (base..).zip(values) {
-                if history.is_invalidated(tp, offset, op.completed) {
+                if history.exempts_invalidated(NAME, tp, offset, op.completed) {
                     continue;
                 }
                 observe(tp, offset, *id, &format!("acknowledged to process {} at {} us", op.process, op.completed));

@@ -9,7 +9,9 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 
 use super::Anomaly;
-use crate::history::{History, OpKind, Operation, Outcome, Tp};
+use crate::history::{Excuse, History, OpKind, Operation, Outcome, Tp};
+
+const NAME: &str = "inherited-offsets";
 
 /// The number of records sent so far to one topic name and partition.
 #[derive(Default)]
@@ -26,13 +28,15 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     ends.sort_by_key(|(op, _)| op.completed);
     let mut sent: OrdMap<_, Sent> = OrdMap::new();
     let mut known_ends: OrdMap<&Tp, i64> = OrdMap::new();
+    // Each send so far, as (partition, lowest offset of its first attempt, acknowledged offset, number of records).
+    let mut attempts = Vec::new();
     let mut found = Vec::new();
     for (op, (tp, end)) in ends {
         while let Some((_, to, values, base)) = sends.next_if(|(send, ..)| send.invoked <= op.completed) {
             // The first attempt was written at or after the end that was known when the send began.
             let first = known_ends.get(to).copied().unwrap_or(0);
-            let copies = 1 + usize::from(history.may_have_forgotten(to, first, base.unwrap_or(i64::MAX)));
-            let count = i64::try_from(values.len() * copies).unwrap_or(i64::MAX);
+            let count = i64::try_from(values.len()).unwrap_or(i64::MAX);
+            attempts.push((to, first, base.unwrap_or(i64::MAX), count));
             let sent = sent.entry((&to.topic, to.partition)).or_default();
             *to.id.map_or(&mut sent.by_name, |id| sent.by_id.entry(id).or_default()) += count;
         }
@@ -42,13 +46,20 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             .get(&(&tp.topic, tp.partition))
             .map_or(0, |sent| sent.by_name + sent.by_id.get(&id).copied().unwrap_or(0));
         let markers = history.final_log(tp).map_or(0, |log| log.transactions.markers.partition_point(|at| *at < end));
-        // If the simulated disk dropped an fsync, the log may hold both a record and its retry.
-        if end > max_end.saturating_add_unsigned(markers as u64) && history.losses_of(tp).next().is_none() {
+        let excess = end - max_end.saturating_add_unsigned(markers as u64);
+
+        // With either excuse, the log may hold both a record and its retry.
+        let is_wrong = history.is_unexcused(NAME, excess > 0, Excuse::DroppedFsync, |it| it.has_loss(tp));
+        if history.is_unexcused(NAME, is_wrong, Excuse::ForgottenProducer, |it| {
+            let own = attempts.iter().filter(|(to, ..)| to.may_equal(tp));
+            let repeated = own.filter(|(to, first, base, _)| it.may_have_forgotten(to, *first, *base));
+            excess <= repeated.map(|(.., count)| count).sum::<i64>()
+        }) {
             let detail = format!(
                 "{tp} had end offset {end} at {} us, but only {max_end} records had been sent to it",
                 op.completed
             );
-            found.push(Anomaly { name: "inherited-offsets", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

@@ -6,12 +6,14 @@
 
 use super::Anomaly;
 use super::deliveries::Deliveries;
-use crate::history::History;
+use crate::history::{Excuse, History};
+
+const NAME: &str = "lost-acknowledgement";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, offset, deliveries) in Deliveries::of(history).iter() {
-        let mut report = |detail| found.push(Anomaly { name: "lost-acknowledgement", detail });
+        let mut report = |detail| found.push(Anomaly { name: NAME, detail });
         let mut outcomes = deliveries.iter().flat_map(|delivery| {
             delivery.confirmed().filter(|(_, verdict)| verdict.is_final()).map(move |(op, _)| (delivery, op))
         });
@@ -28,7 +30,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 // the state only after that.
                 delivery.op.completed > finished.op.completed || delivery.leader_epoch > finished.leader_epoch
             };
-            if !history.exempts("lost-acknowledgement", is_late && is_deposed) && is_late {
+            if history.is_unexcused(NAME, is_late, Excuse::LeaderChange, |_| is_deposed) {
                 report(format!("{tp}@{offset} had {delivery}, despite {confirmation}"));
             }
         }

@@ -12,6 +12,8 @@ use super::Anomaly;
 use super::transactions::Transactions;
 use crate::history::{History, OpKind, Outcome};
 
+const NAME: &str = "lost-commit";
+
 /// A commit that may have been stored.
 struct Stored {
     offset: i64,
@@ -29,7 +31,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             commits.entry((group, tp)).or_default().push(Stored { offset: *offset, invoked: op.invoked, until });
         }
     }
-    for it in Transactions::of(history).all.iter().filter(|it| it.is_committed() != Some(false)) {
+    for it in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
         let Some(input) = &it.transaction.input else { continue };
         let invoked = match it.transaction.commit_invoked {
             Some(commit_invoked) if !it.is_exposed => commit_invoked,
@@ -55,9 +57,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             it.invoked <= op.completed && replaced_until.is_none_or(|replaced_until| it.until >= replaced_until)
         };
         let is_valid = match returned {
-            _ if history.exempts("lost-commit", history.may_be_stale(op)) => {
-                *returned == -1 || commits.iter().any(|it| it.offset == *returned)
-            }
+            _ if history.exempts_stale(NAME, op) => *returned == -1 || commits.iter().any(|it| it.offset == *returned),
             -1 => replaced_until.is_none(),
             _ => commits.iter().filter(may_be_returned).any(|it| it.offset == *returned),
         };
@@ -68,7 +68,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                  {last:?}",
                 op.completed
             );
-            found.push(Anomaly { name: "lost-commit", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

@@ -8,7 +8,9 @@ use super::Anomaly;
 use super::acknowledged::by_partition;
 use super::deliveries::{Deliveries, Delivery};
 use super::polls::{retained_offsets, was_briefly_deleted};
-use crate::history::{History, ShareOp, Verdict};
+use crate::history::{Excuse, History, ShareOp, Verdict};
+
+const NAME: &str = "lost-record";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules else { return Vec::new() };
@@ -20,9 +22,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
     }
     if history.is_drained {
-        for (tp, batches) in &by_partition(history) {
-            // A share group cannot skip a corrupt batch.
-            let end = if history.losses_of(tp).next().is_none() { batches.end_before(u64::MAX) } else { None };
+        for (tp, batches) in &by_partition(history, NAME) {
+            let end = batches.end_before(u64::MAX);
             bounds.entry(*tp).or_default().extend(end.map(|end| (u64::MAX, end)));
         }
     }
@@ -38,16 +39,21 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         for offset in offsets {
             while bounds.next_if(|(_, bound)| *bound <= offset).is_some() {}
             let (Some((due, bound)), deliveries) = (bounds.peek(), deliveries.get(tp, offset)) else { break };
-            if !deliveries.iter().filter_map(finished_at).any(|at| at <= *due)
-                && !was_briefly_deleted(history, tp, offset, *due)
-            {
+            let is_unfinished = !deliveries.iter().filter_map(finished_at).any(|at| at <= *due);
+            let is_wrong = history.is_unexcused(NAME, is_unfinished, Excuse::DroppedFsync, |it| {
+                // A share group cannot skip a corrupt batch, so it may never reach the end.
+                offset >= it.first_lost_offset(tp) || (*due == u64::MAX && it.has_loss(tp))
+            });
+            if history.is_unexcused(NAME, is_wrong, Excuse::UndoneDeletion, |_| {
+                was_briefly_deleted(history, tp, offset, *due)
+            }) {
                 let when = if *due == u64::MAX { "the end".to_owned() } else { format!("{due} us") };
                 let count = deliveries.len();
                 let detail = format!(
                     "the share group was at {tp}@{bound} at {when}, but offset {offset} was unfinished after \
                      {count} deliveries"
                 );
-                found.push(Anomaly { name: "lost-record", detail });
+                found.push(Anomaly { name: NAME, detail });
                 break;
             }
         }

@@ -5,22 +5,29 @@
 use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
-use crate::history::{History, OpKind, Operation, Outcome, Tp};
+use crate::history::{Excuse, History, OpKind, Operation, Outcome, Tp};
+
+const NAME: &str = "lost-write";
 
 /// Returns the acknowledged values that were never read and are not in the final log, with their acknowledged offsets.
 fn missing(history: &History) -> Vec<(&Operation, &Tp, u64, Option<i64>)> {
-    let seen: OrdSet<u64> =
-        history.observed_records().filter_map(|(_, record)| record.value.as_ref().ok()).map(|value| value.id).collect();
+    let seen: OrdSet<u64> = history
+        .observed_records(NAME)
+        .filter_map(|(_, record)| record.value.as_ref().ok())
+        .map(|value| value.id)
+        .collect();
     let mut out = Vec::new();
     for (op, tp, values, base) in history.sends() {
         let is_acked = matches!(op.kind, OpKind::Send { acks, .. } if acks != 0) && op.outcome == Outcome::Ok;
-        if !is_acked || tp.id.is_none() || is_compacted(history, tp) {
+        if !is_acked || is_compacted(history, tp) || tp.id.is_none() {
             continue;
         }
         for (i, (id, _)) in (0..).zip(values) {
             let offset = base.map(|b| b + i);
-            let is_invalidated = offset.is_some_and(|offset| history.is_invalidated(tp, offset, op.completed));
-            if !seen.contains(id) && !is_invalidated && !may_be_deleted(history, tp, offset) {
+            let is_missing = !seen.contains(id) && !may_be_deleted(history, tp, offset);
+            if history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |it| {
+                offset.is_some_and(|offset| it.is_invalidated(tp, offset, op.completed))
+            }) {
                 out.push((op, tp, *id, offset));
             }
         }
@@ -63,7 +70,7 @@ pub(super) fn check_interior(history: &History) -> Vec<Anomaly> {
     let highest_read = highest_read(history);
     let lost =
         missing(history).into_iter().filter(|(_, tp, _, offset)| is_below_highest_read(&highest_read, tp, *offset));
-    lost.map(|m| Anomaly { name: "lost-write", detail: describe(m) }).collect()
+    lost.map(|m| Anomaly { name: NAME, detail: describe(m) }).collect()
 }
 
 pub(super) fn check_tail(history: &History) -> Vec<Anomaly> {

@@ -1,5 +1,7 @@
 //! Checkers for the properties that a history must satisfy. Each checker's file is named after the anomaly that it
 //! detects; `lost_write.rs` also detects `lost-tail`.
+//!
+//! A checker learns of faults only through [`History::exempts`], which counts each excuse.
 
 mod aborted_read;
 mod acknowledged;

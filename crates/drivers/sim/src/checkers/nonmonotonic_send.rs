@@ -5,9 +5,11 @@ use super::Anomaly;
 use super::acknowledged::by_partition;
 use crate::history::{History, OpKind};
 
+const NAME: &str = "nonmonotonic-send";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
-    for (tp, batches) in by_partition(history) {
+    for (tp, batches) in by_partition(history, NAME) {
         let mut batches = batches.all;
         batches.retain(|batch| matches!(batch.send.kind, OpKind::Send { is_exactly_once: true, .. }));
         batches.sort_by_key(|batch| (batch.send.process, batch.send.invoked, batch.offsets.start));
@@ -17,7 +19,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     "process {} sent {tp}@{} at {} us, and @{} later, at {} us",
                     next.send.process, first.offsets.start, first.send.invoked, next.offsets.start, next.send.invoked
                 );
-                found.push(Anomaly { name: "nonmonotonic-send", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
         }
     }

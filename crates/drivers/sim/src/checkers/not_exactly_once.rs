@@ -8,6 +8,8 @@ use super::polls::retained_offsets;
 use super::transactions::Transactions;
 use crate::history::{History, Operation};
 
+const NAME: &str = "not-exactly-once";
+
 /// What a group has consumed of one partition.
 #[derive(Default)]
 struct Progress<'a> {
@@ -19,10 +21,10 @@ struct Progress<'a> {
 }
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let anomaly = |detail| Anomaly { name: "not-exactly-once", detail };
+    let anomaly = |detail| Anomaly { name: NAME, detail };
     let mut partitions: OrdMap<_, Progress<'_>> = OrdMap::new();
     let mut found = Vec::new();
-    for it in Transactions::of(history).all.iter().filter(|it| it.is_committed() != Some(false)) {
+    for it in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
         let Some(input) = &it.transaction.input else { continue };
         for (tp, offset, _) in &input.records {
             let progress = partitions.entry((&input.group, tp)).or_default();

@@ -3,7 +3,9 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
-use crate::history::{History, OpKind, Outcome};
+use crate::history::{Excuse, History, OpKind, Outcome};
+
+const NAME: &str = "offset-mismatch";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut acked = OrdMap::new();
@@ -12,8 +14,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let OpKind::Send { tp, values, acks, base_offset, .. } = &op.kind else { continue };
         match base_offset {
             Some(base) if *base >= 0 => {
-                let valid =
-                    (*base..).zip(values).filter(|(offset, _)| !history.is_invalidated(tp, *offset, op.completed));
+                let valid = (*base..)
+                    .zip(values)
+                    .filter(|(offset, _)| !history.exempts_invalidated(NAME, tp, *offset, op.completed));
                 acked.extend(valid.map(|(offset, (id, _))| (*id, (tp.clone(), offset))));
             }
             _ if *acks == 0 => {}
@@ -22,22 +25,23 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     "process {} received an ack with offset {other:?} for values {values:?} on {tp}",
                     op.process
                 );
-                found.push(Anomaly { name: "offset-mismatch", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
         }
     }
-    for (tp, record) in history.observed_records().filter(|(tp, _)| tp.id.is_some()) {
+    for (tp, record) in history.observed_records(NAME).filter(|(tp, _)| tp.id.is_some()) {
         let Ok(value) = &record.value else { continue };
         if let Some((acked_tp, offset)) = acked.get(&value.id)
             && acked_tp == tp
-            && *offset != record.offset
-            && !history.may_have_forgotten(tp, record.offset, *offset)
+            && history.is_unexcused(NAME, *offset != record.offset, Excuse::ForgottenProducer, |it| {
+                it.may_have_forgotten(tp, record.offset, *offset)
+            })
         {
             let detail = format!(
                 "value {} was acknowledged at {acked_tp}@{offset} but read at {tp}@{}",
                 value.id, record.offset
             );
-            found.push(Anomaly { name: "offset-mismatch", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

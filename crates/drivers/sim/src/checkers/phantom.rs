@@ -4,35 +4,37 @@
 use ottla_collections::OrdSet;
 
 use super::Anomaly;
-use super::polls::{first_lost_offset, newest};
+use super::polls::newest;
 use crate::client::value::key_of;
-use crate::history::History;
+use crate::history::{Excuse, History};
+
+const NAME: &str = "phantom";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, final_log) in &history.final_logs {
-        let must_stay = final_log.log_start_offset..first_lost_offset(history, tp);
         let present: OrdSet<i64> = final_log.records.iter().map(|record| record.offset).collect();
         let newest = newest(final_log);
-        // Compaction may remove a record if it is aborted or a newer one has the same key. If the disk dropped an
-        // fsync, that newer record may itself be lost, so any record counts as superseded.
+        // Compaction may remove a record if it is aborted or a newer one has the same key.
         let is_superseded = |id, offset| {
-            must_stay.end < i64::MAX
-                || final_log.transactions.is_uncommitted(offset)
+            final_log.transactions.is_uncommitted(offset)
                 || newest.get(&key_of(id)).is_some_and(|newest: &i64| *newest > offset)
         };
         for (op, _, _, response) in history.polls().filter(|(_, polled, ..)| *polled == tp) {
             for record in &response.records {
-                if let Ok(value) = &record.value
-                    && must_stay.contains(&record.offset)
+                let Ok(value) = &record.value else { continue };
+                let is_missing = record.offset >= final_log.log_start_offset
                     && !present.contains(&record.offset)
-                    && !(final_log.is_compacted && is_superseded(value.id, record.offset))
-                {
+                    && !(final_log.is_compacted && is_superseded(value.id, record.offset));
+                if history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |it| {
+                    // The newer record for which compaction has removed this one may itself be lost.
+                    record.offset >= it.first_lost_offset(tp) || (final_log.is_compacted && it.has_loss(tp))
+                }) {
                     let detail = format!(
                         "process {} read value {} from {tp}@{} at {} us, but it is not in the final log",
                         op.process, value.id, record.offset, op.completed
                     );
-                    found.push(Anomaly { name: "phantom", detail });
+                    found.push(Anomaly { name: NAME, detail });
                 }
             }
         }

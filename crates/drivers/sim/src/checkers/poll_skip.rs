@@ -5,7 +5,9 @@ use std::ops::Bound::{Excluded, Included};
 
 use super::Anomaly;
 use super::polls::{PollSequence, poll_sequences, retained_offsets};
-use crate::history::History;
+use crate::history::{Excuse, History};
+
+const NAME: &str = "poll-skip";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let [all, committed] = [false, true].map(|is_read_committed| retained_offsets(history, is_read_committed));
@@ -17,13 +19,16 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut next = polls.first().map_or(0, |(_, from, _)| *from);
         for (op, _, response) in polls {
             for record in response.records.iter().filter(|record| record.value.is_ok()) {
-                let mut between = retained.range((Included(next), Excluded(record.offset.max(next))));
-                if let Some(skipped) = between.next() {
+                let skipped = retained.range((Included(next), Excluded(record.offset.max(next)))).next();
+                let is_exempt = history.exempts(NAME, Excuse::DroppedFsync, |it| {
+                    skipped.is_some_and(|skipped| *skipped >= it.first_lost_offset(tp))
+                });
+                if !is_exempt && let Some(skipped) = skipped {
                     let detail = format!(
                         "process {process} received {tp}@{} at {} us but skipped offset {skipped}",
                         record.offset, op.completed
                     );
-                    found.push(Anomaly { name: "poll-skip", detail });
+                    found.push(Anomaly { name: NAME, detail });
                 }
                 next = next.max(record.offset + 1);
             }

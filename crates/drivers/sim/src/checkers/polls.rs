@@ -3,7 +3,7 @@
 use ottla_collections::{OrdMap, OrdSet};
 
 use crate::client::value::key_of;
-use crate::history::{FinalLog, History, OpKind, Operation, Outcome, PollResponse, ReadRecord, Tp};
+use crate::history::{Excuse, FinalLog, History, OpKind, Operation, Outcome, PollResponse, ReadRecord, Tp};
 
 /// Consecutive polls of one partition by one client, with no seek, rewind, assignment change, offset reset or skipped
 /// corrupt record in between.
@@ -93,18 +93,15 @@ pub(super) fn newest(final_log: &FinalLog) -> OrdMap<u64, i64> {
     values.map(|(value, offset)| (key_of(value.id), offset)).collect()
 }
 
-/// Returns, per partition, the offsets of the records that stayed readable until the end of the simulation. Offsets
-/// that may have been lost because the simulated disk dropped an fsync are excluded. With `is_read_committed`, the
-/// offsets of aborted and open transactions are excluded too.
+/// Returns, per partition, the offsets of the records that stayed readable until the end of the simulation. With
+/// `is_read_committed`, the offsets of aborted and open transactions are excluded.
 pub(super) fn retained_offsets(history: &History, is_read_committed: bool) -> OrdMap<&Tp, OrdSet<i64>> {
     let mut retained_offsets = OrdMap::new();
     for (tp, final_log) in &history.final_logs {
-        let first_lost_offset = first_lost_offset(history, tp);
         let offsets =
             stable_records(history, final_log).filter(|record| record.value.is_ok()).map(|record| record.offset);
         let is_hidden = |offset| is_read_committed && final_log.transactions.is_uncommitted(offset);
-        retained_offsets
-            .insert(tp, offsets.filter(|offset| *offset < first_lost_offset && !is_hidden(*offset)).collect());
+        retained_offsets.insert(tp, offsets.filter(|offset| !is_hidden(*offset)).collect());
     }
     retained_offsets
 }
@@ -119,7 +116,15 @@ pub(super) fn was_briefly_deleted(history: &History, tp: &Tp, offset: i64, at: u
         .any(|op| matches!(&op.kind, OpKind::DeleteRecords { tp: own, before, .. } if own == tp && offset < *before))
 }
 
-/// Returns the first offset of a partition affected by a dropped fsync, or `i64::MAX` if there is none.
-pub(super) fn first_lost_offset(history: &History, tp: &Tp) -> i64 {
-    history.losses_of(tp).map(|loss| loss.from).min().unwrap_or(i64::MAX)
+/// Returns the first of the `offsets` that was skipped, unless a dropped fsync may have lost it for a while.
+pub(super) fn first_unexcused(
+    history: &History,
+    check: &'static str,
+    tp: &Tp,
+    mut offsets: impl Iterator<Item = i64>,
+    is_skipped: impl Fn(i64) -> bool,
+) -> Option<i64> {
+    offsets.find(|offset| {
+        history.is_unexcused(check, is_skipped(*offset), Excuse::DroppedFsync, |it| *offset >= it.first_lost_offset(tp))
+    })
 }

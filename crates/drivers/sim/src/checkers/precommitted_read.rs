@@ -5,8 +5,10 @@ use super::Anomaly;
 use super::transactions::Transactions;
 use crate::history::History;
 
+const NAME: &str = "precommitted-read";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let transactions = Transactions::of(history);
+    let transactions = Transactions::of(history, NAME);
     let mut found = Vec::new();
     for (op, tp, offset, id) in history.committed_reads() {
         if let Some(writer) = transactions.of_value(id).filter(|writer| !writer.is_exposed)
@@ -16,7 +18,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "process {} read value {id} from {tp}@{offset} at {} us, before its commit: {}",
                 op.process, op.completed, writer.op
             );
-            found.push(Anomaly { name: "precommitted-read", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

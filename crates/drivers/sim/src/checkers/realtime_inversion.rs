@@ -4,9 +4,11 @@ use super::Anomaly;
 use super::acknowledged::{Acknowledged, by_partition};
 use crate::history::History;
 
+const NAME: &str = "realtime-inversion";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
-    for (tp, batches) in by_partition(history) {
+    for (tp, batches) in by_partition(history, NAME) {
         for Acknowledged { send, offsets } in &batches.all {
             if let Some(end) = batches.end_before(send.invoked).filter(|end| offsets.start < *end) {
                 let detail = format!(
@@ -14,7 +16,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                      offset {}",
                     send.invoked, send.process, offsets.start
                 );
-                found.push(Anomaly { name: "realtime-inversion", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
         }
     }

@@ -4,7 +4,9 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
-use crate::history::{History, MachineFault, OpKind, Operation, Outcome, Tp};
+use crate::history::{Excuse, History, MachineFault, OpKind, Operation, Outcome, Tp};
+
+const NAME: &str = "resurrected";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = deleted_records(history);
@@ -23,20 +25,25 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
     }
     let mut found = Vec::new();
     // A deposed leader does not learn of the deletions that its successor confirms.
-    let is_authoritative =
-        |op: &Operation, tp: &Tp| tp.id.is_some() && !history.exempts("resurrected", history.may_be_stale(op));
+    let is_authoritative = |op: &Operation, tp: &Tp| tp.id.is_some() && !history.exempts_stale(NAME, op);
     for (op, tp, _, response) in history.polls().filter(|(op, tp, ..)| is_authoritative(op, tp)) {
         let known = bounds.get(tp).into_iter().flatten().filter(|(at, _)| *at < op.invoked);
-        // Skip corrupt batches, whose offsets are unknown. Also skip offsets that were lost to a dropped fsync after
-        // the deletion, because they may be reused.
-        let resurrected = known.flat_map(|(at, low)| {
-            let read = response.records.iter().filter(|r| r.value.is_ok());
-            read.filter(|r| r.offset < *low && !history.is_invalidated(tp, r.offset, *at)).map(|r| (r.offset, *low))
-        });
-        if let Some((offset, bound)) = resurrected.min() {
+        // Skip corrupt batches, whose offsets are unknown.
+        let mut resurrected = Vec::new();
+        for (at, low) in known {
+            let read = response.records.iter().filter(|r| r.value.is_ok() && r.offset < *low);
+            resurrected.extend(read.map(|r| (r.offset, *low, *at)));
+        }
+
+        // Offsets that were lost to a dropped fsync after the deletion may be reused.
+        if history.is_unexcused(NAME, !resurrected.is_empty(), Excuse::DroppedFsync, |it| {
+            resurrected.retain(|(offset, _, at)| !it.is_invalidated(tp, *offset, *at));
+            resurrected.is_empty()
+        }) && let Some((offset, bound, _)) = resurrected.iter().min()
+        {
             let detail =
                 format!("{tp}@{offset} was read at {} us although records below {bound} were deleted", op.completed);
-            found.push(Anomaly { name: "resurrected", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found
@@ -63,7 +70,7 @@ fn deleted_topics(history: &History) -> Vec<Anomaly> {
             && !candidates.any(|incarnation| incarnation.may_exist(op.invoked, op.completed))
         {
             let detail = format!("topic {topic} was deleted but found at {} us: {}", op.completed, op.kind);
-            found.push(Anomaly { name: "resurrected", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found
@@ -76,7 +83,7 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
         sent.extend(values.iter().map(|(id, _)| (*id, (op, tp))));
     }
     let mut found = Vec::new();
-    for (tp, record) in history.observed_records() {
+    for (tp, record) in history.observed_records(NAME) {
         let Ok(value) = &record.value else { continue };
         if tp.id.is_none() {
             continue;
@@ -84,14 +91,16 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
         let Some((op, sent_to)) = sent.get(&value.id) else { continue };
         let until = if op.outcome == Outcome::Ok { op.completed } else { u64::MAX };
         let may_exist = |until| history.incarnations_of(tp).any(|incarnation| incarnation.may_exist(op.invoked, until));
+        let may_hold = sent_to.may_equal(tp) && may_exist(until);
+        let is_inherited = sent_to.has_same_name(tp) && !may_hold && !history.incarnations.is_empty();
         // A network partition can hold back an attempt until after its retry has succeeded. Before v13, Produce
         // identifies a topic by name only, so that attempt may reach a re-created topic.
-        let mut isolations = history.fault_windows.iter().filter(|it| it.kind == MachineFault::Isolated);
-        let may_hold = (sent_to.may_equal(tp) && may_exist(until))
-            || isolations.any(|window| window.overlaps(op) && may_exist(window.until));
-        if sent_to.has_same_name(tp) && !may_hold && !history.incarnations.is_empty() {
+        if history.is_unexcused(NAME, is_inherited, Excuse::LateRequest, |it| {
+            let mut isolations = it.fault_windows.iter().filter(|window| window.kind == MachineFault::Isolated);
+            isolations.any(|window| window.overlaps(op) && may_exist(window.until))
+        }) {
             let detail = format!("value {} was sent to {sent_to} and is at {tp}@{}", value.id, record.offset);
-            found.push(Anomaly { name: "resurrected", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

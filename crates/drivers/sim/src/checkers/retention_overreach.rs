@@ -6,8 +6,9 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
-use super::polls::first_lost_offset;
-use crate::history::{History, OpKind, Operation, Outcome, Tp};
+use crate::history::{Excuse, History, OpKind, Operation, Outcome, Tp};
+
+const NAME: &str = "retention-overreach";
 
 /// Upper bound on the size of a record that is no longer in the log, and so cannot be measured.
 const RECORD_BYTES_MAX: i64 = 2048;
@@ -16,25 +17,32 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, final_log) in &history.final_logs {
         let deleted_to = deleted_up_to(&history.operations, tp);
-        if final_log.log_start_offset <= deleted_to {
-            continue;
-        }
-        // As in Apache Kafka, `retention.bytes` applies to the whole log, including uncommitted records. A replica may
-        // therefore delete a segment because of records that it truncates later.
-        let lost = final_log.retention_end_offset.saturating_sub(first_lost_offset(history, tp));
-        let truncated = final_log.retention_uncommitted.max(lost);
-        for (offset, timestamp) in acknowledged(history, tp).range(deleted_to..final_log.log_start_offset) {
-            let is_old = final_log.retention_ms.is_some_and(|ms| final_log.now - timestamp > ms);
-            let unmeasured = final_log.log_start_offset - offset - 1 + truncated;
-            let retained_bytes = final_log.size_bytes + unmeasured * RECORD_BYTES_MAX;
-            let exceeds_size = final_log.retention_bytes.is_some_and(|bytes| retained_bytes >= bytes);
-            if !is_old && !exceeds_size {
+        for (offset, timestamp) in acknowledged(history, tp).range(deleted_to..) {
+            let is_old = |now: i64| final_log.retention_ms.is_some_and(|ms| now - timestamp > ms);
+            let exceeds_size = |truncated: i64| {
+                let unmeasured = final_log.log_start_offset - offset - 1 + truncated.max(0);
+                let retained_bytes = final_log.size_bytes + unmeasured * RECORD_BYTES_MAX;
+                final_log.retention_bytes.is_some_and(|bytes| retained_bytes >= bytes)
+            };
+            let is_wrong = *offset < final_log.log_start_offset && !is_old(final_log.now) && !exceeds_size(0);
+
+            let is_wrong = history
+                .is_unexcused(NAME, is_wrong, Excuse::WrongClock, |it| is_old(final_log.now + it.max_clock_error_ms));
+            // As in Apache Kafka, `retention.bytes` applies to the whole log, including uncommitted records. A replica
+            // may therefore delete a segment because of records that it truncates or loses later.
+            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::UncommittedRecords, |it| {
+                it.retentions.iter().filter(|retention| retention.tp == *tp).any(|retention| {
+                    let lost = retention.end_offset.saturating_sub(it.first_lost_offset(tp));
+                    exceeds_size(retention.uncommitted.max(lost))
+                })
+            });
+            if is_wrong {
                 let detail = format!(
                     "{tp}@{offset} is below the log start offset {}, but was not covered by DeleteRecords and is \
                      within retention.ms={:?} and retention.bytes={:?}",
                     final_log.log_start_offset, final_log.retention_ms, final_log.retention_bytes
                 );
-                found.push(Anomaly { name: "retention-overreach", detail });
+                found.push(Anomaly { name: NAME, detail });
                 break;
             }
         }
@@ -63,7 +71,9 @@ fn acknowledged(history: &History, tp: &Tp) -> OrdMap<i64, i64> {
     let mut out = OrdMap::new();
     for (op, at, values, base) in history.sends() {
         if let (true, Outcome::Ok, Some(base)) = (at == tp, op.outcome, base) {
-            let valid = (base..).zip(values).filter(|(offset, _)| !history.is_invalidated(tp, *offset, op.completed));
+            let valid = (base..)
+                .zip(values)
+                .filter(|(offset, _)| !history.exempts_invalidated(NAME, tp, *offset, op.completed));
             out.extend(valid.map(|(offset, (_, timestamp))| (offset, *timestamp)));
         }
     }

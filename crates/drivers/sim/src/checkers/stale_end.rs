@@ -8,20 +8,22 @@ use super::Anomaly;
 use super::acknowledged::by_partition;
 use crate::history::{History, OpKind};
 
+const NAME: &str = "stale-end";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let partitions = by_partition(history);
+    let partitions = by_partition(history, NAME);
     let mut found = Vec::new();
     for op in &history.operations {
         if let OpKind::EndOffset { tp, offset: Some(reported) } = &op.kind
             && let Some(end) = partitions.get(tp).and_then(|batches| batches.end_before(op.invoked))
-            && !history.exempts("stale-end", history.may_be_stale(op))
+            && !history.exempts_stale(NAME, op)
             && *reported < end
         {
             let detail = format!(
                 "{tp} was acknowledged up to {end} at {} us, but process {} then received end offset {reported}",
                 op.invoked, op.process
             );
-            found.push(Anomaly { name: "stale-end", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
     }
     found

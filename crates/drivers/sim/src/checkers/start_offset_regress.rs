@@ -4,23 +4,22 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
-use crate::history::{History, MachineFault, Operation, ShareOp};
+use crate::history::{Excuse, History, MachineFault, ShareOp};
+
+const NAME: &str = "start-offset-regress";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let may_be_stale = |op: &Operation| {
-        history.fault_windows.iter().any(|it| it.kind == MachineFault::DeposedShareCoordinator && it.overlaps(op))
-    };
     let mut seen = OrdMap::<_, Vec<(u64, i64)>>::new();
     let mut found = Vec::new();
     for (op, kind) in history.share_operations() {
         let ShareOp::Describe { tp, start_offset, .. } = kind else { continue };
         let seen = seen.entry(tp).or_default();
         let highest = seen.iter().filter(|(at, _)| *at < op.invoked).map(|(_, offset)| *offset).fold(-1, i64::max);
-        if !history.exempts("start-offset-regress", *start_offset < highest && may_be_stale(op))
-            && *start_offset < highest
-        {
+        if history.is_unexcused(NAME, *start_offset < highest, Excuse::LeaderChange, |it| {
+            it.faults_during(op).any(|fault| fault == MachineFault::DeposedShareCoordinator)
+        }) {
             let detail = format!("the start offset had reached {highest}: {op}");
-            found.push(Anomaly { name: "start-offset-regress", detail });
+            found.push(Anomaly { name: NAME, detail });
         }
         seen.push((op.completed, *start_offset));
     }

@@ -11,8 +11,8 @@ use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 
 use crate::history::{
-    FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation, Outcome, PollResponse, ReadRecord,
-    Server, TopicIncarnation, Tp, Value,
+    Circumstances, Excuse, FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation, Outcome,
+    PollResponse, ReadRecord, Retention, Server, Tally, TopicIncarnation, Tp, Value,
 };
 
 const TOPIC: TopicId = Uuid::from_u128(1);
@@ -54,10 +54,30 @@ fn history(operations: Vec<Operation>, records: Vec<ReadRecord>) -> History {
     History { operations, final_logs: vec![(tp(0), final_log)], ..History::default() }
 }
 
+impl History {
+    /// Returns this history under other circumstances.
+    pub(crate) fn with(mut self, change: impl FnOnce(&mut Circumstances)) -> Self {
+        change(self.excuses.record());
+        self
+    }
+}
+
 fn anomalies(history: &History) -> Vec<&'static str> {
     let mut anomalies: Vec<_> = super::check(history).iter().map(|a| a.name).collect();
     anomalies.dedup();
     anomalies
+}
+
+#[test]
+fn an_excused_error_is_counted() {
+    let lookup = |at| op(at, Outcome::Fail, OpKind::EndOffset { tp: tp(0), offset: None });
+    let operations = vec![lookup(0), Operation { error: Some("KAFKA_STORAGE_ERROR"), ..lookup(10) }];
+    let window = FaultWindow { machine: 0, kind: MachineFault::DiskFailed, from: 0, until: 100 };
+    let history = history(operations, vec![]).with(|it| it.fault_windows.push(window));
+
+    assert_eq!(anomalies(&history), [""; 0]);
+    let used = (Excuse::StorageFault, Tally { examined: 2, exempted: 1 });
+    assert_eq!(history.excuses.exemptions().used(), [("wrong-response", vec![used])]);
 }
 
 #[test]
@@ -99,7 +119,7 @@ fn one_value_at_two_offsets() {
     let mut twice = history(vec![send(0, Outcome::Unknown, &[1], None)], vec![record(0, 1), record(1, 1)]);
     assert_eq!(anomalies(&twice), ["duplicate"]);
     let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
-    let after_reset = |at| anomalies(&History { resets: vec![(log, at)], ..twice.clone() });
+    let after_reset = |at| anomalies(&twice.clone().with(|it| it.resets.push((log, at))));
     assert_eq!(
         [0, 1, 2].map(|at| after_reset(at).len()),
         [1, 0, 1],
@@ -186,7 +206,7 @@ fn replica_reports_lower_offset_than_before() {
     let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
     for (machine, at, expected) in [(1, 5, &[][..]), (0, 5, &["watermark-regress"]), (1, 50, &["watermark-regress"])] {
         let reads = history(vec![sent.clone(), read(0, 1, 5), read(9, 1, 4)], vec![]);
-        assert_eq!(anomalies(&History { deleted_replicas: vec![(machine, log, at)], ..reads }), expected);
+        assert_eq!(anomalies(&reads.with(|it| it.deleted_replicas.push((machine, log, at)))), expected);
     }
     let end = |at, incarnation, offset| {
         by(incarnation, op(at, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(offset) }))
@@ -259,7 +279,7 @@ fn a_starting_broker_excuses_an_unknown_topic_only_while_it_serves_without_it() 
     for (at, expected) in [(100, &["wrong-response"][..]), (210, &[]), (300, &["wrong-response"])] {
         let describe = op(at, Outcome::Ok, OpKind::DescribeTopic { topic: Arc::from("t"), id: None });
         let mut history = History { incarnations: recreated_topic(), ..history(vec![describe], vec![]) };
-        history.late_topics.insert((TOPIC, 1), 200..250);
+        history.excuses.record().late_topics.insert((TOPIC, 1), 200..250);
         assert_eq!(anomalies(&history), expected);
     }
 }
@@ -323,11 +343,8 @@ fn storage_error_without_disk_fault() {
         let op = Operation { error: Some("KAFKA_STORAGE_ERROR"), ..op(at, Outcome::Unknown, kind) };
         move |kind| {
             let window = FaultWindow { machine: 0, kind, from: 100, until: 200 };
-            anomalies(&History {
-                incarnations: recreated_topic(),
-                fault_windows: vec![window],
-                ..history(vec![op.clone()], vec![])
-            })
+            let history = History { incarnations: recreated_topic(), ..history(vec![op.clone()], vec![]) };
+            anomalies(&history.with(|it| it.fault_windows.push(window)))
         }
     };
     let delete = || OpKind::DeleteRecords { tp: tp(0), before: 1, low_watermark: None };
@@ -347,7 +364,7 @@ fn offline_replica_requires_data_loss_in_its_partition() {
     let op = Operation { error: Some("KAFKA_STORAGE_ERROR"), ..op(50, Outcome::Fail, kind) };
     let check = |is_replicated, partition, observed_until| {
         let losses = vec![FsyncLoss { tp: tp(partition), from: 0, recovered_end: 0, observed_until }];
-        anomalies(&History { is_replicated, losses, ..history(vec![op.clone()], vec![]) })
+        anomalies(&History { is_replicated, ..history(vec![op.clone()], vec![]) }.with(|it| it.losses = losses))
     };
     assert_eq!(check(true, 0, 40), [""; 0]);
     assert_eq!([check(false, 0, 40), check(true, 1, 40), check(true, 0, 90)], [["wrong-response"]; 3]);
@@ -358,7 +375,7 @@ fn replication_error_without_cause() {
     let check = |kind: OpKind, error, (is_replicated, from)| {
         let op = Operation { error: Some(error), ..op(50, Outcome::Unknown, kind) };
         let fault_windows = vec![FaultWindow { machine: 1, kind: MachineFault::Down, from, until: 100 }];
-        anomalies(&History { is_replicated, fault_windows, ..history(vec![op], vec![]) })
+        anomalies(&History { is_replicated, ..history(vec![op], vec![]) }.with(|it| it.fault_windows = fault_windows))
     };
     let delete = || OpKind::DeleteRecords { tp: tp(0), before: 1, low_watermark: None };
     assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (true, 40)), [""; 0]);
@@ -401,7 +418,7 @@ fn inherited_offsets_counts_a_retry_only_if_a_replica_was_emptied_since_the_firs
     let sends = vec![send(0, Outcome::Ok, &[1], Some(0)), send(10, Outcome::Ok, &[2], Some(2))];
     let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
     let is_reported = |at| {
-        anomalies(&History { resets: vec![(log, at)], ..history(sends.clone(), vec![]) }).contains(&"inherited-offsets")
+        anomalies(&history(sends.clone(), vec![]).with(|it| it.resets.push((log, at)))).contains(&"inherited-offsets")
     };
     assert_eq!([1, 2, 3].map(is_reported), [true, false, true]);
 }
@@ -420,7 +437,7 @@ fn retention_deletes_too_much() {
     assert_eq!(anomalies(&gone), [""; 0]);
     gone.final_logs[0].1.retention_bytes = Some(101);
     assert_eq!(anomalies(&gone), ["retention-overreach"]);
-    gone.final_logs[0].1.retention_uncommitted = 1;
+    gone.excuses.record().retentions.push(Retention { tp: tp(0), end_offset: 0, uncommitted: 1 });
     assert_eq!(anomalies(&gone), [""; 0], "the log exceeded the limit before it was truncated");
 }
 
@@ -441,7 +458,12 @@ fn wrong_offset_for_timestamp() {
         let delete = op(at, Outcome::Unknown, OpKind::DeleteRecords { tp: tp(0), before, low_watermark: None });
         let mut history = history(vec![sent.clone(), delete, lookup(1002, (2, 1003))], records.clone());
         history.is_replicated = true;
-        history.fault_windows.push(FaultWindow { machine: 0, kind: MachineFault::Down, from: 6, until });
+        history.excuses.record().fault_windows.push(FaultWindow {
+            machine: 0,
+            kind: MachineFault::Down,
+            from: 6,
+            until,
+        });
         assert_eq!(
             anomalies(&history).contains(&"timestamp-lookup"),
             is_reported,
@@ -453,7 +475,7 @@ fn wrong_offset_for_timestamp() {
 /// Returns the anomaly names after adding a dropped fsync that lost all offsets from `from` onward. Responses up to
 /// time 50 may refer to the lost records without being reported as anomalies.
 fn anomalies_with_loss(mut history: History, from: i64) -> Vec<&'static str> {
-    history.losses.push(FsyncLoss { tp: tp(0), from, recovered_end: from, observed_until: 50 });
+    history.excuses.record().losses.push(FsyncLoss { tp: tp(0), from, recovered_end: from, observed_until: 50 });
     anomalies(&history)
 }
 
@@ -507,7 +529,7 @@ fn dropped_fsync_excuses_only_affected_offsets() {
 #[test]
 fn dropped_fsync_excuses_a_hole_that_recovery_kept() {
     let check = |mut history: History, from, recovered_end| {
-        history.losses.push(FsyncLoss { tp: tp(0), from, recovered_end, observed_until: 50 });
+        history.excuses.record().losses.push(FsyncLoss { tp: tp(0), from, recovered_end, observed_until: 50 });
         anomalies(&history)
     };
     // The leader recognizes a retry of the batch at offset 1, which its disk has lost.

@@ -4,21 +4,23 @@
 use super::Anomaly;
 use super::polls::stable_records;
 use super::retention_overreach::deleted_up_to;
-use crate::history::{History, OpKind, Operation, Outcome};
+use crate::history::{Circumstances, Excuse, History, OpKind, Operation, Outcome};
+
+const NAME: &str = "timestamp-lookup";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for op in history.operations.iter().filter(|op| op.outcome == Outcome::Ok) {
         let OpKind::OffsetForTime { tp, timestamp, found: Some((offset, stamp)) } = &op.kind else { continue };
         let Some(final_log) = history.final_log(tp) else { continue };
-        if history.is_invalidated(tp, *offset, op.completed) {
+        if history.exempts_invalidated(NAME, tp, *offset, op.completed) {
             continue;
         }
         let mut wrong = |why: String| {
             let detail = format!(
                 "lookup of timestamp {timestamp} in {tp} returned offset {offset} with timestamp {stamp}: {why}"
             );
-            found.push(Anomaly { name: "timestamp-lookup", detail });
+            found.push(Anomaly { name: NAME, detail });
         };
         if *offset >= 0 && stamp < timestamp {
             wrong("the record is older than the requested timestamp".to_owned());
@@ -29,14 +31,19 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
         // As in Apache Kafka, a deposed leader applies retention on its own, so it may have deleted earlier matches.
         let has_retention = final_log.retention_ms.is_some() || final_log.retention_bytes.is_some();
-        if history.exempts("timestamp-lookup", has_retention && history.may_be_stale(op)) {
+        if history.exempts(NAME, Excuse::LeaderChange, |it| has_retention && it.may_be_stale(op)) {
             continue;
         }
-        let start = deleted_up_to(history.operations.iter().filter(|it| may_be_undone_after(history, it, op)), tp);
+
         // Look for an earlier record that also matches. An empty result cannot be checked, because matching records may
         // have been appended later.
-        let mut earlier = stable_records(history, final_log).filter(|r| (start..*offset).contains(&r.offset));
-        if let Some(record) = earlier.find(|r| r.timestamp >= *timestamp) {
+        let earlier = stable_records(history, final_log).filter(|r| r.offset < *offset);
+        let skipped = earlier.filter(|r| r.timestamp >= *timestamp).last();
+        let is_exempt = history.exempts(NAME, Excuse::UndoneDeletion, |it| {
+            let undone = history.operations.iter().filter(|deletion| may_be_undone_after(it, deletion, op));
+            history.is_replicated && skipped.is_some_and(|record| record.offset < deleted_up_to(undone, tp))
+        });
+        if !is_exempt && let Some(record) = skipped {
             wrong(format!("offset {} has timestamp {}", record.offset, record.timestamp));
         }
     }
@@ -46,10 +53,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 /// Returns whether a DeleteRecords request may have been in effect during `lookup`, although the final log has the
 /// records. As in Apache Kafka, a leader deletes records before its followers do. If the leader fails in between, the
 /// request is not acknowledged, and the next leader still has the records.
-fn may_be_undone_after(history: &History, deletion: &Operation, lookup: &Operation) -> bool {
-    history.is_replicated
-        && deletion.outcome == Outcome::Unknown
+fn may_be_undone_after(circumstances: &Circumstances, deletion: &Operation, lookup: &Operation) -> bool {
+    deletion.outcome == Outcome::Unknown
         && !matches!(deletion.error, Some("OFFSET_OUT_OF_RANGE" | "POLICY_VIOLATION"))
         && deletion.invoked <= lookup.completed
-        && history.fault_windows.iter().any(|fault| fault.overlaps(deletion) && lookup.invoked <= fault.until)
+        && circumstances.fault_windows.iter().any(|fault| fault.overlaps(deletion) && lookup.invoked <= fault.until)
 }

@@ -8,12 +8,14 @@ use super::Anomaly;
 use super::transactions::{Resolved, Transactions};
 use crate::history::History;
 
+const NAME: &str = "torn-transaction";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let describe = |it: &Resolved<'_>| {
         let detail = format!("{}: {}", find_tear(it, history)?, it.op);
-        Some(Anomaly { name: "torn-transaction", detail })
+        Some(Anomaly { name: NAME, detail })
     };
-    Transactions::of(history).all.iter().filter_map(describe).collect()
+    Transactions::of(history, NAME).all.iter().filter_map(describe).collect()
 }
 
 fn find_tear(it: &Resolved<'_>, history: &History) -> Option<String> {

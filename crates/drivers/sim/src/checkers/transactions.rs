@@ -16,7 +16,7 @@ use ottla_client_core::TransactionProtocol;
 use ottla_collections::OrdMap;
 use ottla_protocol::messages::ApiKey;
 
-use crate::history::{History, LateRequest, Operation, Outcome, Tp, Transaction, TransactionalBatch};
+use crate::history::{Excuse, History, LateRequest, Operation, Outcome, Tp, Transaction, TransactionalBatch};
 
 /// A transaction that a producer reported, together with its batches in the logs.
 pub(super) struct Resolved<'a> {
@@ -47,7 +47,8 @@ pub(super) struct Transactions<'a> {
 }
 
 impl<'a> Transactions<'a> {
-    pub(super) fn of(history: &'a History) -> Self {
+    /// The exposed transactions count as exemptions of `check`.
+    pub(super) fn of(history: &'a History, check: &'static str) -> Self {
         let resolved = |(op, transaction)| Resolved { op, transaction, batches: Vec::new(), is_exposed: false };
         let mut all: Vec<Resolved<'a>> = history.transactions().map(resolved).collect();
         let values = all.iter().enumerate().flat_map(|(at, it)| it.transaction.values.iter().map(move |id| (*id, at)));
@@ -57,7 +58,12 @@ impl<'a> Transactions<'a> {
                 all[*at].batches.push((tp, batch));
             }
         }
-        history.late_requests.iter().for_each(|late| expose(&mut all, late));
+        for at in 0..all.len() {
+            let is_exposed = history.exempts(check, Excuse::LateRequest, |it| {
+                it.late_requests.iter().any(|late| exposes(late, &all[at], &all[at + 1..]))
+            });
+            all[at].is_exposed = is_exposed;
+        }
         Self { all, by_value }
     }
 
@@ -71,19 +77,20 @@ impl<'a> Transactions<'a> {
     }
 }
 
-fn expose(all: &mut [Resolved<'_>], late: &LateRequest) {
+/// Returns whether a late request may have ended `transaction`, which has completed before the `later` ones.
+fn exposes(late: &LateRequest, transaction: &Resolved<'_>, later: &[Resolved<'_>]) -> bool {
     let (count, sent) = match (late.api, late.duplicate_of) {
         // A late EndTxn can only end the most recent transaction. It is harmful only if it is a duplicate: if the
         // original request is late, the client gets no response and bumps its epoch, which fences that request.
         (ApiKey::EndTxn, Some(sent)) => (1, sent),
         // A late marker can end the most recent transaction, or the previous one if its markers are still in flight.
         (ApiKey::WriteTxnMarkers, _) => (2, 0),
-        _ => return,
+        _ => return false,
     };
-    let is_at_risk = |it: &&mut Resolved<'_>| {
+    let is_at_risk = |it: &Resolved<'_>| {
         it.transaction.protocol == TransactionProtocol::Original
             && it.transaction.producer == Some(late.producer)
             && (sent..=late.arrived).contains(&it.op.invoked)
     };
-    all.iter_mut().rev().filter(is_at_risk).take(count).for_each(|it| it.is_exposed = true);
+    is_at_risk(transaction) && later.iter().filter(|it| is_at_risk(it)).count() < count
 }

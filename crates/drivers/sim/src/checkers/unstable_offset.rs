@@ -5,7 +5,9 @@
 //! - A `read_committed` poll returned a record at or past the last stable offset.
 
 use super::Anomaly;
-use crate::history::{History, PollResponse, TransactionalBatch};
+use crate::history::{Excuse, History, PollResponse, TransactionalBatch};
+
+const NAME: &str = "unstable-offset";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
@@ -28,14 +30,16 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             log.is_compacted && earlier.map(|(.., it)| it.high_watermark).max().is_some_and(|it| !passes_open(it))
         };
         let last_read = if response.is_read_committed { response.records.last() } else { None };
-        let why = if passes_open(high_watermark) && !was_compacted() {
+        let is_early =
+            history.is_unexcused(NAME, passes_open(high_watermark), Excuse::ForgottenProducer, |_| was_compacted());
+        let why = if is_early {
             format!("a transaction is open at offset {}", first_open(high_watermark))
         } else if last_read.is_some_and(|record| record.offset >= last_stable_offset) {
             "a record is not below the last stable offset".to_owned()
         } else {
             continue;
         };
-        found.push(Anomaly { name: "unstable-offset", detail: format!("{why}: {op}") });
+        found.push(Anomaly { name: NAME, detail: format!("{why}: {op}") });
     }
     found
 }

@@ -9,7 +9,9 @@
 use ottla_collections::OrdMap;
 
 use super::Anomaly;
-use crate::history::{History, OpKind, Operation, Server, Tp};
+use crate::history::{Excuse, History, OpKind, Operation, Server, Tp};
+
+const NAME: &str = "watermark-regress";
 
 /// The kind of offset, such as "high watermark", and the replica that reported it. The replica is `None` if the offset
 /// must be monotonic across replicas.
@@ -31,8 +33,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 (tp, fields)
             }
             OpKind::EndOffset { tp, offset: Some(offset) } => {
-                let certain = (!history.exempts("watermark-regress", history.may_be_stale(op)))
-                    .then_some((("end offset", None), *offset));
+                let certain = (!history.exempts_stale(NAME, op)).then_some((("end offset", None), *offset));
                 (tp, std::iter::once((("high watermark", server), *offset)).chain(certain).collect())
             }
             OpKind::StartOffset { tp, offset: Some(offset) } => (tp, vec![(("log start offset", server), *offset)]),
@@ -43,25 +44,24 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
         for (field, value) in fields {
             let (top, last) = highest.entry((op.process, tp, field)).or_insert((value, op));
-            let is_new_replica = history.deleted_replicas.iter().any(|(machine, log, at)| {
-                let is_between = (last.invoked..op.completed).contains(at);
-                is_between && tp.may_be(*log) && field.1.is_some_and(|server| server.machine == *machine)
+            let is_wrong = history.is_unexcused(NAME, value < *top, Excuse::NewReplica, |it| {
+                it.deleted_replicas.iter().any(|(machine, log, at)| {
+                    let is_between = (last.invoked..op.completed).contains(at);
+                    is_between && tp.may_be(*log) && field.1.is_some_and(|server| server.machine == *machine)
+                })
             });
-            if is_new_replica {
-                *top = value;
-            }
             // If the simulated disk dropped an fsync, the offset may decrease, but only down to the first lost offset.
-            let lost = history
-                .losses_of(tp)
-                .filter(|loss| last.completed <= loss.observed_until && op.completed > loss.observed_until);
-            *top = lost.map(|loss| loss.from).fold(*top, i64::min);
-            if value < *top {
+            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::DroppedFsync, |it| {
+                let between = last.completed..op.completed;
+                it.losses_of(tp).any(|loss| between.contains(&loss.observed_until) && value >= loss.from)
+            });
+            if is_wrong {
                 let name = field.0;
                 let process = op.process;
                 let detail = format!("process {process} saw the {name} of {tp} decrease from {top} to {value}");
-                found.push(Anomaly { name: "watermark-regress", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
-            *top = (*top).max(value);
+            *top = if is_wrong { *top } else { value };
             *last = op;
         }
     }

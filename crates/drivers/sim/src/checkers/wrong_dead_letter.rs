@@ -6,8 +6,10 @@ use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use super::deliveries::{Deliveries, Delivery};
-use super::polls::{first_lost_offset, retained_offsets, was_briefly_deleted};
-use crate::history::{DeadLetter, History, SHARE_GROUP, ShareRules, Tp, Verdict};
+use super::polls::{retained_offsets, was_briefly_deleted};
+use crate::history::{DeadLetter, Excuse, History, SHARE_GROUP, ShareRules, Tp, Verdict};
+
+const NAME: &str = "wrong-dead-letter";
 
 const REJECTED: &str = "Offset rejected by client.";
 const EXHAUSTED: &str = "Offset delivery count exceeded the threshold.";
@@ -16,10 +18,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules.filter(|rules| rules.has_dead_letters) else { return Vec::new() };
     let deliveries = Deliveries::of(history);
     let retained = retained_offsets(history, false);
-    let is_retained = |tp: &Tp, offset| {
-        retained.get(tp).is_some_and(|offsets| offsets.contains(&offset))
-            && !was_briefly_deleted(history, tp, offset, u64::MAX)
-    };
+    let is_retained = |tp: &Tp, offset| retained.get(tp).is_some_and(|offsets| offsets.contains(&offset));
     let mut details = Vec::new();
     let mut covered = OrdSet::new();
     for letter in &history.dead_letters {
@@ -29,37 +28,50 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let named = Tp { topic: letter.header("topic").into(), partition: partition.unwrap_or(-1), id: None };
         let sources = history.incarnations_of(&named).map(|it| Tp { id: Some(it.id), ..named.clone() });
         let matches = |tp: &Tp| {
+            if !is_justified(letter, deliveries.get(tp, offset), rules) {
+                return false;
+            }
+
             let records = history.final_log(tp).map_or(&[][..], |log| &log.records);
             let original =
                 records.binary_search_by_key(&offset, |it| it.offset).ok().map(|index| &records[index].value);
             let has_content = match &letter.value {
                 None => !rules.copies_records || !is_retained(tp, offset),
-                Some(_) if offset >= first_lost_offset(history, tp) => true,
                 Some(value) => rules.copies_records && original.map_or(value.is_ok(), |original| original == value),
             };
-            has_content && is_justified(letter, deliveries.get(tp, offset), rules)
+            let is_wrong =
+                history.is_unexcused(NAME, !has_content, Excuse::DroppedFsync, |it| offset >= it.first_lost_offset(tp));
+            !history.is_unexcused(NAME, is_wrong, Excuse::UndoneDeletion, |_| {
+                letter.value.is_none() && was_briefly_deleted(history, tp, offset, u64::MAX)
+            })
         };
         let sources: Vec<Tp> = sources.filter(matches).collect();
         details.extend(sources.is_empty().then(|| format!("nothing justifies {letter:?}")));
         covered.extend(sources.into_iter().map(|tp| (tp, offset)));
     }
-    // The group has finished the partitions that still exist, unless it is stuck at a corrupt batch.
-    let is_finished =
-        |tp| history.is_drained && history.final_log(tp).is_some() && history.losses_of(tp).next().is_none();
+    // The group has finished the partitions that still exist.
+    let is_finished = |tp| history.is_drained && history.final_log(tp).is_some();
     for (tp, offset, deliveries) in deliveries.iter().filter(|(tp, ..)| is_finished(tp)) {
         let is_given_up = |it: &Delivery<'_>| {
             let is_last = it.count >= rules.delivery_limit;
             it.confirmed().any(|(_, verdict)| verdict == Verdict::Reject || (verdict == Verdict::Release && is_last))
         };
         let is_unaccepted = !deliveries.iter().any(|it| it.may_have(Verdict::Accept)) && is_retained(tp, offset);
-        if (is_unaccepted || deliveries.iter().any(is_given_up)) && !covered.contains(&(tp.clone(), offset)) {
+        let was_given_up = deliveries.iter().any(is_given_up);
+        let is_missing = (is_unaccepted || was_given_up) && !covered.contains(&(tp.clone(), offset));
+
+        // The group may be stuck at a corrupt batch.
+        let is_wrong = history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |it| it.has_loss(tp));
+        if history.is_unexcused(NAME, is_wrong, Excuse::UndoneDeletion, |_| {
+            !was_given_up && was_briefly_deleted(history, tp, offset, u64::MAX)
+        }) {
             details.push(format!(
                 "{tp}@{offset} was not accepted in {} deliveries, but has no dead letter",
                 deliveries.len()
             ));
         }
     }
-    details.into_iter().map(|detail| Anomaly { name: "wrong-dead-letter", detail }).collect()
+    details.into_iter().map(|detail| Anomaly { name: NAME, detail }).collect()
 }
 
 /// Returns whether the deliveries of a record explain the letter's headers.

@@ -6,83 +6,97 @@
 use ottla_collections::OrdSet;
 
 use super::Anomaly;
-use crate::history::{FaultWindow, History, MachineFault, OpKind, Operation};
+use crate::history::{Circumstances, Excuse, FaultWindow, History, MachineFault, OpKind, Operation};
+
+const NAME: &str = "wrong-response";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut found = spurious_corruption_errors(history);
-    found.extend(spurious_storage_errors(history));
-    found.extend(unexpected_errors(history));
+    let transactional: OrdSet<u32> = history.transactions().map(|(op, _)| op.process).collect();
+    let mut found = Vec::new();
     for op in &history.operations {
-        let (topic, id) = match &op.kind {
-            OpKind::DescribeTopic { topic, id: None } => (topic, None),
-            _ if !matches!(op.error, Some("UNKNOWN_TOPIC_OR_PARTITION" | "UNKNOWN_TOPIC_ID")) => continue,
-            OpKind::DeleteTopic { topic, id } => (topic, Some(*id)),
-            kind => match kind.tp() {
-                Some(tp) => (&tp.topic, tp.id),
-                None => continue,
-            },
-        };
-        let mut candidates = history
-            .incarnations
-            .iter()
-            .filter(|incarnation| incarnation.topic == *topic && id.is_none_or(|id| id == incarnation.id));
-        if candidates.any(|it| it.must_exist(op.invoked, op.completed) && !history.may_lack_topic(op, it.id))
-            && !history.may_be_stale(op)
-            && !history.is_on_new_partition(op, op.invoked)
-        {
-            let detail = format!(
-                "process {} got a response between {} and {} us that reports the existing topic {topic} as unknown: {}",
-                op.process, op.invoked, op.completed, op.kind
-            );
-            found.push(Anomaly { name: "wrong-response", detail });
+        let errors = [
+            (hides_existing_topic(history, op), "an existing topic is reported as unknown"),
+            (is_spurious_corruption_error(history, op), "a corruption error has no cause"),
+            (is_spurious_storage_error(history, op), "a storage error has no cause"),
+            (is_spurious_outage_error(history, op), "no node was down or isolated"),
+            (is_unexpected_error(history, op, &transactional), "the error is not valid for the request"),
+        ];
+        for (_, why) in errors.into_iter().filter(|(is_wrong, _)| *is_wrong) {
+            found.push(Anomaly { name: NAME, detail: format!("{why}: {op}") });
         }
     }
     found
 }
 
-fn spurious_corruption_errors(history: &History) -> Vec<Anomaly> {
-    let failed = history.operations.iter().filter(|op| op.error == Some("CORRUPT_MESSAGE"));
-    let wrong = failed.filter(|op| op.kind.tp().is_some_and(|tp| history.losses_of(tp).next().is_none()));
-    wrong
-        .map(|op| {
-            let detail = format!("process {} got a corruption error at {} us: {}", op.process, op.completed, op.kind);
-            Anomaly { name: "wrong-response", detail }
-        })
-        .collect()
-}
+fn hides_existing_topic(history: &History, op: &Operation) -> bool {
+    let unknown = match &op.kind {
+        OpKind::DescribeTopic { topic, id: None } => Some((topic, None)),
+        _ if !matches!(op.error, Some("UNKNOWN_TOPIC_OR_PARTITION" | "UNKNOWN_TOPIC_ID")) => None,
+        OpKind::DeleteTopic { topic, id } => Some((topic, Some(*id))),
+        kind => kind.tp().map(|tp| (&tp.topic, tp.id)),
+    };
+    let mut hidden = Vec::new();
+    if let Some((topic, id)) = unknown {
+        let named = history.incarnations.iter().filter(|it| it.topic == *topic && id.is_none_or(|id| id == it.id));
+        hidden.extend(named.filter(|it| it.must_exist(op.invoked, op.completed)).map(|it| it.id));
+    }
 
-fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
-    let failed = history.operations.iter().filter(|op| match op.error {
-        Some("KAFKA_STORAGE_ERROR") => !may_be_offline(op, history),
-        // `NOT_COORDINATOR` indicates a storage error, except in two normal cases: the request went to the wrong node
-        // of a cluster, or it was pending at shutdown, like a join or a commit that is queued behind a slow write.
-        Some("NOT_COORDINATOR") => !history.is_cluster && !overlaps_shutdown(op, history),
-        _ => false,
+    let is_wrong = history.is_unexcused(NAME, !hidden.is_empty(), Excuse::NewPartition, |it| {
+        it.is_on_new_partition(op, op.invoked) || hidden.iter().all(|id| it.may_lack_topic(op, *id))
     });
-    failed
-        .filter(|op| !history.fault_windows.iter().any(|window| explains(window, op, history)))
-        .map(|op| {
-            let detail = format!("process {} got a storage error at {} us: {}", op.process, op.completed, op.kind);
-            Anomaly { name: "wrong-response", detail }
-        })
-        .collect()
+    history.is_unexcused(NAME, is_wrong, Excuse::LeaderChange, |it| it.may_be_stale(op))
 }
 
-fn overlaps_shutdown(op: &Operation, history: &History) -> bool {
-    history.fault_windows.iter().any(|window| window.kind == MachineFault::Down && window.overlaps(op))
+fn is_spurious_corruption_error(history: &History, op: &Operation) -> bool {
+    let tp = op.kind.tp().filter(|_| op.error == Some("CORRUPT_MESSAGE"));
+    history.is_unexcused(NAME, tp.is_some(), Excuse::DroppedFsync, |it| tp.is_some_and(|tp| it.has_loss(tp)))
+}
+
+fn is_spurious_storage_error(history: &History, op: &Operation) -> bool {
+    let is_storage_error = op.error == Some("KAFKA_STORAGE_ERROR");
+    let has_failed = is_storage_error || is_lost_coordinator(history, op);
+    history.is_unexcused(NAME, has_failed, Excuse::StorageFault, |it| {
+        it.fault_windows.iter().any(|window| explains(window, op, history, it))
+            || (is_storage_error && may_be_offline(op, history, it))
+            || (!is_storage_error && it.faults_during(op).any(|fault| fault == MachineFault::Down))
+    })
+}
+
+/// Returns whether a single node has stopped coordinating. That indicates a storage error, unless the request was
+/// pending at shutdown, like a join or a commit that is queued behind a slow write.
+fn is_lost_coordinator(history: &History, op: &Operation) -> bool {
+    op.error == Some("NOT_COORDINATOR") && !history.is_cluster
+}
+
+fn is_spurious_outage_error(history: &History, op: &Operation) -> bool {
+    // A broker that is down or shutting down gets no new replicas, so too few brokers may be available. A dedicated
+    // controller that is isolated may also have fenced all brokers.
+    let lacks_brokers =
+        matches!((&op.kind, op.error), (OpKind::CreateTopic { .. }, Some("INVALID_REPLICATION_FACTOR")));
+    // The leader waits for all followers, so a timeout is expected only while some machine has a fault.
+    let lacks_followers = matches!((&op.kind, op.error), (OpKind::DeleteRecords { .. }, Some("REQUEST_TIMED_OUT")));
+
+    history.is_unexcused(NAME, lacks_brokers || lacks_followers, Excuse::Outage, |it| {
+        let mut faults = it.faults_during(op);
+        if lacks_brokers {
+            faults.any(|fault| matches!(fault, MachineFault::Down | MachineFault::Isolated))
+        } else {
+            history.is_replicated && faults.next().is_some()
+        }
+    })
 }
 
 /// Returns whether the partition may be offline. A replica corrupted by a dropped fsync may be elected leader before it
 /// leaves the ISR, or may be the last ISR member. Without replication, only the operations that read the damaged
 /// batches can fail with a storage error.
-fn may_be_offline(op: &Operation, history: &History) -> bool {
-    let mut losses = op.kind.tp().into_iter().flat_map(|tp| history.losses_of(tp));
+fn may_be_offline(op: &Operation, history: &History, circumstances: &Circumstances) -> bool {
+    let mut losses = op.kind.tp().into_iter().flat_map(|tp| circumstances.losses_of(tp));
     (history.is_replicated || matches!(op.kind, OpKind::Poll { .. } | OpKind::OffsetForTime { .. } | OpKind::Share(_)))
         && losses.any(|loss| loss.observed_until <= op.completed)
 }
 
 /// Returns whether a fault window justifies the operation's storage error.
-fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
+fn explains(window: &FaultWindow, op: &Operation, history: &History, circumstances: &Circumstances) -> bool {
     let reads = matches!(
         op.kind,
         OpKind::Poll { .. }
@@ -95,13 +109,13 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
     let is_new = || {
         let mut candidates = op.kind.tp().into_iter().flat_map(|tp| history.incarnations_of(tp));
         candidates.any(|incarnation| incarnation.create_confirmed_at >= window.from)
-            || history.is_on_new_partition(op, window.from)
-            || history.reassigned.iter().any(|log| op.kind.tp().is_some_and(|tp| tp.may_be(*log)))
+            || circumstances.is_on_new_partition(op, window.from)
+            || circumstances.reassigned.iter().any(|log| op.kind.tp().is_some_and(|tp| tp.may_be(*log)))
     };
     window.overlaps(op)
         && match window.kind {
             MachineFault::DiskFailed => true,
-            MachineFault::Damaged => reads && history.server_had_fault(MachineFault::Damaged, op),
+            MachineFault::Damaged => reads && circumstances.server_had_fault(MachineFault::Damaged, op),
             MachineFault::DiskFull => !reads || is_new(),
             MachineFault::MissingLog(log) => op.kind.tp().is_some_and(|tp| tp.may_be(log)),
             MachineFault::RemoteReadFailed(log) => reads && op.kind.tp().is_some_and(|tp| tp.may_be(log)),
@@ -114,7 +128,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
         }
 }
 
-/// Errors that any request may get, except that a send must never get `CORRUPT_MESSAGE`. `unexpected_errors` allows
+/// Errors that any request may get, except that a send must never get `CORRUPT_MESSAGE`. `is_unexpected_error` allows
 /// further errors for specific requests.
 const EXPECTED_ERRORS: &[&str] = &[
     "CORRUPT_MESSAGE",
@@ -148,48 +162,31 @@ const EXPECTED_SHARE_ERRORS: &[&str] =
 const EXPECTED_TRANSACTION_ERRORS: &[&str] =
     &["INVALID_PRODUCER_EPOCH", "INVALID_TXN_STATE", "PRODUCER_FENCED", "TRANSACTION_ABORTABLE"];
 
-fn unexpected_errors(history: &History) -> Vec<Anomaly> {
-    let transactional: OrdSet<u32> = history.transactions().map(|(op, _)| op.process).collect();
-    let is_wrong = |op: &&Operation| {
-        op.error.is_some_and(|error| match (&op.kind, error) {
-            (OpKind::InitTransactions { .. } | OpKind::Transaction(_), _) => {
-                !EXPECTED_TRANSACTION_ERRORS.contains(&error)
-            }
-            (OpKind::Send { .. }, _) if EXPECTED_TRANSACTION_ERRORS.contains(&error) => {
-                !transactional.contains(&op.process)
-            }
-            (OpKind::Committed { group, .. }, "UNSTABLE_OFFSET_COMMIT") => {
-                !history.transactions().any(|(_, it)| it.input.as_ref().is_some_and(|input| input.group == *group))
-            }
-            (
-                OpKind::JoinOrHeartbeat { .. }
-                | OpKind::Commit { .. }
-                | OpKind::Committed { .. }
-                | OpKind::DescribeGroup { .. },
-                _,
-            ) => !EXPECTED_GROUP_ERRORS.contains(&error) && !EXPECTED_ERRORS.contains(&error),
-            (OpKind::Send { .. }, "OUT_OF_ORDER_SEQUENCE_NUMBER")
-            | (OpKind::Poll { .. }, "UNSUPPORTED_COMPRESSION_TYPE")
-            | (OpKind::Poll { .. } | OpKind::DeleteRecords { .. }, "OFFSET_OUT_OF_RANGE")
-            | (OpKind::DeleteRecords { .. }, "POLICY_VIOLATION")
-            | (OpKind::CreateTopic { .. }, "TOPIC_ALREADY_EXISTS") => false,
-            // A broker that is down or shutting down gets no new replicas, so too few brokers may be available.
-            // A dedicated controller that is isolated may also have fenced all brokers.
-            (OpKind::CreateTopic { .. }, "INVALID_REPLICATION_FACTOR") => {
-                let mut windows = history.fault_windows.iter().filter(|window| window.overlaps(op));
-                !windows.any(|window| matches!(window.kind, MachineFault::Down | MachineFault::Isolated))
-            }
-            // With replication, a new leader returns this error until its high watermark has caught up (KIP-207).
-            (OpKind::EndOffset { .. } | OpKind::OffsetForTime { .. }, "OFFSET_NOT_AVAILABLE") => !history.is_replicated,
-            // The leader waits for all followers, so a timeout is expected only while some machine has a fault.
-            (OpKind::DeleteRecords { .. }, "REQUEST_TIMED_OUT") => {
-                !history.is_replicated || !history.fault_windows.iter().any(|window| window.overlaps(op))
-            }
-            (OpKind::Share(_), _) if EXPECTED_SHARE_ERRORS.contains(&error) => false,
-            (OpKind::Send { .. }, "CORRUPT_MESSAGE") => true,
-            _ => !EXPECTED_ERRORS.contains(&error),
-        })
-    };
-    let wrong = history.operations.iter().filter(is_wrong);
-    wrong.map(|op| Anomaly { name: "wrong-response", detail: op.to_string() }).collect()
+fn is_unexpected_error(history: &History, op: &Operation, transactional: &OrdSet<u32>) -> bool {
+    op.error.is_some_and(|error| match (&op.kind, error) {
+        (OpKind::InitTransactions { .. } | OpKind::Transaction(_), _) => !EXPECTED_TRANSACTION_ERRORS.contains(&error),
+        (OpKind::Send { .. }, _) if EXPECTED_TRANSACTION_ERRORS.contains(&error) => {
+            !transactional.contains(&op.process)
+        }
+        (OpKind::Committed { group, .. }, "UNSTABLE_OFFSET_COMMIT") => {
+            !history.transactions().any(|(_, it)| it.input.as_ref().is_some_and(|input| input.group == *group))
+        }
+        (
+            OpKind::JoinOrHeartbeat { .. }
+            | OpKind::Commit { .. }
+            | OpKind::Committed { .. }
+            | OpKind::DescribeGroup { .. },
+            _,
+        ) => !EXPECTED_GROUP_ERRORS.contains(&error) && !EXPECTED_ERRORS.contains(&error),
+        (OpKind::Send { .. }, "OUT_OF_ORDER_SEQUENCE_NUMBER")
+        | (OpKind::Poll { .. }, "UNSUPPORTED_COMPRESSION_TYPE")
+        | (OpKind::Poll { .. } | OpKind::DeleteRecords { .. }, "OFFSET_OUT_OF_RANGE")
+        | (OpKind::DeleteRecords { .. }, "POLICY_VIOLATION" | "REQUEST_TIMED_OUT")
+        | (OpKind::CreateTopic { .. }, "TOPIC_ALREADY_EXISTS" | "INVALID_REPLICATION_FACTOR") => false,
+        // With replication, a new leader returns this error until its high watermark has caught up (KIP-207).
+        (OpKind::EndOffset { .. } | OpKind::OffsetForTime { .. }, "OFFSET_NOT_AVAILABLE") => !history.is_replicated,
+        (OpKind::Share(_), _) if EXPECTED_SHARE_ERRORS.contains(&error) => false,
+        (OpKind::Send { .. }, "CORRUPT_MESSAGE") => true,
+        _ => !EXPECTED_ERRORS.contains(&error),
+    })
 }

@@ -1,15 +1,18 @@
 //! Counts the operations that the checkers excuse, so that an exemption cannot grow unnoticed until it hides a bug.
 
+use std::cell::RefCell;
+
 use ottla_collections::OrdMap;
 
 /// The highest share of its operations that any checker may exempt, in percent.
 const MAX_PERCENT: f64 = 5.0;
 /// A shorter sweep has no limits, because one seed can dominate its shares.
 const MIN_SEEDS: u64 = 40;
-/// From this many seeds on, the shares are steady enough for [`LIMITS`].
+/// From this many seeds on, the shares are steady enough for [`LEADER_CHANGE_LIMITS`].
 const LONG_SWEEP_SEEDS: u64 = 400;
-/// Each checker's limit in a long sweep, in percent. A checker that is not listed may exempt nothing.
-const LIMITS: [(&str, f64); 10] = [
+/// Each checker's limit for [`Excuse::LeaderChange`] in a long sweep, in percent. A checker that is not listed may not
+/// use that excuse.
+const LEADER_CHANGE_LIMITS: [(&str, f64); 13] = [
     ("stale-end", 2.0),
     ("watermark-regress", 2.0),
     ("lost-commit", 2.0),
@@ -20,9 +23,47 @@ const LIMITS: [(&str, f64); 10] = [
     ("lost-acknowledgement", 0.1),
     ("start-offset-regress", 0.1),
     ("epoch-regress", 2.0),
+    ("wrong-response", 0.5),
+    ("wrong-validation", 0.5),
+    ("wrong-deletion", 2.0),
 ];
 
-/// The operations of one checker.
+/// Why a check accepts an operation that may violate its property.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Excuse {
+    /// A leader or a coordinator had been replaced.
+    LeaderChange,
+    /// The ISR has shrunk since the operation took effect.
+    IsrShrink,
+    /// A node was down or isolated.
+    Outage,
+    /// A disk was full, failed or hung, or remote storage failed.
+    StorageFault,
+    /// A disk has lost data that it had reported as flushed.
+    DroppedFsync,
+    /// The files of a log were damaged.
+    Damage,
+    /// A broker's wall clock was ahead.
+    WrongClock,
+    /// A request took effect after its sender had given up on it.
+    LateRequest,
+    /// The request had only the name of a topic that was re-created.
+    AmbiguousTopic,
+    /// A node did not know a new topic or partition yet.
+    NewPartition,
+    /// A replica was reassigned away and back.
+    NewReplica,
+    /// A replica no longer had the earlier batches of a producer.
+    ForgottenProducer,
+    /// A leader has deleted records that its successor still has.
+    UndoneDeletion,
+    /// Retention has counted records that were truncated later.
+    UncommittedRecords,
+    /// The controller has made a change of its own.
+    SelfHealing,
+}
+
+/// The operations for which one checker has considered one excuse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Tally {
     /// The operations that its property applies to.
@@ -39,30 +80,63 @@ impl Tally {
     }
 }
 
-/// The tallies of one or more simulations, by checker name.
+/// The tallies of one or more simulations, by excuse and checker name. Checks count through a shared reference.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Exemptions(OrdMap<&'static str, Tally>);
+pub struct Exemptions(RefCell<OrdMap<(Excuse, &'static str), Tally>>);
 
 impl Exemptions {
-    /// Adds to the tally of the checker `name`.
-    pub fn add(&mut self, name: &'static str, tally: Tally) {
-        let total = self.0.entry(name).or_default();
+    /// Counts an operation that `check` examines, and returns `is_exempt`.
+    #[must_use]
+    pub fn exempts(&self, check: &'static str, excuse: Excuse, is_exempt: bool) -> bool {
+        self.add(check, excuse, Tally { examined: 1, exempted: is_exempt.into() });
+        is_exempt
+    }
+
+    /// Adds to the tally of one excuse of `check`.
+    pub fn add(&self, check: &'static str, excuse: Excuse, tally: Tally) {
+        let mut tallies = self.0.borrow_mut();
+        let total = tallies.entry((excuse, check)).or_default();
         total.examined += tally.examined;
         total.exempted += tally.exempted;
     }
 
-    /// Returns each checker's name and tally.
-    pub fn iter(&self) -> impl Iterator<Item = (&'static str, Tally)> {
-        self.0.iter().map(|(name, tally)| (*name, *tally))
+    /// Adds all tallies of `other`.
+    pub fn merge(&self, other: &Self) {
+        for (&(excuse, check), tally) in other.0.borrow().iter() {
+            self.add(check, excuse, *tally);
+        }
     }
 
-    /// Returns the highest share that the checker `name` may exempt in a sweep of this many seeds, in percent.
+    /// Returns the excuses that each checker has used.
     #[must_use]
-    pub fn limit(name: &str, seeds: u64) -> f64 {
-        match seeds {
-            ..MIN_SEEDS => 100.0,
-            MIN_SEEDS..LONG_SWEEP_SEEDS => MAX_PERCENT,
-            LONG_SWEEP_SEEDS.. => LIMITS.iter().find(|(listed, _)| *listed == name).map_or(0.0, |(_, limit)| *limit),
+    pub fn used(&self) -> Vec<(&'static str, Vec<(Excuse, Tally)>)> {
+        let mut by_check: OrdMap<&'static str, Vec<(Excuse, Tally)>> = OrdMap::new();
+        for (&(excuse, check), tally) in self.0.borrow().iter().filter(|(_, tally)| tally.exempted > 0) {
+            by_check.entry(check).or_default().push((excuse, *tally));
         }
+        by_check.into_iter().collect()
+    }
+
+    /// Describes each limit that a sweep of this many seeds has exceeded.
+    ///
+    /// A checker's share is the sum of the shares of its excuses. Each has its own number of examined operations, so
+    /// that a common operation cannot dilute the excuse for a rare one.
+    #[must_use]
+    pub fn exceeded_limits(&self, seeds: u64) -> Vec<String> {
+        let mut exceeded = Vec::new();
+        for (check, tallies) in self.used() {
+            let percent: f64 = tallies.iter().map(|(_, tally)| tally.percent()).sum();
+            if seeds >= MIN_SEEDS && percent > MAX_PERCENT {
+                exceeded.push(format!("{check} may exempt at most {MAX_PERCENT}% of its operations"));
+            }
+
+            let listed = LEADER_CHANGE_LIMITS.iter().find(|(listed, _)| *listed == check);
+            let limit = listed.map_or(0.0, |(_, limit)| *limit);
+            let is_above = tallies.iter().any(|(it, tally)| *it == Excuse::LeaderChange && tally.percent() > limit);
+            if seeds >= LONG_SWEEP_SEEDS && is_above {
+                exceeded.push(format!("{check} may exempt at most {limit}% of its operations for leader changes"));
+            }
+        }
+        exceeded
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::TopicId;
 
-use super::{History, OpKind, Outcome, Tp};
+use super::{Excuse, History, OpKind, Outcome, Tally, Tp};
 
 /// The lifetime of one topic as observed by clients. Times are in µs of simulation time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +45,8 @@ impl History {
     /// Fills in the topic id of operations that used only a topic name, if exactly one incarnation may have existed
     /// while the operation was in flight. Otherwise the id stays `None`. An operation that did not succeed counts as in
     /// flight forever.
+    ///
+    /// Most checkers skip an operation without an id, so those that have succeeded count as exemptions.
     pub fn resolve_topic_ids(&mut self) {
         let incarnations = &self.incarnations;
         for op in &mut self.operations {
@@ -59,6 +61,11 @@ impl History {
                 if let (Some(only), None) = (candidates.next(), candidates.next()) {
                     tp.id = Some(only.id);
                 }
+            }
+
+            if let Some(tp) = op.kind.tp().filter(|_| op.outcome == Outcome::Ok) {
+                let tally = Tally { examined: 1, exempted: tp.id.is_none().into() };
+                self.excuses.exemptions().add("every check", Excuse::AmbiguousTopic, tally);
             }
         }
     }

@@ -18,7 +18,7 @@ use ottla_storage::{Disk as _, FileMode, MemDisk};
 
 use super::raw::{self, StoredBatch};
 use super::{Anomaly, Machine, ScheduledEvent, Simulation};
-use crate::history::MachineFault;
+use crate::history::{Excuse, MachineFault, Tally};
 use crate::random::Random;
 
 /// The interval of the checks, in µs.
@@ -50,12 +50,23 @@ struct Injection {
     /// The offsets that the damage may make unreadable.
     offsets: Range<Offset>,
     is_repaired: bool,
+    /// The number of checks in a row at which the node was serving, and did not report the damage.
     silent_checks: u32,
+    /// The number of the latest of those checks at which the node was able to scrub.
+    scrubbing_checks: u32,
+    /// Whether only a disk fault has excused the node's silence.
+    was_excused: bool,
 }
 
 impl LogDamage {
     pub(super) fn new(seed: u64) -> Self {
         Self { random: Random::stream(seed, "damage"), injections: Vec::new(), replicated: Vec::new() }
+    }
+
+    /// Returns how many injections `false-health` has excused because of a disk fault.
+    pub(super) fn excused_silences(&self) -> Tally {
+        let exempted = self.injections.iter().filter(|injection| injection.was_excused).count() as u64;
+        Tally { examined: self.injections.len() as u64, exempted }
     }
 
     /// Returns whether a replica lacks records because of damage. Losing another copy could then lose the last one.
@@ -138,6 +149,8 @@ impl Simulation {
                 offsets,
                 is_repaired: false,
                 silent_checks: 0,
+                scrubbing_checks: 0,
+                was_excused: false,
             });
         }
     }
@@ -149,15 +162,23 @@ impl Simulation {
             let machine = &self.machines[injection.machine];
             let offset = header.base_offset;
             let can_scrub = !machine.has_disk_fault() && !machine.is_disk_stalled(self.now);
-            let is_up = machine.is_serving() && !self.pauses.is_paused(injection.machine) && can_scrub;
+            // A node reports an offline log directory as a whole.
+            let is_up =
+                machine.is_serving() && !self.pauses.is_paused(injection.machine) && !machine.has_offline_log_dir();
             let is_stored = |(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header);
             let is_deleted =
                 !self.metadata.has_topic(log.topic_id) || machine.local_start_of(log) >= Some(header.next_offset());
             let is_reported = machine.reports_problem_with(log);
             injection.silent_checks = if is_up && !is_reported { injection.silent_checks + 1 } else { 0 };
+            injection.scrubbing_checks =
+                if can_scrub { injection.silent_checks.min(injection.scrubbing_checks + 1) } else { 0 };
             injection.is_repaired = !is_reported && (is_deleted || machine.files_of(log).is_some_and(is_stored));
+
+            let is_overdue = !injection.is_repaired && injection.silent_checks > REPORTED_WITHIN_CHECKS;
+            let was_hindered = injection.scrubbing_checks <= REPORTED_WITHIN_CHECKS;
+            injection.was_excused |= is_overdue && was_hindered;
             // Read through the node only as a last resort, because that read would show the node the damage.
-            if !injection.is_repaired && injection.silent_checks > REPORTED_WITHIN_CHECKS {
+            if is_overdue && !was_hindered {
                 injection.is_repaired = true;
                 if let Some(error) = machine.read_error(log, offset) {
                     let detail = format!("node {} reports no problem with {log}, but: {error}", machine.node_id());
@@ -190,10 +211,13 @@ impl Simulation {
                 files.is_some_and(|(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header))
             };
             let has_deleted = |machine: &Machine| machine.start_of(log) > Some(offset);
-            let is_deleted = machine.local_start_of(log) > Some(offset) || others.clone().all(has_deleted);
+            let is_deleted = machine.local_start_of(log) > Some(offset);
             let is_back =
                 is_deleted || if is_compacted { machine.read_error(log, offset).is_none() } else { is_stored() };
-            (!is_back || machine.reports_problem_with(log)).then(|| {
+            // No copy is left if retention has run on all other replicas.
+            let is_missing =
+                self.history.is_unexcused("unrepaired", !is_back, Excuse::Damage, |_| others.clone().all(has_deleted));
+            (is_missing || machine.reports_problem_with(log)).then(|| {
                 let detail = format!("node {} has not got offset {offset} of {log} back", machine.node_id());
                 Anomaly { name: "unrepaired", detail }
             })

@@ -85,16 +85,14 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
     (headers, found)
 }
 
-/// `recovery-lost-data`: the recovered log contains every batch that was flushed before the restart. With
-/// `loses_nothing`, it must contain the unflushed batches too. Leading segments that retention was about to delete may
-/// be missing. After a dropped fsync, only the offsets before the first lost one must survive.
-pub(super) fn compare(
-    log: LogId,
+/// Returns the offset of the first batch that the recovered log lacks, although it was flushed before the restart. With
+/// `loses_nothing`, the unflushed batches count too. Leading segments that retention was about to delete may be missing.
+pub(super) fn find_lost_batch(
     before_restart: &LogBeforeRestart,
     log_start_offset: Offset,
     after: &[BatchHeader],
-) -> Option<Anomaly> {
-    let LogBeforeRestart { batches, flushed, loses_nothing, first_lost, .. } = before_restart;
+) -> Option<Offset> {
+    let LogBeforeRestart { batches, flushed, loses_nothing, .. } = before_restart;
     // The recovered log may start later than before, because retention has run. It may also start earlier, because a
     // deleted segment reappears if its rename was not durable.
     let start = after.first().map_or(Offset::ZERO, |first| first.base_offset);
@@ -104,15 +102,7 @@ pub(super) fn compare(
     let mut before = batches.iter().map(|stored| &stored.header).filter(is_required);
     let lost = before.find(|header| recovered.get(&header.base_offset) != Some(header))?;
     let is_guaranteed = *loses_nothing || lost.next_offset() <= *flushed;
-    let is_excused = first_lost.is_some_and(|first| lost.base_offset >= first);
-    (is_guaranteed && !is_excused).then(|| Anomaly {
-        name: "recovery-lost-data",
-        detail: format!(
-            "{log}: the batch at {} is missing after the restart (flushed up to {flushed}, first offset lost to a \
-             dropped fsync: {first_lost:?})",
-            lost.base_offset
-        ),
-    })
+    is_guaranteed.then_some(lost.base_offset)
 }
 
 /// Checks that the producer state and leader epochs that were recovered when the log was opened match those from a full

@@ -50,7 +50,7 @@ impl Simulation {
         let period_us = self.faults.chance(1, 3).then(|| self.faults.between(50_000, 700_000));
         let stall = DiskStall { period_us, ..self.random_hang(until) };
         self.machines[at].stall_disk(self.now, stall);
-        self.history.fault_windows.push(FaultWindow {
+        self.history.excuses.record().fault_windows.push(FaultWindow {
             machine: at,
             kind: MachineFault::DiskStalled,
             from: self.now,
@@ -204,13 +204,18 @@ impl Simulation {
             return;
         }
         drop(last);
-        self.history.fault_windows.push(FaultWindow { machine, kind, from: now, until: u64::MAX });
+        self.history.excuses.record().fault_windows.push(FaultWindow { machine, kind, from: now, until: u64::MAX });
     }
 
     /// Records an `Isolated` fault window that ends `CATCH_UP_WITHIN_US` after `until`.
     pub(super) fn record_isolation(&mut self, machine: usize, until: u64) {
         let until = until + CATCH_UP_WITHIN_US;
-        self.history.fault_windows.push(FaultWindow { machine, kind: MachineFault::Isolated, from: self.now, until });
+        self.history.excuses.record().fault_windows.push(FaultWindow {
+            machine,
+            kind: MachineFault::Isolated,
+            from: self.now,
+            until,
+        });
     }
 
     pub(super) fn close_fault_windows(&mut self, machine: usize, kind: MachineFault, until: u64) {
@@ -220,7 +225,12 @@ impl Simulation {
     }
 
     fn fault_windows_mut(&mut self, machine: usize, kind: MachineFault) -> impl Iterator<Item = &mut FaultWindow> {
-        self.history.fault_windows.iter_mut().filter(move |window| window.machine == machine && window.kind == kind)
+        self.history
+            .excuses
+            .record()
+            .fault_windows
+            .iter_mut()
+            .filter(move |window| window.machine == machine && window.kind == kind)
     }
 
     /// Starts the drain phase and ends all faults. A node with an offline log directory is restarted, as an operator

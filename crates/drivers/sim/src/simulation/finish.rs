@@ -7,7 +7,7 @@ use ottla_protocol::log::LogId;
 
 use super::{Anomaly, Machine, PlannedTopic, Report, Simulation, dump};
 use crate::client::{Topic, value};
-use crate::history::{FinalLog, FsyncLoss, OpKind, Tp};
+use crate::history::{Excuse, FinalLog, FsyncLoss, OpKind, Retention, Tally, Tp};
 
 impl Simulation {
     pub(super) fn finish(mut self) -> Report {
@@ -21,30 +21,36 @@ impl Simulation {
         if self.plan.replication_factor() > 1 {
             self.history.discard_leader_only_acks();
         }
-        self.history.reassigned.extend(&self.metadata.moves);
         self.history.resolve_topic_ids();
         self.resolve_losses();
-        self.history.resets = self.machines.iter().flat_map(|machine| machine.resets.clone()).collect();
-        self.history.deleted_replicas = self.machines.iter().flat_map(|it| it.deleted_replicas.clone()).collect();
+        let max_clock_error_ms = self.max_clock_error_ms();
+        let circumstances = self.history.excuses.record();
+        circumstances.reassigned.extend(&self.metadata.moves);
+        circumstances.resets = self.machines.iter().flat_map(|machine| machine.resets.clone()).collect();
+        circumstances.deleted_replicas = self.machines.iter().flat_map(|it| it.deleted_replicas.clone()).collect();
+        circumstances.max_clock_error_ms = max_clock_error_ms;
+        self.count_rare_exemptions();
+
         let topics = std::mem::take(&mut self.topics);
         for topic in &topics {
             for partition in 0..topic.partitions {
                 let tp = Tp { topic: Arc::clone(&topic.name), partition, id: Some(topic.id) };
                 let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
-                let retentions = || self.machines.iter().filter_map(|machine| machine.retention_end_of(log));
-                let final_log = FinalLog {
-                    retention_end_offset: retentions().map(|(end, _)| end).max().map_or(0, Offset::get),
-                    retention_uncommitted: retentions().map(|(_, uncommitted)| uncommitted).max().unwrap_or(0),
-                    transactions: self.ledger.take(log),
-                    ..self.final_log(topic, &tp)
-                };
+                for (end, uncommitted) in self.machines.iter().filter_map(|machine| machine.retention_end_of(log)) {
+                    let retention = Retention { tp: tp.clone(), end_offset: end.get(), uncommitted };
+                    self.history.excuses.record().retentions.push(retention);
+                }
+                let final_log = FinalLog { transactions: self.ledger.take(log), ..self.final_log(topic, &tp) };
                 // Check sequence numbers only in logs from which no record was removed. A leader forgets a producer
                 // when the producer's last record is deleted, and then accepts any sequence number.
-                if !final_log.is_compacted
-                    && final_log.log_start_offset == 0
-                    && self.history.losses_of(&tp).next().is_none()
-                {
-                    self.anomalies.extend(self.check_sequences(topic, partition));
+                if !final_log.is_compacted && final_log.log_start_offset == 0 {
+                    let broken = self.check_sequences(topic, partition);
+                    if self
+                        .history
+                        .is_unexcused("sequence-broken", broken.is_some(), Excuse::DroppedFsync, |it| it.has_loss(&tp))
+                    {
+                        self.anomalies.extend(broken);
+                    }
                 }
                 self.history.final_logs.push((tp, final_log));
             }
@@ -57,6 +63,24 @@ impl Simulation {
             crashes: self.machines.iter().map(Machine::crashes).sum(),
             restores: 0,
             elapsed_us: self.now,
+        }
+    }
+
+    /// Counts the exemptions of the checks that the machines run, and of those whose operations are whole replicas or
+    /// injections of damage.
+    fn count_rare_exemptions(&self) {
+        let exemptions = self.history.excuses.exemptions();
+        exemptions.add("false-health", Excuse::StorageFault, self.damage.excused_silences());
+
+        for (at, machine) in self.machines.iter().enumerate() {
+            exemptions.merge(&machine.exemptions);
+
+            let examined = self.metadata.partitions().filter(|(log, ..)| machine.end_of(*log).is_some()).count() as u64;
+            let truncated = self.leaders.excused_truncations.iter().filter(|(other, _)| *other == at).count();
+            let unverified = machine.unverified_damage.len();
+            for (check, exempted) in [("committed-records-truncated", truncated), ("false-health", unverified)] {
+                exemptions.add(check, Excuse::DroppedFsync, Tally { examined, exempted: exempted as u64 });
+            }
         }
     }
 
@@ -78,7 +102,7 @@ impl Simulation {
                     partition: log.partition.get(),
                     id: Some(incarnation.id),
                 };
-                self.history.losses.push(FsyncLoss {
+                self.history.excuses.record().losses.push(FsyncLoss {
                     tp,
                     from: from.get(),
                     recovered_end: end.get(),
@@ -103,8 +127,10 @@ impl Simulation {
                 _ => return None,
             };
             // A dropped fsync may since have made the log end, and therefore start, below that offset.
-            let mut losses = self.history.losses_of(tp);
-            (!losses.any(|loss| op.completed <= loss.observed_until && loss.recovered_end < start)).then_some(start)
+            let is_outdated = self.history.exempts("retention-overreach", Excuse::DroppedFsync, |it| {
+                it.losses_of(tp).any(|loss| op.completed <= loss.observed_until && loss.recovered_end < start)
+            });
+            (!is_outdated).then_some(start)
         });
         let config = self.plan.topic(&topic.name);
         let is_compacted = config.is_some_and(PlannedTopic::is_compacted);
@@ -117,7 +143,9 @@ impl Simulation {
         // Remote retention advances it before the leader has deleted its own copy. `retention-overreach` checks that it
         // was entitled to.
         let tiered = if config.is_some_and(PlannedTopic::is_tiered) { machine.start_of(log) } else { None };
-        let deleted = tiered.into_iter().chain(self.deleted_around_damage(leader, log));
+        let around_damage = self.deleted_around_damage(leader, log);
+        let is_exempt = self.history.exempts("lost-write", Excuse::Damage, |_| around_damage.is_some());
+        let deleted = tiered.into_iter().chain(around_damage.filter(|_| is_exempt));
         let start = start.chain(deleted.map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
         let setting = |key: &str| config.and_then(|topic| topic.setting(key));
@@ -129,7 +157,7 @@ impl Simulation {
             is_compacted,
             retention_ms: if is_compacted { None } else { Some(setting("retention.ms").unwrap_or(604_800_000)) },
             retention_bytes: if is_compacted { None } else { setting("retention.bytes") },
-            now: self.wall() + self.max_clock_error_ms(),
+            now: self.wall(),
             ..FinalLog::default()
         }
     }

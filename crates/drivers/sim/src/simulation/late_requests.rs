@@ -87,7 +87,7 @@ impl Simulation {
             // Only an injected bug creates a WriteTxnMarkers request here. Do not record it, or the checkers would
             // accept its effects.
             if late.api != ApiKey::WriteTxnMarkers {
-                self.history.late_requests.push(late);
+                self.history.excuses.record().late_requests.push(late);
             }
             self.send_to(machine, version, body);
         }
@@ -98,7 +98,7 @@ impl Simulation {
         if let RequestBody::WriteTxnMarkers(request) = body
             && !self.connections.links.values().any(|open| *open == id)
         {
-            self.history.late_requests.extend(request.markers.iter().map(|marker| LateRequest {
+            self.history.excuses.record().late_requests.extend(request.markers.iter().map(|marker| LateRequest {
                 api: ApiKey::WriteTxnMarkers,
                 producer: ProducerIdentity { id: marker.producer_id, epoch: marker.producer_epoch },
                 duplicate_of: None,

@@ -8,18 +8,21 @@
 //! These checks also apply after an unclean recovery (KIP-966), which must preserve committed records unless a disk
 //! dropped an fsync.
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{ProduceRequest, ResponseBody};
 
 use super::machine::{Machine, host};
 use super::{Anomaly, Simulation};
+use crate::history::Excuse;
 
 #[derive(Debug, Default)]
 pub(super) struct Leaders {
     /// The machine that responded as the leader, by partition and leader epoch.
     by_epoch: OrdMap<(LogId, LeaderEpoch), usize>,
+    /// The replicas that have truncated committed records after a dropped fsync, each with its machine.
+    pub(super) excused_truncations: OrdSet<(usize, LogId)>,
 }
 
 /// A partition's state according to its leader.
@@ -62,7 +65,9 @@ impl Simulation {
         let Some(leadership) = leadership_of(leader, served) else { return };
         self.anomalies.extend(self.leaders.record_leader(leadership.log, leadership.epoch, at));
         if !self.history.is_replicated
-            || (self.metadata.was_unclean(leadership.log) && self.has_fsync_loss(leadership.log))
+            || self.history.exempts("not-replicated", Excuse::DroppedFsync, |_| {
+                self.metadata.was_unclean(leadership.log) && self.has_fsync_loss(leadership.log)
+            })
         {
             return;
         }
@@ -102,8 +107,11 @@ impl Simulation {
         // As in Apache Kafka, the ISR size is checked when each partition commits, but the response is sent only after
         // the request's last partition has committed. The ISR may shrink in between, so `too-few-in-sync` skips offsets
         // that were committed before the last shrink.
-        let is_recent = acknowledged.is_some_and(|offset| !self.metadata.was_committed_before_shrink(*log, offset));
-        if is_recent && in_sync < min_isr && !self.metadata.is_applying(at) {
+        if let Some(offset) = acknowledged
+            && self.history.is_unexcused("too-few-in-sync", in_sync < min_isr, Excuse::IsrShrink, |_| {
+                self.metadata.was_committed_before_shrink(*log, offset) || self.metadata.is_applying(at)
+            })
+        {
             let now = self.now;
             let detail = format!(
                 "{log}: acks=all succeeded at {now} us with an ISR of {in_sync}, below the minimum of {min_isr}"
@@ -117,7 +125,9 @@ impl Simulation {
     /// them.
     pub(super) fn check_truncations(&mut self, at: usize, truncations: &[(LogId, Offset, Offset)]) {
         for (log, to, committed) in truncations {
-            if !self.has_fsync_loss(*log) {
+            if self.has_fsync_loss(*log) {
+                self.leaders.excused_truncations.insert((at, *log));
+            } else {
                 let detail = format!("{} truncated {log} to {to}, below its high watermark {committed}", host(at));
                 self.anomalies.push(Anomaly { name: "committed-records-truncated", detail });
             }

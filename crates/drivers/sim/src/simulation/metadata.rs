@@ -205,7 +205,9 @@ impl Simulation {
         if self.metadata.applied.iter().any(|(_, has_moved)| *has_moved) {
             for at in 0..self.machines.len() {
                 let mut current: Vec<_> = self.metadata.depositions(&self.machines[at]).collect();
-                for window in self.history.fault_windows.iter_mut().filter(|window| window.machine == at) {
+                for window in
+                    self.history.excuses.record().fault_windows.iter_mut().filter(|window| window.machine == at)
+                {
                     use MachineFault::{DeposedCoordinator, DeposedLeader, DeposedShareCoordinator};
                     if let DeposedLeader(log) = window.kind
                         && window.until > self.now

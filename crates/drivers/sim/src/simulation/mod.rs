@@ -109,7 +109,7 @@ use self::tiering::Tiering;
 pub use self::traffic::SentFrame;
 use crate::checkers::Anomaly;
 use crate::client::{ClientEvent, Topic};
-use crate::history::{History, MachineFault};
+use crate::history::{Excuse, History, MachineFault};
 pub use crate::planned_topic::PlannedTopic;
 use crate::random::Random;
 
@@ -347,7 +347,9 @@ impl Simulation {
                 }
                 let overdue_us = (self.now - started_at).checked_sub(DRAIN_MAX_US);
                 let lost_offsets = || self.machines.iter().map(Machine::unrepairable_offsets).sum::<u64>();
-                if overdue_us.is_some_and(|overdue_us| overdue_us > lost_offsets() * SKIP_OFFSET_US) {
+                if self.history.is_unexcused("no-progress", overdue_us.is_some(), Excuse::Damage, |_| {
+                    overdue_us <= Some(lost_offsets() * SKIP_OFFSET_US)
+                }) {
                     self.report_stuck();
                     break;
                 }

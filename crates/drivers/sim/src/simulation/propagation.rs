@@ -29,7 +29,7 @@ impl Simulation {
         latecomers.retain(|&(id, at)| {
             let machine = &self.machines[at];
             if machine.accepts_requests(CLIENTS) && !has(machine, id) {
-                self.history.late_topics.entry((id, at)).or_insert(self.now..self.now).end = self.now;
+                self.history.excuses.record().late_topics.entry((id, at)).or_insert(self.now..self.now).end = self.now;
             }
             machine.is_running() && !has(machine, id)
         });

@@ -56,7 +56,7 @@ impl Simulation {
             let machine = self.machines.iter().position(|it| it.node_id() == source).expect("replicas are on machines");
             let until = self.now + self.probe_random.below(STALL_MAX_US);
             self.machines[machine].stall_flushes(self.now, until);
-            self.history.fault_windows.push(FaultWindow {
+            self.history.excuses.record().fault_windows.push(FaultWindow {
                 machine,
                 kind: MachineFault::DiskStalled,
                 from: self.now,
@@ -86,7 +86,7 @@ impl Simulation {
     pub(super) fn reassign(&mut self, log: LogId, to: &[NodeId]) {
         let name = self.metadata.partitions().find(|(other, ..)| *other == log).map(|(_, name, _)| name.to_owned());
         let Some((name, at)) = name.zip(self.pick_reachable()) else { return };
-        self.history.reassigned.push(log);
+        self.history.excuses.record().reassigned.push(log);
         let replicas = Some(to.iter().map(|node| node.get()).collect());
         let partitions =
             vec![ReassignablePartition { partition_index: log.partition.get(), replicas, ..Default::default() }];

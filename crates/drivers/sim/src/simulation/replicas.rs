@@ -1,6 +1,6 @@
 //! Checks convergence after all faults have ended: every replica is in the ISR, and the logs are identical byte for
-//! byte (reported as `replicas-behind` or `divergence`). A partition's logs are not compared if a replica lost data to
-//! a dropped fsync.
+//! byte (reported as `replicas-behind` or `divergence`). A difference is excused if a replica lost data to a dropped
+//! fsync.
 //!
 //! No follower may keep records that its leader has deleted, because the follower would serve them if it became the
 //! leader (`resurrected`).
@@ -12,12 +12,14 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use ottla_engine::metadata::Partition;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::{BatchView, batches};
 
 use super::machine::Machine;
 use super::{Anomaly, Simulation, compaction};
+use crate::history::Excuse;
 
 /// Time allowed for followers to catch up, in µs.
 const IN_SYNC_WITHIN_US: u64 = 20_000_000;
@@ -66,38 +68,60 @@ impl Simulation {
 
     fn compare_replicas(&self, log: LogId, is_compacted: bool) -> Option<Anomaly> {
         let leader = self.leader_of(log.topic_id, log.partition.get()).and_then(|at| self.machines.get(at));
-        let partition = self.metadata.partition(log);
-        let behind = |detail: String| Some(Anomaly { name: "replicas-behind", detail });
-        let Some((leader, partition)) = leader.zip(partition) else {
-            return behind(format!("{log} has no leader"));
+        let Some((leader, partition)) = leader.zip(self.metadata.partition(log)) else {
+            return Some(behind(format!("{log} has no leader")));
         };
-        let replicas = || self.machines.iter().filter(|machine| partition.replicas.contains(&machine.node_id()));
-        // Skip this partition, because a leader cannot replicate past a hole that a dropped fsync left in its log.
-        if leader.has_fsync_loss(log) {
-            return None;
+
+        // A leader cannot replicate past a hole that a dropped fsync left in its log.
+        let lag = self.find_lag(log, leader, partition);
+        let is_exempt = self
+            .history
+            .exempts("replicas-behind", Excuse::DroppedFsync, |_| lag.is_some() && leader.has_fsync_loss(log));
+        if lag.is_some() {
+            return lag.filter(|_| !is_exempt);
         }
+
+        // A follower does not read its log, so it may never notice that a dropped fsync corrupted the middle of it.
+        let divergence = self.find_divergence(log, leader, partition, is_compacted);
+        let is_exempt = self.history.exempts("divergence", Excuse::DroppedFsync, |_| {
+            divergence.is_some() && self.replica_machines(partition).any(|machine| machine.has_fsync_loss(log))
+        });
+        divergence.filter(|_| !is_exempt)
+    }
+
+    fn replica_machines(&self, partition: &Partition) -> impl Iterator<Item = &Machine> {
+        self.machines.iter().filter(move |machine| partition.replicas.contains(&machine.node_id()))
+    }
+
+    fn find_lag(&self, log: LogId, leader: &Machine, partition: &Partition) -> Option<Anomaly> {
         if partition.isr.len() < partition.replicas.len() {
-            return behind(format!(
+            return Some(behind(format!(
                 "{log}: the replicas are {:?}, but the ISR is only {:?}",
                 partition.replicas, partition.isr
-            ));
+            )));
         }
         if !partition.adding.is_empty() || !partition.removing.is_empty() {
-            return behind(format!("{log}: the reassignment has not completed: {partition:?}"));
+            return Some(behind(format!("{log}: the reassignment has not completed: {partition:?}")));
         }
         let mut others = self.machines.iter().filter(|machine| !partition.replicas.contains(&machine.node_id()));
         if let Some(former) = others.find(|machine| machine.end_of(log).is_some()) {
-            return behind(format!("{log}: node {} has not deleted its former replica", former.node_id()));
+            return Some(behind(format!("{log}: node {} has not deleted its former replica", former.node_id())));
         }
-        let ends: Vec<Option<Offset>> = replicas().map(|replica| replica.end_of(log)).collect();
+        let ends: Vec<Option<Offset>> = self.replica_machines(partition).map(|replica| replica.end_of(log)).collect();
         if ends.iter().any(|end| *end != leader.end_of(log)) {
-            return behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas));
+            return Some(behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas)));
         }
-        // A follower does not read its log, so it may never notice that a dropped fsync corrupted the middle of it. Its
-        // log may then differ from the leader's, so skip the comparison.
-        if replicas().any(|machine| machine.has_fsync_loss(log)) {
-            return None;
-        }
+        None
+    }
+
+    fn find_divergence(
+        &self,
+        log: LogId,
+        leader: &Machine,
+        partition: &Partition,
+        is_compacted: bool,
+    ) -> Option<Anomaly> {
+        let replicas = || self.replica_machines(partition);
         if let Some(follower) = replicas().find(|replica| replica.start_of(log) < leader.start_of(log)) {
             let node = follower.node_id();
             let own = follower.start_of(log);
@@ -118,6 +142,10 @@ impl Simulation {
             Some(Anomaly { name: "divergence", detail })
         })
     }
+}
+
+const fn behind(detail: String) -> Anomaly {
+    Anomaly { name: "replicas-behind", detail }
 }
 
 /// Describes the first difference between two logs within an offset range.

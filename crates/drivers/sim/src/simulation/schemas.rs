@@ -14,7 +14,7 @@ use super::access::produce;
 use super::machine::{ADMIN, host};
 use super::probes::Purpose;
 use super::{Anomaly, PlannedTopic, Simulation};
-use crate::history::MachineFault;
+use crate::history::{Excuse, MachineFault};
 
 const TOPIC: &str = "validated";
 /// A schema id that no simulation reaches.
@@ -91,10 +91,14 @@ impl Simulation {
         // A deposed leader of the registry's topic reports a stale high watermark (ADR 0014).
         let topic =
             self.machines[at].node().map(|node| node.image()).and_then(|it: &Image| it.topics.by_name("_schemas"));
-        let may_be_stale = self.history.fault_windows.iter().filter(|window| window.until >= sent_at).any(|window| {
-            matches!(window.kind, MachineFault::DeposedLeader(log) if topic.is_some_and(|it| it.id == log.topic_id))
-        });
-        if if is_registered { code == ErrorCode::InvalidRecord.code() && !may_be_stale } else { code == 0 } {
+        let is_rejected = is_registered && code == ErrorCode::InvalidRecord.code();
+        let is_wrongly_rejected =
+            self.history.is_unexcused("wrong-validation", is_rejected, Excuse::LeaderChange, |it| {
+                it.fault_windows.iter().filter(|window| window.until >= sent_at).any(|window| {
+                matches!(window.kind, MachineFault::DeposedLeader(log) if topic.is_some_and(|it| it.id == log.topic_id))
+            })
+            });
+        if is_wrongly_rejected || (!is_registered && code == 0) {
             let detail =
                 format!("{} responded at {} us with {response:?} (registered: {is_registered})", host(at), self.now);
             self.anomalies.push(Anomaly { name: "wrong-validation", detail });

@@ -14,7 +14,7 @@ use super::planned_clients::PlannedShareGroup;
 use super::probes::Purpose;
 use super::{InjectedBug, PlannedTopic, ScheduledEvent, Simulation};
 use crate::client::{Topic, value};
-use crate::history::{DeadLetter, OpKind, Operation, Outcome, SHARE_GROUP, ShareOp, Tp};
+use crate::history::{DeadLetter, Excuse, OpKind, Operation, Outcome, SHARE_GROUP, ShareOp, Tp};
 
 /// The mean interval of DescribeShareGroupOffsets in the work phase and in the drain phase, in µs.
 const DESCRIBE_INTERVAL_US: [u64; 2] = [1_000_000, 200_000];
@@ -106,7 +106,10 @@ impl Simulation {
         // A share group cannot skip a batch that a dropped fsync has corrupted, nor return to offsets that it has lost.
         let is_finished = |topic: &Topic, partition| {
             let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
-            finished.contains(&(topic.id, partition)) || self.has_fsync_loss(log)
+            let has_lag = !finished.contains(&(topic.id, partition));
+            !self
+                .history
+                .is_unexcused("no-progress", has_lag, Excuse::DroppedFsync, |_| is_final && self.has_fsync_loss(log))
         };
         let is_drained = self.topics.iter().all(|topic| (0..topic.partitions).all(|it| is_finished(topic, it)));
         self.drained_share_topics =

@@ -160,7 +160,12 @@ impl Simulation {
             Sickness::Disk(stall) => {
                 self.machines[at].stall_disk(self.now, DiskStall { until, ..stall });
                 let kind = MachineFault::DiskStalled;
-                self.history.fault_windows.push(FaultWindow { machine: at, kind, from: self.now, until });
+                self.history.excuses.record().fault_windows.push(FaultWindow {
+                    machine: at,
+                    kind,
+                    from: self.now,
+                    until,
+                });
             }
             Sickness::Starved => {}
             Sickness::Paused => self.pause_for(at, until - self.now),

@@ -38,7 +38,7 @@ fn single_node_stops_coordinating_only_at_shutdown() {
         let failed = Operation { error: Some("NOT_COORDINATOR"), ..request };
         let check = |kind, from| {
             let fault_windows = vec![FaultWindow { machine: 0, kind, from, until: 100 }];
-            anomalies(&History { fault_windows, ..history(vec![failed.clone()], vec![]) })
+            anomalies(&history(vec![failed.clone()], vec![]).with(|it| it.fault_windows = fault_windows))
         };
         assert_eq!(check(MachineFault::Down, failed.completed), [""; 0]);
         assert_eq!(check(MachineFault::Down, failed.completed + 1), ["wrong-response"]);
@@ -142,7 +142,8 @@ fn anomalies_with_faults(faults: &[MachineFault], operation: Operation, before: 
     let fault_windows = faults.iter().map(|&kind| FaultWindow { machine: 1, kind, from: 0, until: 40 }).collect();
     let sent = by(9, send(0, Outcome::Unknown, &[1, 2], None));
     let operations = [vec![sent], before, vec![operation]].concat();
-    anomalies(&History { is_replicated: true, fault_windows, ..history(operations, vec![record(0, 1), record(1, 2)]) })
+    let history = History { is_replicated: true, ..history(operations, vec![record(0, 1), record(1, 2)]) };
+    anomalies(&history.with(|it| it.fault_windows = fault_windows))
 }
 
 #[test]

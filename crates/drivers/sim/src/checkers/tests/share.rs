@@ -153,7 +153,7 @@ fn an_acknowledgement_without_a_lock_succeeds() {
 fn the_start_offset_decreases() {
     let mut history = queue(&[acknowledge(20, "a", Accept, Outcome::Ok), describe(100, 1), describe(200, 0)]);
     assert_eq!(anomalies(&history), ["start-offset-regress"]);
-    history.fault_windows.push(FaultWindow {
+    history.excuses.record().fault_windows.push(FaultWindow {
         machine: 0,
         kind: MachineFault::DeposedShareCoordinator,
         from: 150,

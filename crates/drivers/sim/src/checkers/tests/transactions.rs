@@ -97,7 +97,7 @@ fn only_the_original_protocol_may_be_torn_by_a_late_end_txn() {
     let check = |protocol: TransactionProtocol, late: &LateRequest| {
         let all = [transaction(10, Outcome::Ok, &[1, 2]), transaction(30, Outcome::Ok, &[3])];
         let history = log(&[false, true, true], all.map(|op| edit(op, |it| it.protocol = protocol)).to_vec());
-        anomalies(&History { late_requests: vec![late.clone()], ..history })
+        anomalies(&history.with(|it| it.late_requests.push(late.clone())))
     };
     let late = LateRequest { api: ApiKey::EndTxn, producer: PRODUCER, duplicate_of: Some(5), arrived: 15 };
     assert_eq!(check(Original, &late), NONE);

@@ -17,6 +17,7 @@ use ottla_protocol::messages::{
 use super::super::Simulation;
 use super::super::probes::AdminRequest;
 use crate::client::SESSION_MS;
+use crate::history::Excuse;
 
 const GROUP: &str = "retired";
 /// The index of the topic that members subscribe to.
@@ -181,7 +182,8 @@ impl Simulation {
             return;
         }
         // A coordinator that has been deposed meanwhile may have responded from stale state.
-        if code != ErrorCode::None || current != Some(coordinator) {
+        let is_deposed = current != Some(coordinator);
+        if code != ErrorCode::None || self.history.exempts("wrong-deletion", Excuse::LeaderChange, |_| is_deposed) {
             return group.write(action, false);
         }
         let objection = group.objection(action, self.now).map(|why| format!("{action:?} succeeded, although {why}"));

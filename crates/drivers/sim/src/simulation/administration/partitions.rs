@@ -67,11 +67,13 @@ impl Simulation {
             let next = LogId { topic_id: topic.id, partition: PartitionId::new(topic.partitions) };
             if self.metadata.partition(next).is_some() {
                 topic.partitions += 1;
-                self.history.added_partitions.push((next, u64::MAX));
+                self.history.excuses.record().added_partitions.push((next, u64::MAX));
                 self.on_partition_added(index, next.partition.get() + 1);
             }
         }
-        for (log, until) in self.history.added_partitions.iter_mut().filter(|(_, until)| *until == u64::MAX) {
+        for (log, until) in
+            self.history.excuses.record().added_partitions.iter_mut().filter(|(_, until)| *until == u64::MAX)
+        {
             let mut brokers = self.machines[self.plan.brokers()].iter().filter_map(Machine::node);
             if brokers.all(|node| node.image().partition(*log).is_some()) {
                 *until = self.now;

@@ -16,6 +16,7 @@ use ottla_protocol::messages::{
 use super::super::machine::{CONTROLLER, host};
 use super::super::probes::AdminRequest;
 use super::super::{Anomaly, Simulation};
+use crate::history::Excuse;
 
 /// The latest change of each controller, by node id.
 #[derive(Debug, Default)]
@@ -52,13 +53,21 @@ impl Simulation {
         let lost = self.administration.voters.0.iter().find(|(node, change)| {
             change.acknowledged_in.is_some_and(|since| since <= epoch) && voters.contains(node) != change.is_voter
         });
-        // Self-healing changes the voters too.
-        if !self.plan.heals
-            && let Some((node, change)) = lost
-        {
-            let problem = format!("the voters in epoch {epoch} are {voters:?}, despite {change:?} of node {node}");
-            self.report_once("wrong-voters", &problem);
+        let lost = lost.map(|(node, change)| (*node, format!("{change:?} of node {node}")));
+        // Self-healing adds a controller again that the operator has removed, and replaces one that stays down.
+        let is_exempt =
+            self.history.exempts("wrong-voters", Excuse::SelfHealing, |_| self.plan.heals && lost.is_some());
+        if let Some((node, change)) = lost {
+            if is_exempt {
+                self.administration.voters.0.entry(node).and_modify(|it| it.acknowledged_in = None);
+            } else {
+                self.report_once(
+                    "wrong-voters",
+                    &format!("the voters in epoch {epoch} are {voters:?}, despite {change}"),
+                );
+            }
         }
+
         let controller = self.probe_random.index(self.plan.voters);
         if let Some(body) = self.pick_voter_change(controller, quorum) {
             let node = self.plan.node_id(controller).get();

@@ -73,8 +73,23 @@ impl Machine {
 
     /// `false-health`: reports damage that the node has found although its disk was never damaged.
     pub(super) fn check_damage_event(&mut self, part: &PartitionName, change: &DamageChange) {
-        let is_explained = self.plan.drops_fsyncs || !self.log_history.damaged.is_empty();
-        if !is_explained && matches!(change, DamageChange::Found { .. } | DamageChange::Rebuilt { .. }) {
+        if !matches!(change, DamageChange::Found { .. } | DamageChange::Rebuilt { .. }) {
+            return;
+        }
+
+        // The event has only the topic's name, and the topic may have been deleted since.
+        let is_named = |log: &LogId| {
+            let topic = self.node().and_then(|node| node.image().topics.by_id(log.topic_id));
+            log.partition == part.partition && topic.is_none_or(|topic| topic.name == part.topic)
+        };
+        if self.log_history.harmed().any(is_named) {
+            return;
+        }
+
+        if self.plan.drops_fsyncs {
+            // The losses in indexes and snapshots are not tracked.
+            self.unverified_damage.insert(part.to_string());
+        } else {
             let detail = format!("node {} reports damage in the intact log of {part}: {change:?}", self.node_id());
             self.anomalies.push(Anomaly { name: "false-health", detail });
         }

@@ -7,6 +7,7 @@ use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId, Mov
 use super::super::{InjectedBug, Observation, compaction, dump};
 use super::log_aliases::LogAliases;
 use super::{Machine, OpenedLog};
+use crate::history::Excuse;
 
 impl Machine {
     /// Executes a disk job, and returns its report if it has one.
@@ -179,18 +180,18 @@ impl Machine {
             self.log_history.cleaned.insert(original);
             let after = dump::load(&process.manager, clean.log);
             match before {
-                // The contents lack a damaged batch, which may be a key's latest record or a marker.
-                Some(_) if is_partial => {}
                 Some(before) => {
                     // Only the topics and clocks of a disaster let tombstones expire.
                     let expires = self.plan.is_in_disaster();
-                    self.anomalies.extend(compaction::compare(
-                        original,
-                        &before,
-                        &after,
-                        round.first_dirty_offset,
-                        expires,
-                    ));
+                    let wrong = compaction::compare(original, &before, &after, round.first_dirty_offset, expires);
+                    // The contents lack a damaged batch, which may be a key's latest record or a marker.
+                    if !self.exemptions.exempts(
+                        "newest-record-compacted",
+                        Excuse::Damage,
+                        is_partial && !wrong.is_empty(),
+                    ) {
+                        self.anomalies.extend(wrong);
+                    }
                 }
                 None => self.observe([Observation::Cleaned(self.at, original, round.first_dirty_offset, after)]),
             }

@@ -9,6 +9,7 @@ use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_storage::{Disk as _, FileMode, MemDisk, Operation};
 
 use super::Machine;
+use crate::history::{Excuse, Tally};
 
 /// `ottla.metadata.log.verify.interval.ms` in plans that damage the metadata log.
 pub(crate) const VERIFY_METADATA_MS: u64 = 700;
@@ -93,6 +94,7 @@ impl Machine {
     /// Exempts a damaged metadata log from the comparison with its content before the restart.
     pub(super) fn forget_damaged_metadata(&mut self) {
         if std::mem::take(&mut self.metadata_faults.is_damaged) {
+            self.exemptions.add("recovery-lost-data", Excuse::Damage, Tally { examined: 1, exempted: 1 });
             self.log_history.forget(LogId::METADATA);
         }
     }

@@ -59,6 +59,7 @@ use self::uncommitted::UncommittedBatches;
 use super::plan::Plan;
 use super::{InjectedBug, Observation, dump};
 use crate::checkers::Anomaly;
+use crate::history::Exemptions;
 use crate::random::Random;
 
 /// Interval of storage housekeeping, in µs.
@@ -219,6 +220,10 @@ pub(crate) struct Machine {
     /// The disputes that the node has reported, and the simulation has not taken yet.
     disputes: Vec<Dispute>,
     anomalies: Vec<Anomaly>,
+    /// What the checks of recovery and compaction have exempted.
+    pub(super) exemptions: Exemptions,
+    /// The partitions in which the node has reported damage that only a dropped fsync can explain.
+    pub(super) unverified_damage: OrdSet<String>,
 }
 
 impl Machine {
@@ -267,6 +272,8 @@ impl Machine {
             elections: Vec::new(),
             disputes: Vec::new(),
             anomalies: Vec::new(),
+            exemptions: Exemptions::default(),
+            unverified_damage: OrdSet::new(),
         }
     }
 

@@ -14,6 +14,8 @@ use ottla_storage::LogManager;
 use super::super::dump::{self, LogBeforeRestart};
 use super::super::raw;
 use super::Machine;
+use crate::checkers::Anomaly;
+use crate::history::Excuse;
 
 /// The state that the checks keep about a machine's logs across restarts.
 #[derive(Debug, Default)]
@@ -118,6 +120,12 @@ impl LogHistory {
         is_pending || self.fsync_losses.contains_key(&log)
     }
 
+    /// Returns the logs that have had damage, or have lost batches to a dropped fsync.
+    pub(super) fn harmed(&self) -> impl Iterator<Item = &LogId> {
+        let pending = self.before_restart.iter().filter(|(_, it)| it.first_lost.is_some()).map(|(log, _)| log);
+        self.damaged.keys().chain(self.fsync_losses.keys()).chain(pending)
+    }
+
     pub(super) fn take_losses(&mut self) -> Vec<(LogId, Offset, Offset)> {
         std::mem::take(&mut self.losses)
     }
@@ -165,28 +173,53 @@ impl Machine {
             return;
         }
         let is_half_cleaned = self.log_history.half_cleaned.remove(&log);
-        // Recovery may truncate a log at its damage. `unrepaired` checks that replication brings the records back.
         let damaged = self.log_history.damaged.get(&log).copied();
-        let before_restart = before_restart.map(|before_restart| {
-            let first_lost = self.log_history.recovered(log, before_restart.first_lost, state.log_end_offset);
-            LogBeforeRestart { first_lost: first_lost.into_iter().chain(damaged).min(), ..before_restart }
-        });
+        let mut first_lost = None;
+        if let Some(before_restart) = &before_restart {
+            first_lost = self.log_history.recovered(log, before_restart.first_lost, state.log_end_offset);
+        }
+
         let contents = dump::load(&process.manager, self.log_aliases.resolve(log));
-        let (mut headers, broken) = dump::headers(log, &contents);
-        // Damage or a dropped fsync can leave corrupt batches in the log, so these checks do not apply.
-        if !self.log_history.has_fsync_loss(log) && damaged.is_none() {
-            self.anomalies.extend(broken);
-            // `compare_state` derives the expected state from the batches, so skip it if compaction may have removed
-            // some of them.
-            if !self.log_history.cleaned.contains(&log) {
-                self.anomalies.extend(dump::compare_state(state, log, &headers));
+        let (mut headers, mut wrong) = dump::headers(log, &contents);
+        // `compare_state` derives the expected state from the batches, so skip it if compaction may have removed some
+        // of them.
+        if !self.log_history.cleaned.contains(&log) {
+            wrong.extend(dump::compare_state(state, log, &headers));
+        }
+        // Damage or a dropped fsync can leave corrupt batches in the log.
+        let is_harmed = self.log_history.has_fsync_loss(log) || damaged.is_some();
+        for check in ["stored-batch-broken", "offsets-not-increasing", "epochs-differ", "producers-differ"] {
+            let is_wrong = wrong.iter().any(|anomaly| anomaly.name == check);
+            if self.exemptions.exempts(check, Excuse::Damage, is_wrong && is_harmed) {
+                wrong.retain(|anomaly| anomaly.name != check);
             }
-        } else if let Some(opened) = self.opened(log) {
+        }
+        self.anomalies.extend(wrong);
+
+        if is_harmed && let Some(opened) = self.opened(log) {
             // The log withholds an intact batch that contradicts an outdated leader epoch file, until it is repaired.
             headers = raw::stored(&self.disk.copy(), &opened.path).into_iter().map(|stored| stored.header).collect();
         }
-        if !is_half_cleaned && let Some(before_restart) = before_restart {
-            self.anomalies.extend(dump::compare(log, &before_restart, state.log_start_offset, &headers));
+        let Some(before_restart) = before_restart else { return };
+        let lost = dump::find_lost_batch(&before_restart, state.log_start_offset, &headers);
+        let excuses = [
+            (Excuse::DroppedFsync, first_lost),
+            // Recovery may truncate a log at its damage. `unrepaired` checks that replication brings the records back.
+            (Excuse::Damage, damaged),
+            (Excuse::StorageFault, is_half_cleaned.then_some(Offset::ZERO)),
+        ];
+        let mut is_exempt = false;
+        for (excuse, from) in excuses {
+            let applies = !is_exempt && lost.zip(from).is_some_and(|(lost, from)| lost >= from);
+            is_exempt |= self.exemptions.exempts("recovery-lost-data", excuse, applies);
+        }
+        if !is_exempt && let Some(lost) = lost {
+            let detail = format!(
+                "{log}: the batch at {lost} is missing after the restart (flushed up to {}, first offset lost to a \
+                 dropped fsync: {first_lost:?})",
+                before_restart.flushed
+            );
+            self.anomalies.push(Anomaly { name: "recovery-lost-data", detail });
         }
     }
 }

@@ -53,7 +53,8 @@ impl Simulation {
         };
         for _ in 0..60 {
             self.run_for(SECOND_US);
-            if self.history.late_requests.iter().filter(|late| is_hit(&self.history, late)).count() >= count {
+            let late_requests = self.history.excuses.record().late_requests.clone();
+            if late_requests.iter().filter(|late| is_hit(&self.history, late)).count() >= count {
                 return;
             }
         }
@@ -66,7 +67,7 @@ impl Simulation {
         self.drain();
         let report = self.run();
         assert_eq!(report.anomalies, []);
-        assert_eq!(checkers::check(&History { late_requests: Vec::new(), ..report.history }), []);
+        assert_eq!(checkers::check(&report.history.with(|it| it.late_requests.clear())), []);
     }
 }
 
@@ -86,7 +87,7 @@ fn late_end_txn_tears_a_transaction_of_the_original_protocol() {
     sim.drain();
     let report = sim.run();
     assert_eq!(report.anomalies, []);
-    let unexcused = checkers::check(&History { late_requests: Vec::new(), ..report.history });
+    let unexcused = checkers::check(&report.history.with(|it| it.late_requests.clear()));
     assert!(unexcused.iter().any(|anomaly| anomaly.name == "torn-transaction"), "{unexcused:?}");
 }
 

@@ -138,16 +138,23 @@ impl Simulation {
             self.check_state_after_remote_records(at, log, &state);
         }
         for report in std::mem::take(&mut self.machines[at].remote.failures) {
-            if let Some(log) = self.excused_read(&report) {
+            let windows = &self.history.excuses.record().fault_windows;
+            let has_had_fault = windows.iter().any(|window| !matches!(window.kind, MachineFault::RemoteReadFailed(_)));
+            if let Some(log) = self.explained_read(&report, has_had_fault) {
                 let kind = MachineFault::RemoteReadFailed(log);
                 let until = self.now + ERROR_RETURNED_WITHIN_US;
-                self.history.fault_windows.push(FaultWindow { machine: at, kind, from: self.now, until });
+                self.history.excuses.record().fault_windows.push(FaultWindow {
+                    machine: at,
+                    kind,
+                    from: self.now,
+                    until,
+                });
             }
         }
     }
 
     /// Returns the log of a failed read, if a fault or a deletion explains the failure.
-    fn excused_read(&self, report: &RemoteReport) -> Option<LogId> {
+    fn explained_read(&self, report: &RemoteReport, has_had_machine_fault: bool) -> Option<LogId> {
         let (log, from) = match &report.job {
             RemoteJob::Read(read, _) => (read.log, read.from),
             RemoteJob::FindOffset(LogSearch { log, .. }, lineage) => {
@@ -157,15 +164,11 @@ impl Simulation {
         };
         let has_fault = match report.result.as_ref().err()?.kind {
             // Without its leader, a node cannot load `__remote_log_metadata`, so any fault may be the cause.
-            StorageErrorKind::Remote => self.tiering.bucket.store().fault.is_some() || self.has_had_machine_fault(),
+            StorageErrorKind::Remote => self.tiering.bucket.store().fault.is_some() || has_had_machine_fault,
             StorageErrorKind::RemoteCorrupt => self.tiering.bucket.store().has_corrupted,
             _ => return None,
         };
         (has_fault || from < self.highest_start(log) || !self.metadata.has_topic(log.topic_id)).then_some(log)
-    }
-
-    fn has_had_machine_fault(&self) -> bool {
-        self.history.fault_windows.iter().any(|window| !matches!(window.kind, MachineFault::RemoteReadFailed(_)))
     }
 
     /// Returns the highest start offset that any replica has had. `retention-overreach` checks that it is justified.

@@ -9,7 +9,7 @@ use ottla_protocol::remote::{RemoteSegment, SegmentState};
 
 use super::super::backup_requests::RETENTION_MS;
 use super::super::{Anomaly, DRAIN_MAX_US, PlannedTopic, Simulation};
-use crate::history::MachineFault;
+use crate::history::{Circumstances, Excuse, MachineFault};
 
 /// How long a segment may outlive `retention.ms`, in ms.
 const EXPIRED_WITHIN_MS: i64 = 2_000;
@@ -123,16 +123,20 @@ impl Simulation {
         // Only its writer knows of a segment that has overtaken its deletion.
         let is_forgotten = |key: &String| {
             let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
-            self.tiering.late_objects.contains(key) && listed.is_none_or(|it| self.has_restarted_since(&it.segment))
+            self.history.exempts("tiering-behind", Excuse::LateRequest, |it| {
+                self.tiering.late_objects.contains(key)
+                    && self.is_being_deleted(key)
+                    && listed.is_none_or(|listed| self.has_restarted_since(&listed.segment, it))
+            })
         };
         let store = self.tiering.bucket.store();
-        store.objects.keys().filter(|key| self.is_being_deleted(key) && !is_forgotten(key)).cloned().collect()
+        store.objects.keys().filter(|key| !is_forgotten(key) && self.is_being_deleted(key)).cloned().collect()
     }
 
-    fn has_restarted_since(&self, segment: &RemoteSegment) -> bool {
+    fn has_restarted_since(&self, segment: &RemoteSegment, circumstances: &Circumstances) -> bool {
         let created_at =
             (segment.created_at.get() - self.max_clock_error_ms() - self.epoch_ms).max(0).unsigned_abs() * 1000;
-        self.history.fault_windows.iter().any(|it| {
+        circumstances.fault_windows.iter().any(|it| {
             it.kind == MachineFault::Down
                 && self.machines[it.machine].node_id() == segment.broker
                 && it.until >= created_at
@@ -164,7 +168,9 @@ impl Simulation {
         let postdated = finished.map(|(_, it)| &it.segment).filter(|it| it.max_timestamp.get() > self.wall());
         let kept_from = postdated.filter(|it| it.offsets.end > start).map(|it| it.offsets.start).min();
         let is_expired = |it: &RemoteSegment| {
-            it.max_timestamp.get() < oldest_ms && kept_from.is_none_or(|from| it.offsets.end <= from)
+            let is_kept = kept_from.is_some_and(|from| it.offsets.end > from);
+            self.history
+                .is_unexcused("tiering-behind", it.max_timestamp.get() < oldest_ms, Excuse::WrongClock, |_| is_kept)
         };
         let stale = listed.find(|(_, it)| match it.state {
             SegmentState::CopyStarted | SegmentState::DeleteStarted => true,
@@ -181,15 +187,14 @@ impl Simulation {
         let is_postdated = |timestamp: Option<i64>| self.plan.has_wrong_clocks && timestamp > Some(self.wall());
         let leader = self.leader_of(log.topic_id, log.partition.get())?;
         self.machines.iter().enumerate().find_map(|(at, machine)| {
-            if topic.setting("local.retention.ms").is_some() && is_postdated(machine.first_segment_timestamp(log)) {
-                return None;
-            }
-            // The leader then does not roll its active segment, so a follower has to keep its copy of those records.
-            if at != leader && is_postdated(self.machines[leader].last_segment_timestamp(log)) {
-                return None;
-            }
-            let excess_bytes = machine.bytes_after_first_segment(log)?.cast_signed() - kept_bytes;
-            (excess_bytes >= 0).then(|| format!("node {} exceeds the local retention", machine.node_id()))
+            let is_exceeded = machine.bytes_after_first_segment(log)?.cast_signed() >= kept_bytes;
+            let is_wrong = self.history.is_unexcused("tiering-behind", is_exceeded, Excuse::WrongClock, |_| {
+                let is_too_new =
+                    topic.setting("local.retention.ms").is_some() && is_postdated(machine.first_segment_timestamp(log));
+                // A leader does not roll such an active segment, so a follower has to keep its copy of those records.
+                is_too_new || (at != leader && is_postdated(self.machines[leader].last_segment_timestamp(log)))
+            });
+            is_wrong.then(|| format!("node {} exceeds the local retention", machine.node_id()))
         })
     }
 

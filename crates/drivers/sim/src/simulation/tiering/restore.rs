@@ -18,7 +18,7 @@ use super::super::backup_requests::SeenPoint;
 use super::super::executor::{Inline, at_once};
 use super::super::{Anomaly, Machine, PlannedTopic, Simulation};
 use crate::client::value;
-use crate::history::ReadRecord;
+use crate::history::{Excuse, ReadRecord};
 
 impl Simulation {
     /// Restores the latest restore point, and the oldest one that must remain.
@@ -46,18 +46,22 @@ impl Simulation {
         let point = self.latest_point()?;
         let summary = point.summary();
         let requested_at = self.epoch_ms + (self.tiering.requests.fulfilled_until(&summary) / 1000).cast_signed();
-        // A restore point shows the time of a broker's clock.
-        let complete_at = (summary.complete?.wall.get() - self.max_clock_error_ms()).max(requested_at);
+        let shown_at = summary.complete?.wall.get();
+        let complete_at = shown_at.max(requested_at);
         self.tiering.seen_points.push(SeenPoint::new(&summary, self.now));
         for (log, ..) in self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some()) {
             let plan = at_once(backup.plan(&point, log)).expect("no request fails");
             if !plan.losses.is_empty() {
                 return Some(self.wrong(&point, &format!("{log} loses {:?}", plan.losses)));
             }
-            if let Some(((other, offset), at)) = self.tiering.commit_times.range((log, plan.offsets.end)..).next()
-                && *other == log
-                && *at < complete_at
-            {
+
+            let next = self.tiering.commit_times.range((log, plan.offsets.end)..).next();
+            let lacking = next.filter(|((other, _), at)| *other == log && **at < complete_at);
+            // A restore point shows the time of a broker's clock.
+            let is_exempt = self.history.exempts("wrong-restore", Excuse::WrongClock, |_| {
+                lacking.is_some_and(|(_, at)| *at >= requested_at.max(shown_at - self.max_clock_error_ms()))
+            });
+            if !is_exempt && let Some(((_, offset), at)) = lacking {
                 let why = format!("it is complete up to {complete_at}, but {log} lacks offset {offset} from {at}");
                 return Some(self.wrong(&point, &why));
             }
