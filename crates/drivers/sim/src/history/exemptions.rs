@@ -59,6 +59,8 @@ pub enum Excuse {
     UndoneDeletion,
     /// Retention has counted records that were truncated later.
     UncommittedRecords,
+    /// An operator has replaced a reassignment in progress.
+    ReplacedMove,
     /// The controller has made a change of its own.
     SelfHealing,
 }

@@ -3,10 +3,11 @@
 //! - `endless-healing`: after the faults, the moves come to an end, and no further move follows.
 //! - `wrong-healing`: each partition then has its original number of replicas, and no throttle remains.
 
-use ottla_engine::metadata::ConfigResource;
+use ottla_engine::metadata::{ConfigResource, Partition};
 use ottla_protocol::balancer::MOVING_PARTITIONS;
 
-use super::{Anomaly, Simulation};
+use super::{Anomaly, Machine, Simulation};
+use crate::history::Excuse;
 
 pub(super) const INTERVAL_MS: u64 = 300;
 /// How long a fenced node may be down before it is replaced, in ms.
@@ -45,14 +46,39 @@ impl Simulation {
     fn find_wrong_healing(&self) -> Option<Anomaly> {
         let image = self.machines[self.metadata.controller()?].node()?.image();
         let detail = self.metadata.partitions().find_map(|(log, topic, partition)| {
-            // An operator who replaces a move in progress may add a replica.
-            let planned = self.plan.topic(topic).map(|it| usize::from(it.replication_factor.unsigned_abs()));
-            if planned.is_some_and(|count| partition.replicas.len() != count && !self.plan.reassigns) {
+            if self.has_wrong_replica_count("wrong-healing", topic, partition) {
                 return Some(format!("{log} has the replicas {:?}", partition.replicas));
             }
+
             let moving = image.configs.get(&ConfigResource::topic(topic)).get(MOVING_PARTITIONS)?;
             Some(format!("the partitions {moving} of {topic} are still throttled"))
         })?;
         Some(Anomaly { name: "wrong-healing", detail })
+    }
+
+    /// Returns whether a partition of a planned topic has another replication factor than at the start.
+    pub(super) fn has_wrong_replica_count(&self, check: &'static str, topic: &str, partition: &Partition) -> bool {
+        let Some(planned) = self.plan.topic(topic) else { return false };
+        let planned = usize::from(planned.replication_factor.unsigned_abs());
+        let count = partition.target_replicas().len();
+
+        // Cancelling a move that has replaced another one keeps the replica that the first has added.
+        self.history
+            .is_unexcused(check, count != planned, Excuse::ReplacedMove, |_| self.plan.reassigns && count > planned)
+    }
+
+    /// Applies [`InjectedBug::HealingDropsReplicas`](super::InjectedBug::HealingDropsReplicas).
+    pub(super) fn drop_dead_replicas(&mut self) {
+        let Some(dead) = self.machines.iter().find(|it| !it.is_running()).map(Machine::node_id) else { return };
+        let mut shrunk = Vec::new();
+        for (log, _, partition) in self.metadata.partitions() {
+            if partition.replicas.contains(&dead) && partition.replicas.len() > 2 {
+                shrunk.push((log, Vec::from_iter(partition.isr.iter().copied().filter(|node| *node != dead))));
+            }
+        }
+
+        for (log, replicas) in shrunk {
+            self.reassign(log, &replicas);
+        }
     }
 }

@@ -141,6 +141,8 @@ pub enum InjectedBug {
     ChangeIsForgotten,
     /// A member of the streams group gets an active task that another member has.
     TaskIsShared,
+    /// The replicas of a dead broker are removed, but not replaced.
+    HealingDropsReplicas,
 }
 
 impl InjectedBug {

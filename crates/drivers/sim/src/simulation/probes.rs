@@ -13,7 +13,7 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::connections::origin;
 use super::machine::{ADMIN, CLIENTS, CONTROLLER};
-use super::{ScheduledEvent, Simulation};
+use super::{InjectedBug, ScheduledEvent, Simulation};
 
 /// The mean interval of the probes, in µs.
 const INTERVAL_US: u64 = 250_000;
@@ -132,7 +132,8 @@ impl Simulation {
     pub(super) fn on_probe_timer(&mut self) {
         let plan = &self.plan;
         let has_checks = plan.has_acls || plan.validates_schemas;
-        let has_moves = plan.reassigns || plan.moves_logs();
+        let drops_replicas = plan.bug == InjectedBug::HealingDropsReplicas;
+        let has_moves = plan.reassigns || plan.moves_logs() || drops_replicas;
         let has_changes = plan.changes_voters || plan.adds_partitions || plan.changes_configs || plan.deletes_groups;
         if !(has_checks || has_moves || has_changes || plan.has_wrong_clocks) {
             return;
@@ -157,6 +158,9 @@ impl Simulation {
         }
         if self.plan.moves_logs() {
             self.move_log();
+        }
+        if drops_replicas {
+            self.drop_dead_replicas();
         }
     }
 
