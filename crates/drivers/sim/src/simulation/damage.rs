@@ -5,12 +5,13 @@
 //!   log.
 //!
 //! Each replica has at most one damaged place at a time, and no two replicas have damaged the same offsets. All three
-//! replicas of a partition can therefore be damaged at once.
+//! replicas of a partition can therefore be damaged at once, also while it moves to other brokers.
 
 use std::io::IoSlice;
 use std::ops::Range;
 use std::path::Path;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::BatchHeader;
@@ -25,6 +26,9 @@ use crate::random::Random;
 const CHECK_INTERVAL_US: u64 = 400_000;
 /// Only batches that were committed this many checks ago are damaged. Newer ones are still in the page cache.
 const AGE_CHECKS: usize = 4;
+const AGE_US: u64 = AGE_CHECKS as u64 * CHECK_INTERVAL_US;
+/// Only batches that this many replicas have are damaged.
+const MIN_REPLICAS: usize = 3;
 /// A node must report damage within this many checks in a row during which it was serving.
 const REPORTED_WITHIN_CHECKS: u32 = 16;
 /// The maximum length of a lost or misdirected write, in bytes.
@@ -37,8 +41,8 @@ const PAGE_BYTES: u64 = 4096;
 pub(super) struct LogDamage {
     random: Random,
     injections: Vec<Injection>,
-    /// The offset below which each log was on all its replicas, at each of the latest checks.
-    replicated: Vec<Vec<(LogId, Offset)>>,
+    /// The high watermark of each replica, by log and machine, at each of the latest checks.
+    committed: Vec<OrdMap<(LogId, usize), Offset>>,
 }
 
 #[derive(Debug)]
@@ -60,7 +64,7 @@ struct Injection {
 
 impl LogDamage {
     pub(super) fn new(seed: u64) -> Self {
-        Self { random: Random::stream(seed, "damage"), injections: Vec::new(), replicated: Vec::new() }
+        Self { random: Random::stream(seed, "damage"), injections: Vec::new(), committed: Vec::new() }
     }
 
     /// Returns how many injections `false-health` has excused because of a disk fault.
@@ -80,33 +84,68 @@ impl Simulation {
     pub(super) fn on_damage_timer(&mut self) {
         self.queue.push(self.now + CHECK_INTERVAL_US, ScheduledEvent::Damage);
         self.check_damage_reports();
-        let replicated_below =
-            |log| self.replicas_of(log).iter().map(|at| self.machines[*at].high_watermark(log)).min();
-        let replicated = self.metadata.partitions().filter_map(|(log, ..)| Some((log, replicated_below(log)?)));
-        self.damage.replicated.push(replicated.collect());
-        if self.damage.replicated.len() > AGE_CHECKS {
-            let candidates = self.damage.replicated.remove(0);
-            if !self.is_draining && !candidates.is_empty() && self.damage.random.chance(1, 2) {
-                let (log, below) = *self.damage.random.pick(&candidates);
-                // A replica that has lost its disk or its log tail since then has written those batches again.
-                let later = self.damage.replicated.iter().flatten().filter(|(other, _)| *other == log);
-                let below = later.map(|(_, below)| *below).fold(below, Offset::min);
-                let first = usize::try_from(self.damage.random.below(3)).unwrap_or(0);
-                let count = *self.damage.random.pick(&[1, 1, 2, 3]);
-                for at in self.replicas_of(log).into_iter().cycle().skip(first).take(count) {
-                    self.damage_replica(at, log, below);
-                }
+
+        let mut committed = OrdMap::new();
+        for (log, ..) in self.metadata.partitions() {
+            committed
+                .extend(self.replicas_of(log).into_iter().map(|at| ((log, at), self.machines[at].high_watermark(log))));
+        }
+        self.damage.committed.push(committed);
+        if self.damage.committed.len() <= AGE_CHECKS {
+            return;
+        }
+
+        if !self.is_draining && self.damage.random.chance(1, 2) {
+            self.damage_partition();
+        }
+        self.damage.committed.remove(0);
+    }
+
+    /// Damages up to three replicas of a random partition.
+    fn damage_partition(&mut self) {
+        let replicated =
+            self.metadata.partitions().filter(|(.., partition)| partition.target_replicas().len() >= MIN_REPLICAS);
+        let candidates: Vec<LogId> = replicated.map(|(log, ..)| log).collect();
+        if candidates.is_empty() {
+            return;
+        }
+
+        let log = *self.damage.random.pick(&candidates);
+        let replicas = self.replicas_of(log);
+        let first = self.damage.random.index(replicas.len());
+        let count = *self.damage.random.pick(&[1, 1, 2, 3]);
+        for at in replicas.iter().copied().cycle().skip(first).take(count) {
+            // The replicas that are being added may still be copying from the damaged one.
+            let has_copies = |below: &Offset| {
+                let intact = replicas.iter().filter(|other| self.aged_end(log, **other) >= *below);
+                intact.count() >= MIN_REPLICAS
+            };
+            let ends = replicas.iter().map(|other| self.aged_end(log, *other).min(self.aged_end(log, at)));
+            if let Some(below) = ends.filter(has_copies).max() {
+                self.damage_replica(at, log, below);
             }
         }
     }
 
+    /// Returns the offset below which a replica has had all batches at each of the latest checks, and has them still. A
+    /// replica that is new, or has lost its disk or its log tail, has written the others since.
+    fn aged_end(&self, log: LogId, at: usize) -> Offset {
+        let machine = &self.machines[at];
+        let is_recreated =
+            machine.deleted_replicas.iter().any(|(_, other, time)| *other == log && self.now < time + AGE_US);
+        let end = machine.end_of(log).filter(|_| !is_recreated).unwrap_or_default();
+        self.damage
+            .committed
+            .iter()
+            .map(|check| check.get(&(log, at)).copied().unwrap_or_default())
+            .fold(end, Offset::min)
+    }
+
     /// Damages a batch below `below` in one replica, or a file that is derived from such batches.
     fn damage_replica(&mut self, at: usize, log: LogId, below: Offset) {
-        let is_replicated = self.replicas_of(log).iter().all(|at| self.machines[*at].end_of(log) >= Some(below));
         let machine = &self.machines[at];
         let random = &mut self.damage.random;
-        let has_aged = machine.started_at().is_none_or(|at| at + AGE_CHECKS as u64 * CHECK_INTERVAL_US <= self.now);
-        if !is_replicated || !has_aged {
+        if machine.started_at().is_some_and(|at| self.now < at + AGE_US) {
             return;
         }
         let Some((disk, dir)) = machine.files_of(log) else { return };
@@ -166,8 +205,11 @@ impl Simulation {
             let is_up =
                 machine.is_serving() && !self.pauses.is_paused(injection.machine) && !machine.has_offline_log_dir();
             let is_stored = |(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header);
-            let is_deleted =
-                !self.metadata.has_topic(log.topic_id) || machine.local_start_of(log) >= Some(header.next_offset());
+            let is_assigned = self.metadata.partition(log).is_some_and(|it| it.replicas.contains(&machine.node_id()));
+            let has_moved_away = !is_assigned && machine.is_serving() && machine.end_of(log).is_none();
+            let is_deleted = !self.metadata.has_topic(log.topic_id)
+                || has_moved_away
+                || machine.local_start_of(log) >= Some(header.next_offset());
             let is_reported = machine.reports_problem_with(log);
             injection.silent_checks = if is_up && !is_reported { injection.silent_checks + 1 } else { 0 };
             injection.scrubbing_checks =
@@ -204,14 +246,15 @@ impl Simulation {
             let offset = header.base_offset;
             let replicas = self.replicas_of(log).into_iter().map(|at| &self.machines[at]);
             let others = replicas.filter(|other| other.node_id() != machine.node_id());
-            let (_, topic, _) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
+            let (_, topic, partition) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
             let is_compacted = self.plan.is_compacted(topic);
             let is_stored = || {
                 let files = machine.files_of(log);
                 files.is_some_and(|(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header))
             };
             let has_deleted = |machine: &Machine| machine.start_of(log) > Some(offset);
-            let is_deleted = machine.local_start_of(log) > Some(offset);
+            let has_moved_away = !partition.replicas.contains(&machine.node_id());
+            let is_deleted = has_moved_away || machine.local_start_of(log) > Some(offset);
             let is_back =
                 is_deleted || if is_compacted { machine.read_error(log, offset).is_none() } else { is_stored() };
             // No copy is left if retention has run on all other replicas.

@@ -155,8 +155,6 @@ const CONFLICTS: &[(Feature, Feature)] = &[
     (Feature::DroppedFsyncs, Feature::Tiering),
     (Feature::DroppedFsyncs, Feature::SickNode),
     // These faults strike only while other nodes have intact copies, which presumes that those nodes keep them.
-    (Feature::Reassignments, Feature::DamagedLogs),
-    (Feature::SelfHealing, Feature::DamagedLogs),
     (Feature::VoterChanges, Feature::DamagedMetadata),
     (Feature::VoterChanges, Feature::SwappedDisks),
     // A topic's deletion would take its added partitions, committed offsets and changed configs with it.
