@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use ottla_sim::Feature;
 
 use self::seeds::PlanOptions;
 
@@ -47,6 +48,9 @@ enum SimCommand {
         /// Without FILE: turn self-healing on even if the seed does not.
         #[arg(long, conflicts_with = "file", requires = "replicas")]
         self_healing: bool,
+        /// Without FILE: add these features, named as in the output, even if the seed does not have them.
+        #[arg(long, value_name = "FEATURES", value_delimiter = ',', conflicts_with_all = ["file", "disasters"])]
+        with: Vec<Feature>,
         /// Without FILE: simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["file", "replicas", "transactions", "share_group", "tiering", "history"])]
         disasters: bool,
@@ -99,6 +103,9 @@ enum SimCommand {
         /// Turn self-healing on in every seed.
         #[arg(long, requires = "replicas")]
         self_healing: bool,
+        /// Add these features to every seed, named as in the output of `ottla sim run`.
+        #[arg(long, value_name = "FEATURES", value_delimiter = ',', conflicts_with = "disasters")]
+        with: Vec<Feature>,
         /// Simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["replicas", "transactions", "share_group", "tiering"])]
         disasters: bool,
@@ -138,6 +145,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
             share_group,
             tiering,
             self_healing,
+            with,
             disasters,
             events,
             history,
@@ -149,6 +157,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
                 share_group: *share_group,
                 tiering: *tiering,
                 self_healing: *self_healing,
+                with,
                 disasters: *disasters,
             };
             seeds::run_seed(seed.expect("clap requires a file or a seed"), options, *events, *history)
@@ -163,6 +172,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
             share_group,
             tiering,
             self_healing,
+            with,
             disasters,
             coverage,
             jobs,
@@ -176,6 +186,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
                     share_group: *share_group,
                     tiering: *tiering,
                     self_healing: *self_healing,
+                    with,
                     disasters: *disasters,
                 },
                 *jobs,

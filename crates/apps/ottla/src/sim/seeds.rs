@@ -5,23 +5,24 @@ use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use ottla_protocol::coverage::Mark;
 use ottla_sim::history::{Exemptions, Tally};
 use ottla_sim::{Disaster, Feature, Features, Plan, Report, Simulation};
 
 /// The flags that modify the simulation plan generated from a seed.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct PlanOptions {
+pub(super) struct PlanOptions<'a> {
     pub(super) replicas: Option<i16>,
     pub(super) transactions: bool,
     pub(super) share_group: bool,
     pub(super) tiering: bool,
     pub(super) self_healing: bool,
+    pub(super) with: &'a [Feature],
     pub(super) disasters: bool,
 }
 
-impl PlanOptions {
+impl PlanOptions<'_> {
     fn run(self, seed: u64, keeps_events: bool) -> Report {
         if self.disasters {
             return Disaster::new(seed, keeps_events).run();
@@ -35,16 +36,28 @@ impl PlanOptions {
     }
 
     fn features(self, seed: u64) -> Features {
-        let mut required = Vec::new();
+        Features::of(seed, self.replicas, &self.required())
+    }
+
+    fn check(self) -> Result<()> {
+        if let Some(feature) = Features::only(self.replicas, &self.required()).find_impossible() {
+            bail!("{feature:?} needs more replicas, or cannot be combined with another of these features");
+        }
+        Ok(())
+    }
+
+    fn required(self) -> Vec<Feature> {
+        let mut required = self.with.to_vec();
         required.extend(self.transactions.then_some(Feature::Transactions));
         required.extend(self.share_group.then_some(Feature::ShareGroup));
         required.extend(self.tiering.then_some(Feature::Tiering));
         required.extend(self.self_healing.then_some(Feature::SelfHealing));
-        Features::of(seed, self.replicas, &required)
+        required
     }
 }
 
-pub(super) fn run_seed(seed: u64, options: PlanOptions, events: bool, history: bool) -> Result<bool> {
+pub(super) fn run_seed(seed: u64, options: PlanOptions<'_>, events: bool, history: bool) -> Result<bool> {
+    options.check()?;
     if !options.disasters {
         writeln!(io::stderr(), "seed {seed}: features: {}", options.features(seed))?;
     }
@@ -79,7 +92,8 @@ fn print_report(out: &mut impl io::Write, seed: u64, report: &Report) -> Result<
     Ok(())
 }
 
-pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<usize>) -> Result<bool> {
+pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Option<usize>) -> Result<bool> {
+    options.check()?;
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let jobs = jobs.unwrap_or(cores).max(1);
     let next = AtomicU64::new(from);
@@ -126,7 +140,10 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
             (options.self_healing, " --self-healing"),
             (options.disasters, " --disasters"),
         ];
-        let flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();
+        let mut flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();
+        for feature in options.with {
+            flags += &format!(" --with {feature:?}");
+        }
         writeln!(io::stderr(), "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{flags} --events")?;
     }
     let exemptions = exemptions.into_inner().unwrap_or_else(PoisonError::into_inner);

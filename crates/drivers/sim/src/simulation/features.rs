@@ -4,6 +4,7 @@
 //! many finds their interactions, so the size of the subset varies too.
 
 use std::fmt;
+use std::str::FromStr;
 
 use crate::random::Random;
 
@@ -215,6 +216,16 @@ impl Feature {
     }
 }
 
+impl FromStr for Feature {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let features = PROBABILITIES.iter().map(|(feature, _)| *feature);
+        let named = features.clone().find(|feature| format!("{feature:?}") == name);
+        named.ok_or_else(|| format!("the features are {:?}", features.collect::<Vec<_>>()))
+    }
+}
+
 /// The features of one simulation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Features {
@@ -254,6 +265,12 @@ impl Features {
         self.enabled.contains(&feature)
     }
 
+    /// Returns an enabled feature that the cluster is too small for, or that conflicts with another one.
+    #[must_use]
+    pub fn find_impossible(&self) -> Option<Feature> {
+        self.enabled.iter().copied().find(|feature| !self.allows(*feature))
+    }
+
     pub(super) fn has_faults(&self) -> bool {
         self.enabled.iter().any(|feature| feature.is_fault())
     }
@@ -285,6 +302,18 @@ mod tests {
             let count = (0..40).filter(|seed| Features::of(*seed, Some(3), &[]).has(*feature)).count();
             assert!((1..40).contains(&count), "{feature:?} is in {count} seeds");
         }
+    }
+
+    #[test]
+    fn required_features_must_be_possible() {
+        let impossible = |replicas, names: &[&str]| {
+            let required: Vec<Feature> = names.iter().map(|name| name.parse().unwrap()).collect();
+            Features::only(replicas, &required).find_impossible()
+        };
+        assert_eq!(impossible(Some(3), &["DamagedLogs", "SelfHealing", "Reassignments"]), None);
+        assert_eq!(impossible(Some(2), &["DamagedLogs"]), Some(Feature::DamagedLogs));
+        assert_eq!(impossible(None, &["Transactions", "RecreatedTopics"]), Some(Feature::Transactions));
+        assert!("Damage".parse::<Feature>().is_err());
     }
 
     #[test]
