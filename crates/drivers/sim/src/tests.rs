@@ -118,6 +118,7 @@ const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::ExpiredLockIsHonored => &["unlocked-acknowledgement"],
         InjectedBug::StartOffsetRegresses => &["start-offset-regress"],
         InjectedBug::HealingDropsReplicas => &["wrong-healing"],
+        InjectedBug::StopIgnoresMinIsr => &["unsafe-stop"],
     }
 }
 

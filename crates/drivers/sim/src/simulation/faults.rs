@@ -237,6 +237,7 @@ impl Simulation {
     /// would do.
     pub(super) fn drain(&mut self) {
         self.is_draining = true;
+        self.broker_tasks.cancel_stop();
         self.network_faults.heal();
         self.heal_store();
         self.correct_clocks();

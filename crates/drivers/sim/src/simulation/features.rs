@@ -51,6 +51,12 @@ pub enum Feature {
     Reassignments,
     /// The controller replaces nodes that stay down, and fills them again when they return.
     SelfHealing,
+    /// An operator takes brokers out for maintenance, and stops them when told that it is safe.
+    Maintenance,
+    /// An operator removes brokers.
+    Removals,
+    /// All topics but the first have fewer replicas.
+    MixedReplication,
     /// The files of partition logs are damaged.
     DamagedLogs,
     /// The files of the metadata log are damaged.
@@ -139,6 +145,9 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::SickNode, 25),
     (Feature::SelfHealing, 60),
     (Feature::PolicyChanges, 65),
+    (Feature::Maintenance, 35),
+    (Feature::Removals, 50),
+    (Feature::MixedReplication, 60),
 ];
 
 /// The features that are never combined.
@@ -155,6 +164,10 @@ const CONFLICTS: &[(Feature, Feature)] = &[
     (Feature::DroppedFsyncs, Feature::SwappedDisks),
     (Feature::DroppedFsyncs, Feature::Tiering),
     (Feature::DroppedFsyncs, Feature::SickNode),
+    (Feature::DroppedFsyncs, Feature::Maintenance),
+    (Feature::DroppedFsyncs, Feature::Removals),
+    (Feature::UnflushedLosses, Feature::MixedReplication),
+    (Feature::SwappedDisks, Feature::MixedReplication),
     // These faults strike only while other nodes have intact copies, which presumes that those nodes keep them.
     (Feature::VoterChanges, Feature::DamagedMetadata),
     (Feature::VoterChanges, Feature::SwappedDisks),
@@ -171,7 +184,9 @@ impl Feature {
             Self::PowerLosses | Self::UnflushedLosses => Some(Self::Crashes),
             Self::DroppedFsyncs => Some(Self::PowerLosses),
             Self::VoterChanges => Some(Self::SeveralControllers),
-            Self::Reassignments | Self::SelfHealing if matches!(replicas, Some(3..)) => Some(Self::FiveBrokers),
+            Self::Reassignments | Self::SelfHealing | Self::Removals if matches!(replicas, Some(3..)) => {
+                Some(Self::FiveBrokers)
+            }
             Self::PolicyChanges => Some(Self::Compaction),
             Self::LogMoves => Some(Self::SeveralLogDirs),
             _ => None,
@@ -191,7 +206,12 @@ impl Feature {
             | Self::Racks
             | Self::NoElr
             | Self::DamagedMetadata => Some(1),
-            Self::UnflushedLosses | Self::Reassignments | Self::SelfHealing => Some(2),
+            Self::UnflushedLosses
+            | Self::Reassignments
+            | Self::SelfHealing
+            | Self::Maintenance
+            | Self::Removals
+            | Self::MixedReplication => Some(2),
             Self::DamagedLogs | Self::SwappedDisks | Self::SickNode => Some(3),
             _ => None,
         }

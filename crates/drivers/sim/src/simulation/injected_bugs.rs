@@ -143,6 +143,8 @@ pub enum InjectedBug {
     TaskIsShared,
     /// The replicas of a dead broker are removed, but not replaced.
     HealingDropsReplicas,
+    /// Maintenance considers one other in-sync replica enough, whatever `min.insync.replicas` is.
+    StopIgnoresMinIsr,
 }
 
 impl InjectedBug {

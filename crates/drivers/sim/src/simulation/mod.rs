@@ -7,10 +7,12 @@
 //! | work | all active | crashes, graceful shutdowns, disk and network faults |
 //! | drain | finish pending work and read to the end | none |
 //! | liveness, in some seeds | none; the simulation writes | one node has a lasting fault |
+//! | maintenance, in some seeds | the same | the same, and the operator stops a broker |
 
 mod access;
 mod administration;
 mod backup_requests;
+mod broker_tasks;
 mod bucket;
 mod calls;
 mod clients;
@@ -74,6 +76,7 @@ use ottla_protocol::log::LogId;
 use ottla_runtime::faults::Rules;
 
 use self::administration::Administration;
+use self::broker_tasks::BrokerTasks;
 use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::coordinator_faults::CoordinatorFault;
@@ -129,6 +132,9 @@ const CLOSED_WITHIN_US: u64 = 2_000;
 /// Time allowed for recovery from a full disk, in µs. A log that could not be opened is retried after 5 s; appends
 /// succeed as soon as there is free space.
 const SPACE_SEEN_WITHIN_US: u64 = 6_000_000;
+
+/// How often a machine that the operator has stopped checks whether it may start, in µs.
+const BOOT_RETRY_US: u64 = 100_000;
 
 /// An entry in the event queue.
 #[derive(Debug)]
@@ -220,6 +226,7 @@ pub struct Simulation {
     probes: Probes,
     probe_random: Random,
     administration: Administration,
+    broker_tasks: BrokerTasks,
     schemas: Schemas,
     liveness: Liveness,
     share_requests: ShareRequests,
@@ -288,6 +295,7 @@ impl Simulation {
             probes: Probes::default(),
             probe_random: Random::stream(seed, "probes"),
             administration: Administration::default(),
+            broker_tasks: BrokerTasks::new(seed),
             schemas: Schemas::default(),
             liveness: Liveness::default(),
             share_requests: ShareRequests::default(),
@@ -338,6 +346,9 @@ impl Simulation {
                     }
                     if self.plan.checks_liveness && self.anomalies.is_empty() {
                         self.check_liveness();
+                    }
+                    if self.plan.maintains_brokers && self.anomalies.is_empty() {
+                        self.check_safe_stop();
                     }
                     break;
                 }
@@ -474,6 +485,10 @@ impl Simulation {
     }
 
     fn boot(&mut self, at: usize) {
+        if self.broker_tasks.keeps_down(at) {
+            return self.queue.push(self.now + BOOT_RETRY_US, ScheduledEvent::Boot { machine: at });
+        }
+
         let Some(machine) = self.machines.get_mut(at) else { return };
         if !self.damage.is_outstanding() {
             machine.keep_old_disk();

@@ -115,6 +115,11 @@ pub struct Plan {
     pub reassigns: bool,
     /// Whether self-healing is on.
     pub heals: bool,
+    /// Whether an operator takes brokers out for maintenance, also after the drain phase while a node has a lasting
+    /// fault.
+    pub maintains_brokers: bool,
+    /// Whether an operator removes brokers, and adds their machines again with empty disks.
+    pub removes_brokers: bool,
     /// The bytes per second at which replicas are moved between log directories, if they are.
     pub log_move_rate: Option<u64>,
     /// Whether ACLs protect the topics, and an intruder tries to access them.
@@ -182,6 +187,8 @@ impl Plan {
             deletes_groups: false,
             reassigns: false,
             heals: false,
+            maintains_brokers: false,
+            removes_brokers: false,
             log_move_rate: None,
             has_acls: false,
             quota_bytes_per_second: None,
@@ -258,6 +265,10 @@ impl Plan {
     #[must_use]
     pub fn moves_logs(&self) -> bool {
         self.log_move_rate.is_some() && self.bug == InjectedBug::None
+    }
+
+    pub(super) const fn has_broker_tasks(&self) -> bool {
+        self.has_workload() && (self.maintains_brokers || self.removes_brokers)
     }
 
     /// Returns whether the nodes need cluster configuration.

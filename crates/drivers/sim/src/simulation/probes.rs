@@ -66,6 +66,8 @@ pub(super) enum Purpose {
     ShareOffsets { sent_at: u64, is_final: bool },
     /// The operator has sent this request.
     Administration(AdminRequest),
+    /// The operator reads the cluster for the maintenance or the removal of a broker.
+    BrokerTask,
     /// The liveness phase has written to the partition with this index.
     Liveness { index: usize },
     /// A disaster or a test takes the response from [`Probes::responses`].
@@ -122,6 +124,7 @@ impl Simulation {
             }
             (Purpose::ShareOffsets { sent_at, is_final }, Some(body)) => self.on_share_offsets(sent_at, is_final, body),
             (Purpose::Administration(request), Some(body)) => self.on_admin_response(at, request, body),
+            (Purpose::BrokerTask, Some(body)) => self.on_broker_task_response(body),
             (Purpose::Liveness { index }, Some(body)) => self.on_liveness_response(index, body),
             (Purpose::Script, Some(body)) => self.probes.responses.push(body.clone()),
         }
@@ -135,11 +138,14 @@ impl Simulation {
         let drops_replicas = plan.bug == InjectedBug::HealingDropsReplicas;
         let has_moves = plan.reassigns || plan.moves_logs() || drops_replicas;
         let has_changes = plan.changes_voters || plan.adds_partitions || plan.changes_configs || plan.deletes_groups;
-        if !(has_checks || has_moves || has_changes || plan.has_wrong_clocks) {
+        if !(has_checks || has_moves || has_changes || plan.has_broker_tasks() || plan.has_wrong_clocks) {
             return;
         }
         self.queue.push(self.now + self.probe_random.below(2 * INTERVAL_US), ScheduledEvent::Probe);
         self.administer();
+        if self.plan.has_broker_tasks() {
+            self.work_on_brokers();
+        }
         if self.is_draining {
             return;
         }

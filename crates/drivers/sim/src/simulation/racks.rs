@@ -2,7 +2,8 @@
 //! replica in the consumer's rack (KIP-392).
 
 use ottla_collections::OrdSet;
-use ottla_engine::metadata::Image;
+use ottla_engine::metadata::{ConfigResource, Image};
+use ottla_protocol::balancer::DECOMMISSIONING_BROKERS;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ResponseBody;
 
@@ -10,9 +11,15 @@ use super::{Anomaly, Plan};
 
 /// Checks the partitions that were created between two images.
 pub(super) fn check_placement(plan: &Plan, older: &Image, image: &Image) -> Option<Anomaly> {
+    let is_being_removed = |node: NodeId| {
+        let lists = [older, image].map(|it| it.configs.get(&ConfigResource::cluster()).get(DECOMMISSIONING_BROKERS));
+        lists.into_iter().flatten().any(|list| list.split(',').any(|id| id == node.to_string()))
+    };
     // A broker gets no replicas while it shuts down, which it may have done if it has registered again.
     let usable = image.brokers.iter().filter(|(node, broker)| {
-        !broker.is_in_controlled_shutdown && older.brokers.get(*node).is_some_and(|it| it.epoch == broker.epoch)
+        !broker.is_in_controlled_shutdown
+            && !is_being_removed(**node)
+            && older.brokers.get(*node).is_some_and(|it| it.epoch == broker.epoch)
     });
     let racks: OrdSet<String> = usable.filter_map(|(node, _)| plan.rack_of(*node)).collect();
     for topic in image.topics.iter() {

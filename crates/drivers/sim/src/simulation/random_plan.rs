@@ -15,10 +15,11 @@ const SEVERAL_LOG_DIRS: &[&[&str]] = &[&["/data", "/more"], &["/data", "/more", 
 
 /// The costly features, each with the percentage of the work phase that it leaves. This keeps the cost of a simulation
 /// about the same.
-const SHORTER_WORK: [(Feature, u64); 5] = [
+const SHORTER_WORK: [(Feature, u64); 6] = [
     (Feature::SickNode, 50),
     (Feature::ShareGroup, 60),
     (Feature::Tiering, 80),
+    (Feature::Maintenance, 75),
     (Feature::FiveBrokers, 75),
     (Feature::DedicatedControllers, 85),
 ];
@@ -70,6 +71,8 @@ impl Plan {
             deletes_groups: has(Feature::DeletedGroups),
             reassigns: has(Feature::Reassignments),
             heals: has(Feature::SelfHealing),
+            maintains_brokers: has(Feature::Maintenance),
+            removes_brokers: has(Feature::Removals),
             log_move_rate: has(Feature::LogMoves).then(|| *random.pick(&[200_000, 1 << 40])),
             has_acls: has(Feature::Acls),
             quota_bytes_per_second: has(Feature::Quotas).then(|| *random.pick(&[30_000, 100_000])),
@@ -147,6 +150,15 @@ fn topics_of(seed: u64, features: &Features) -> Vec<PlannedTopic> {
             0 => configs.push(("min.compaction.lag.ms", random.between(1, 3_000).to_string())),
             1 => configs.push(("max.compaction.lag.ms", random.between(500, 5_000).to_string())),
             _ => {}
+        }
+    }
+    if features.has(Feature::MixedReplication) {
+        if topics.len() == 1 {
+            topics.push(random_topic(1, features, &mut random));
+        }
+        // The internal topics follow the first topic.
+        for topic in &mut topics[1..] {
+            topic.replication_factor = *random.pick(&Vec::from_iter(1..topic.replication_factor));
         }
     }
     if features.has(Feature::PolicyChanges) {

@@ -26,9 +26,9 @@ use crate::history::{FaultWindow, MachineFault};
 
 const TOPIC: &str = "liveness";
 const PARTITIONS_PER_BROKER: usize = 2;
-const WRITE_INTERVAL_US: u64 = 400_000;
+pub(super) const WRITE_INTERVAL_US: u64 = 400_000;
 /// The longest outage that one node may cause.
-const MAX_OUTAGE_US: u64 = 15_000_000;
+pub(super) const MAX_OUTAGE_US: u64 = 15_000_000;
 /// How long a slow node may slow the writes down.
 const MAX_SLOWDOWN_US: u64 = 60_000_000;
 /// How long a fault goes on after those limits.
@@ -56,16 +56,19 @@ pub(super) enum Sickness {
 }
 
 impl Sickness {
-    const fn is_slowness(self) -> bool {
+    pub(super) const fn is_slowness(self) -> bool {
         matches!(self, Self::Starved | Self::Disk(DiskStall { period_us: Some(_), .. }))
     }
 }
 
-/// The acknowledgements of the liveness phase.
+/// The writes of the liveness phase and the maintenance phase.
 #[derive(Debug, Default)]
 pub(super) struct Liveness {
+    topic: &'static str,
+    /// The number of partitions, from the first one on, that get writes.
+    pub(super) busy_partitions: usize,
     /// For each partition, when a write was last acknowledged.
-    acknowledged_at: Vec<u64>,
+    pub(super) acknowledged_at: Vec<u64>,
     /// For each partition, the machine that the writes go to.
     leaders: Vec<Option<usize>>,
 }
@@ -73,6 +76,12 @@ pub(super) struct Liveness {
 impl Simulation {
     /// Runs the liveness phase with a random fault, and waits until the cluster has healed.
     pub(super) fn check_liveness(&mut self) {
+        let (at, sickness) = self.random_sickness();
+        self.endure(at, sickness);
+    }
+
+    /// Picks a machine and its fault.
+    pub(super) fn random_sickness(&mut self) -> (usize, Sickness) {
         // The cluster cannot work without its only controller.
         let candidates: Vec<usize> = (usize::from(self.plan.voters == 1)..self.machines.len()).collect();
         let controller = self.metadata.controller().filter(|at| candidates.contains(at));
@@ -98,7 +107,7 @@ impl Simulation {
                 Sickness::BlockedLinks { peer, outgoing, incoming }
             }
         };
-        self.endure(at, sickness);
+        (at, sickness)
     }
 
     /// Runs the liveness phase with this fault on this machine.
@@ -136,13 +145,27 @@ impl Simulation {
     }
 
     pub(super) fn create_liveness_topic(&mut self) {
+        self.create_probed_topic(TOPIC, 3, 2);
+    }
+
+    /// Creates the topic that [`Self::keep_writing`] writes to.
+    pub(super) fn create_probed_topic(
+        &mut self,
+        name: &'static str,
+        replication_factor: i16,
+        min_insync_replicas: usize,
+    ) {
+        self.liveness.topic = name;
+        self.liveness.busy_partitions = usize::MAX;
+
         let partitions = i32::try_from(PARTITIONS_PER_BROKER * self.plan.brokers().len()).unwrap_or(i32::MAX);
-        let configs = vec![("min.insync.replicas", "2".to_owned()), ("flush.messages", "1".to_owned())];
-        let topic = PlannedTopic { name: TOPIC.into(), partitions, replication_factor: 3, configs };
+        let configs =
+            vec![("min.insync.replicas", min_insync_replicas.to_string()), ("flush.messages", "1".to_owned())];
+        let topic = PlannedTopic { name: name.into(), partitions, replication_factor, configs };
         let request = CreateTopicsRequest { topics: vec![topic.to_wire()], timeout_ms: 30_000, ..Default::default() };
         self.probe(self.plan.brokers().start, ADMIN, Purpose::Script, 7, &request.into());
         self.await_absence(|sim| {
-            let detail = format!("{TOPIC} was not created: {:?}", sim.probes.responses);
+            let detail = format!("{name} was not created: {:?}", sim.probes.responses);
             sim.liveness_logs().is_empty().then_some(Anomaly { name: "no-topic", detail })
         });
         self.await_convergence();
@@ -151,7 +174,7 @@ impl Simulation {
     }
 
     pub(super) fn liveness_logs(&self) -> Vec<LogId> {
-        self.metadata.partitions().filter(|(_, topic, _)| *topic == TOPIC).map(|(log, ..)| log).collect()
+        self.metadata.partitions().filter(|(_, topic, _)| *topic == self.liveness.topic).map(|(log, ..)| log).collect()
     }
 
     pub(super) fn inject(&mut self, at: usize, sickness: Sickness, until: u64) {
@@ -181,24 +204,28 @@ impl Simulation {
         }
     }
 
-    /// Writes to all partitions at regular intervals, for `us` µs.
+    /// Writes at regular intervals, for `us` µs.
     pub(super) fn keep_writing(&mut self, us: u64) {
         for _ in 0..us / WRITE_INTERVAL_US {
-            for (index, log) in self.liveness_logs().into_iter().enumerate() {
-                let is_responsive = |at: usize| self.machines[at].is_running() && !self.pauses.is_paused(at);
-                if !self.liveness.leaders[index].is_some_and(is_responsive) {
-                    self.liveness.leaders[index] = self.leader_of(log.topic_id, log.partition.get());
-                }
-                if let Some(machine) = self.liveness.leaders[index] {
-                    self.queue.push(self.now, ScheduledEvent::LivenessWrite { machine, index });
-                }
-            }
+            self.write_to_busy_partitions();
             self.run_for(WRITE_INTERVAL_US);
         }
     }
 
+    pub(super) fn write_to_busy_partitions(&mut self) {
+        for (index, log) in self.liveness_logs().into_iter().enumerate().take(self.liveness.busy_partitions) {
+            let is_responsive = |at: usize| self.machines[at].is_running() && !self.pauses.is_paused(at);
+            if !self.liveness.leaders[index].is_some_and(is_responsive) {
+                self.liveness.leaders[index] = self.leader_of(log.topic_id, log.partition.get());
+            }
+            if let Some(machine) = self.liveness.leaders[index] {
+                self.queue.push(self.now, ScheduledEvent::LivenessWrite { machine, index });
+            }
+        }
+    }
+
     pub(super) fn write_for_liveness(&mut self, machine: usize, index: usize) {
-        let RequestBody::Produce(mut request) = produce(TOPIC, b"alive", self.wall()) else {
+        let RequestBody::Produce(mut request) = produce(self.liveness.topic, b"alive", self.wall()) else {
             unreachable!("`produce` builds a Produce request")
         };
         request.acks = -1;

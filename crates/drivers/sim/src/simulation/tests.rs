@@ -3,6 +3,7 @@
 mod features;
 mod healing;
 mod lost_data;
+mod maintenance;
 mod remote_reads;
 mod remote_replay;
 mod scenarios;

@@ -71,22 +71,27 @@ impl Change {
     fn is_in(&self, image: &Image) -> bool {
         image.configs.get(&self.resource).get(self.name).map(String::as_str) == self.value
     }
+}
 
-    fn to_request(&self) -> IncrementalAlterConfigsRequest {
-        let config = AlterableConfig {
-            name: self.name.to_owned(),
-            config_operation: if self.value.is_some() { SET } else { DELETE },
-            value: self.value.map(str::to_owned),
-            ..Default::default()
-        };
-        let resource = AlterConfigsResource {
-            resource_type: self.resource.kind.code(),
-            resource_name: self.resource.name.clone(),
-            configs: vec![config],
-            ..Default::default()
-        };
-        IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() }
-    }
+/// Returns the request that sets a config, or deletes it if `value` is `None`.
+pub(in crate::simulation) fn config_request(
+    resource: &ConfigResource,
+    name: &str,
+    value: Option<&str>,
+) -> IncrementalAlterConfigsRequest {
+    let config = AlterableConfig {
+        name: name.to_owned(),
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.map(str::to_owned),
+        ..Default::default()
+    };
+    let resource = AlterConfigsResource {
+        resource_type: resource.kind.code(),
+        resource_name: resource.name.clone(),
+        configs: vec![config],
+        ..Default::default()
+    };
+    IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() }
 }
 
 impl Simulation {
@@ -102,7 +107,7 @@ impl Simulation {
             let change = &self.administration.configs.0[index];
             let at = change.machine;
             if change.acknowledged_at.is_none() && change.send_at <= self.now && self.is_reachable(at) {
-                let body = change.to_request().into();
+                let body = config_request(&change.resource, change.name, change.value).into();
                 self.administration.configs.0[index].send_at = self.now + RETRY_US;
                 self.send_admin_request(at, AdminRequest::ChangeConfig { change: index }, 1, &body);
             }

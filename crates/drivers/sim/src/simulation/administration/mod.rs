@@ -10,9 +10,11 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use self::configs::ConfigChanges;
+pub(super) use self::configs::config_request;
 use self::groups::DeletedGroup;
 use self::partitions::AddedPartitions;
 use self::voters::VoterChanges;
+pub(super) use self::voters::describe_quorum_request;
 use super::machine::{ADMIN, host};
 use super::probes::{AdminRequest, Purpose};
 use super::{Anomaly, Simulation};
@@ -65,7 +67,7 @@ impl Simulation {
 
     /// Returns a change that has not reached every node.
     pub(super) fn find_unfinished_change(&self) -> Option<Anomaly> {
-        self.find_unapplied_config().or_else(|| self.find_missing_voter())
+        self.find_unapplied_config().or_else(|| self.find_missing_voter()).or_else(|| self.find_unfinished_task())
     }
 
     fn send_admin_request(&mut self, at: usize, request: AdminRequest, version: i16, body: &RequestBody) {

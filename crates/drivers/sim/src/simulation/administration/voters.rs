@@ -31,16 +31,19 @@ struct Change {
     acknowledged_in: Option<i32>,
 }
 
+pub(in crate::simulation) fn describe_quorum_request() -> DescribeQuorumRequest {
+    let partitions = vec![PartitionData::default()];
+    let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions, ..Default::default() }];
+    DescribeQuorumRequest { topics, ..Default::default() }
+}
+
 impl Simulation {
     /// Requests the voter set. The response may lead to a change.
     pub(super) fn describe_quorum(&mut self) {
         for at in 0..self.plan.voters {
             let leader = self.machines[at].node().and_then(|node| node.metadata_status().quorum.leader);
             if leader == Some(self.plan.node_id(at)) && !self.pauses.is_paused(at) {
-                let partitions = vec![PartitionData::default()];
-                let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions, ..Default::default() }];
-                let body = DescribeQuorumRequest { topics, ..Default::default() };
-                self.send_admin_request(at, AdminRequest::DescribeQuorum, 2, &body.into());
+                self.send_admin_request(at, AdminRequest::DescribeQuorum, 2, &describe_quorum_request().into());
             }
         }
     }
