@@ -51,6 +51,8 @@ jobs:
             apt: prometheus
           - xtask: remedies
             prefix: .ci/as-root
+          - xtask: incidents
+            prefix: .ci/as-root
           - xtask: rustdoc msrv
           - xtask: macos
           - xtask: portable

@@ -17,7 +17,8 @@ def pytest_addoption(parser):
     add("--jvms", type=int, default=6, help="the number of JVMs that run Apache Kafka's own tests (default 6)")
     add("--seed", type=int, default=random.randrange(10_000), help="the seed of the random faults")
     add("--faults", type=int, help="the number of random faults, instead of each test's own")
-    add("--minutes", type=float, default=60, help="the length of the endurance test (default 60)")
+    add("--minutes", type=float, help="the length of the endurance test (default 60) or of the incidents (default 30)")
+    add("--first-incident", type=int, default=1, metavar="N", help="skip the seed's incidents before this one")
     add("--upgrade-from", metavar="REV|FILE", help="the old commit or binary of the upgrade test")
     add(
         "--client-tests",
@@ -31,7 +32,7 @@ def pytest_configure(config):
     options = config.option
     if options.record and options.broker != "kafka":
         raise pytest.UsageError("--record requires --broker kafka")
-    if options.minutes <= 0 or (options.faults is not None and options.faults <= 0):
+    if any(value is not None and value <= 0 for value in (options.minutes, options.faults)):
         raise pytest.UsageError("--faults and --minutes must be positive")
 
 

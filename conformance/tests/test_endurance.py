@@ -46,6 +46,7 @@ SETTINGS = {
     "transaction.state.log.segment.bytes": usage.MIB,
     "transactional.id.expiration.ms": 60_000,
 }
+MINUTES = 60
 WARMUP_FRACTION = 0.25
 # In a shorter run, caches and segments are still filling up after the warm-up.
 MIN_MINUTES_FOR_LEAKS = 30
@@ -58,7 +59,8 @@ def test_endurance(directory, options):
     """The first node is never restarted. Its memory, file descriptors and disk space must not grow after a warm-up."""
     install.install(["franz-go", "java"])
     rng = random.Random(options.seed)
-    seconds = 60 * options.minutes
+    minutes = options.minutes or MINUTES
+    seconds = 60 * minutes
     with Endurance(directory) as runner:
         runner.start()
         samples = usage.Usage(runner.survivor, ["plain", "flushed"], directory / "usage.csv")
@@ -76,8 +78,8 @@ def test_endurance(directory, options):
         for name, values in medians.items():
             runner.log(f"{name} after the warm-up: {', '.join(f'{value:.1f}' for value in values)}")
         runner.finish()
-        runner.check_coverage(options.minutes)
-    if options.minutes < MIN_MINUTES_FOR_LEAKS:
+        runner.check_coverage(minutes)
+    if minutes < MIN_MINUTES_FOR_LEAKS:
         warnings.warn(f"growth is not checked in runs of less than {MIN_MINUTES_FOR_LEAKS} minutes", stacklevel=1)
         return
     growing = [name for name, values in medians.items() if usage.has_grown(name, values)]

@@ -95,6 +95,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::pytest("remedies", "each kind of problem, and the remedy that Ottla prints for it")
             .needs(&[CC, OPENSSL, PYTHON]),
+        Step::pytest("incidents", "30 minutes of random faults and operator commands, two at a time")
+            .needs(&[CC, PYTHON]),
         Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
         Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
