@@ -9,7 +9,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from harness.paths import wait_until
 from harness.remedies.applications import Reading, Writing
-from harness.remedies.displays import CHECK_FAILED
+from harness.remedies.displays import CHECK_FAILED, require
 from harness.remedies.drill import ALTERNATIVE, RUN, Diagnose
 
 pytestmark = pytest.mark.remedies
@@ -53,6 +53,42 @@ def test_stopped_group_has_unread_records_where_it_never_committed(drill):
     drill.follow(problem, ("Start its consumers", billing.start), ALTERNATIVE)
     drill.expect_cleared()
     await_done(billing, 1)
+
+
+@pytest.mark.soak
+def test_lag_covers_the_assigned_topics_without_a_commit(drill):
+    cluster = drill.start()
+    create_orders(cluster)
+    for topic in ("refunds", "unrelated"):
+        cluster.ottla("topic", "create", topic, "--partitions", 1)
+        cluster.ottla("produce", topic, "unread")
+
+    def lags():
+        """Returns the total lag, according to the command and to the node's monitor."""
+        _, [printed] = drill.displays.command("group", "lag", "billing")
+        monitored = json.loads(drill.displays.get(cluster.nodes[0], "api/v1/groups/billing"))
+        return [printed["lag_records"], monitored["lag_records"]]
+
+    def expect_lag(records):
+        drill.eventually(lambda: require(lags() == [records] * 2, lags()), f"the lag is not {records}")
+
+    properties = drill.writer.properties | {"group.id": "billing", "auto.offset.reset": "earliest"}
+    consumer, exporter = (Consumer(properties | {"enable.auto.commit": False}) for _ in range(2))
+    for client in (consumer, exporter):
+        drill.cleanup.callback(client.close)
+
+    exporter.committed([TopicPartition("unrelated", 0)], timeout=60)
+    consumer.assign([TopicPartition("orders", 0), TopicPartition("refunds", 0)])
+    assert len(consumer.consume(4, 60)) == 4
+    consumer.commit(offsets=[TopicPartition("orders", 0, 3)], asynchronous=False)
+    expect_lag(None)
+
+    cluster.restart(cluster.nodes[0])
+    consumer.commit(offsets=[TopicPartition("orders", 0, 3)], asynchronous=False)
+    expect_lag(None)
+
+    consumer.commit(offsets=[TopicPartition("refunds", 0, 1)], asynchronous=False)
+    expect_lag(0)
 
 
 @pytest.mark.soak

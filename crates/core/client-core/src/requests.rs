@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
-use ottla_protocol::extension::tags::INSPECTION_TAG;
+use ottla_protocol::extension::tags::{INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
 use ottla_protocol::messages::describe_producers_request::TopicRequest;
@@ -110,7 +110,9 @@ pub fn offset_fetch(group_ids: Vec<String>) -> VersionedRequest {
         let mut ids = group_ids.iter().cloned();
         let request = if version >= FIRST_VERSION_WITH_GROUPS {
             let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
-            OffsetFetchRequest { groups: ids.map(group).collect(), ..Default::default() }
+            let mut request = OffsetFetchRequest { groups: ids.map(group).collect(), ..Default::default() };
+            request.unknown_tagged_fields.push(LIST_UNCOMMITTED_TAG, Bytes::new());
+            request
         } else {
             OffsetFetchRequest { group_id: ids.next().unwrap_or_default(), topics: None, ..Default::default() }
         };
@@ -140,6 +142,19 @@ pub fn committed_offsets(
         (group.group_id, read(group.error_code, partitions))
     });
     groups.collect()
+}
+
+/// Returns, by group, the topics that it consumes but has no offset in, from the response to [`offset_fetch`]. Apache
+/// Kafka reports none.
+#[must_use]
+pub fn uncommitted_topics(response: &OffsetFetchResponse) -> BTreeMap<String, Vec<Arc<str>>> {
+    let mut by_group = BTreeMap::<_, Vec<_>>::new();
+    for group in &response.groups {
+        for topic in group.topics.iter().filter(|topic| topic.partitions.is_empty()) {
+            by_group.entry(group.group_id.clone()).or_default().push(topic.name.as_str().into());
+        }
+    }
+    by_group
 }
 
 /// Describes the offsets of these share groups in all their partitions.

@@ -52,7 +52,10 @@ impl Topics {
                 *assigned = assigned.iter().filter_map(|it| Some(self.partition(it, cluster)?.partition)).collect();
             }
         }
+
+        let uncommitted = if members.is_empty() { offsets.uncommitted_topics } else { Vec::new() };
         let offsets = Offsets {
+            uncommitted_topics: uncommitted.iter().filter_map(|it| Some(self.get(it, cluster)?.name.clone())).collect(),
             committed: self.existing(offsets.committed, cluster),
             share: self.existing(offsets.share, cluster),
         };
@@ -60,8 +63,8 @@ impl Topics {
         Group { id: id.into(), group_type, epoch, state, assignor, members, offsets }
     }
 
-    /// Returns all partitions of the topics in which the group has an offset, an assignment or a subscription, with
-    /// unknown lag. A consumer commits only where it has read something, so the others may hold unread records too.
+    /// Returns all partitions of the topics that the group [mentions](Group::topics), with unknown lag. A consumer
+    /// commits only where it has read something, so the others may hold unread records too.
     pub(crate) fn partitions(&mut self, group: &Group, cluster: &dyn Cluster) -> Vec<PartitionLag> {
         let mut owners = BTreeMap::new();
         for name in BTreeSet::from_iter(group.topics()) {

@@ -38,6 +38,9 @@ pub struct Offsets {
     pub committed: CommittedOffsets,
     /// The start offsets and the lag of a share group.
     pub share: ShareOffsets,
+    /// The topics without an offset whose offsets a committing consumer has looked up. Empty for a group with members,
+    /// whose subscriptions are more recent.
+    pub uncommitted_topics: Vec<Arc<str>>,
 }
 
 /// A group and its lag.
@@ -64,7 +67,8 @@ impl Group {
     pub(crate) fn topics(&self) -> impl Iterator<Item = &Arc<str>> {
         let assigned = self.members.iter().flat_map(|member| member.assignment.iter().flatten());
         let subscribed = self.members.iter().flat_map(|member| &member.subscription);
-        self.offsets.partitions().chain(assigned).map(|partition| &partition.topic).chain(subscribed)
+        let partitions = self.offsets.partitions().chain(assigned);
+        partitions.map(|partition| &partition.topic).chain(subscribed).chain(&self.offsets.uncommitted_topics)
     }
 
     pub(crate) fn membership(&self) -> Membership {

@@ -112,6 +112,7 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
             let group = Arc::make_mut(group);
             group.offsets.committed.retain(|partition, _| is_visible(&partition.topic));
             group.offsets.share.retain(|partition, _| is_visible(&partition.topic));
+            group.offsets.uncommitted_topics.retain(&mut is_visible);
             for member in group.members.iter_mut().map(Arc::make_mut) {
                 member.subscription.retain(&mut is_visible);
                 member.assignment.iter_mut().for_each(|assigned| assigned.retain(|it| is_visible(&it.topic)));

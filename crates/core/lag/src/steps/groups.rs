@@ -110,30 +110,39 @@ impl GroupQuery {
                 let first = groups.pop_first().into_iter().collect();
                 self.tasks.push(Task::FetchOffsets(core::mem::replace(&mut groups, first)));
             }
-            offsets = requests::committed_offsets(response, &first_id);
+
+            let mut uncommitted = requests::uncommitted_topics(&response);
+            for (id, result) in requests::committed_offsets(response, &first_id) {
+                let uncommitted_topics = uncommitted.remove(&id).unwrap_or_default();
+                offsets.insert(
+                    id,
+                    result.map(|committed| Offsets { committed, uncommitted_topics, ..Offsets::default() }),
+                );
+            }
         }
-        self.finish(groups, offsets, missing, |committed| Offsets { committed, ..Offsets::default() });
+        self.finish(groups, offsets, missing);
     }
 
     fn on_share_offsets(&mut self, groups: BTreeMap<String, GroupDescription>, reply: Reply) {
         let mut offsets = Results::new();
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         if let Ok(ResponseBody::DescribeShareGroupOffsets(response)) = reply {
-            offsets = requests::share_offsets(response);
+            for (id, result) in requests::share_offsets(response) {
+                offsets.insert(id, result.map(|share| Offsets { share, ..Offsets::default() }));
+            }
         }
-        self.finish(groups, offsets, missing, |share| Offsets { share, ..Offsets::default() });
+        self.finish(groups, offsets, missing);
     }
 
-    fn finish<T>(
+    fn finish(
         &mut self,
         groups: BTreeMap<String, GroupDescription>,
-        mut offsets: Results<T>,
+        mut offsets: Results<Offsets>,
         missing: ErrorCode,
-        convert: fn(T) -> Offsets,
     ) {
         for (id, description) in groups {
             let offsets = offsets.remove(&id).unwrap_or(Err(missing));
-            self.results.insert(id, offsets.map(|offsets| (description, convert(offsets))));
+            self.results.insert(id, offsets.map(|offsets| (description, offsets)));
         }
     }
 }

@@ -30,6 +30,8 @@ pub(super) struct Broker {
     pub(super) member_id: &'static str,
     /// The committed offsets, in partition order.
     pub(super) committed: Vec<i64>,
+    /// Whether the coordinator reports that the group consumes `refunds`.
+    pub(super) has_uncommitted_topic: bool,
     /// The lag that the coordinator of a share group reports, or its error, in partition order.
     pub(super) share_lags: [Result<i64, ErrorCode>; 2],
     /// The report on partition 0 of a share group. Partition 1 is not loaded. With `None`, the broker sends no report.
@@ -71,6 +73,7 @@ impl Harness {
             delivery: None,
             member_id: "a",
             committed: committed.into(),
+            has_uncommitted_topic: false,
             logs: [Ok([0, 100, 100]); 2],
             markers: 0..0,
             producers: Vec::new(),
@@ -122,7 +125,7 @@ impl Harness {
 impl Cluster for Broker {
     fn topic(&self, name: &str) -> Option<Topic> {
         let leaders = [Leader { node: Some(BROKER), epoch: None }; 2].into();
-        ["orders", "__consumer_offsets"].contains(&name).then(|| Topic {
+        ["orders", "refunds", "__consumer_offsets"].contains(&name).then(|| Topic {
             name: name.into(),
             id: self.topic_id,
             leaders,
@@ -275,7 +278,11 @@ impl Broker {
         let entry = |(at, it)| OffsetFetchResponsePartitions { partition_index: at, committed_offset: it, ..default() };
         let topic =
             OffsetFetchResponseTopics { name: "orders".into(), partitions: offsets.map(entry).collect(), ..default() };
-        let group = |id| OffsetFetchResponseGroup { group_id: id, topics: vec![topic.clone()], ..default() };
+        let mut topics = vec![topic];
+        if self.has_uncommitted_topic {
+            topics.push(OffsetFetchResponseTopics { name: "refunds".into(), ..default() });
+        }
+        let group = |id| OffsetFetchResponseGroup { group_id: id, topics: topics.clone(), ..default() };
         OffsetFetchResponse { groups: request.groups.into_iter().map(|it| group(it.group_id)).collect(), ..default() }
     }
 

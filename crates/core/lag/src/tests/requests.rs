@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_access::acl::ResourceType;
+use ottla_client_core::GroupType;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::ApiKey;
@@ -185,4 +186,19 @@ fn redaction_leaves_no_trace_of_a_hidden_resource() {
         redact(&mut redacted, |resource_type, _| resource_type != hidden);
         assert!(format!("{groups:?}").contains(name) && !format!("{redacted:?}").contains(name), "{redacted:?}");
     }
+}
+
+#[test]
+fn a_topic_without_a_commit_makes_the_lag_of_a_group_without_members_unknown() {
+    let mut harness = Harness::new(&[100, 100]);
+    harness.broker.has_uncommitted_topic = true;
+    assert_eq!(harness.after(1).records(), Some(0), "the member does not subscribe to it");
+
+    // This broker describes a classic group as empty.
+    harness.broker.group_type = GroupType::Classic;
+    let mut groups = harness.measure().groups;
+    assert_eq!((groups[0].records(), groups[0].partitions.len()), (None, 4));
+
+    redact(&mut groups, |_, name| name != "refunds");
+    assert!(groups.len() == 1 && !format!("{groups:?}").contains("refunds"), "{groups:?}");
 }

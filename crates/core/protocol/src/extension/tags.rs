@@ -71,6 +71,9 @@ tags! {
     /// In the request, it selects the groups that the coordinator monitors. It is empty, or a `uint32` that lowers the
     /// limit on groups without members. In the response, the number of other groups, as a `uint64` (ADR 0012).
     MONITORED_GROUPS_TAG = 20_300 in ListGroupsRequest, ListGroupsResponse;
+    /// Empty. To a group whose offsets are all requested, the response adds an entry without partitions for each topic
+    /// that the group consumes, but has no offset in (ADR 0012).
+    LIST_UNCOMMITTED_TAG = 20_300 in OffsetFetchRequest;
     /// Empty. Marks the fetch of a tool that only looks at records, which does not count as a use of their topic
     /// (ADR 0035).
     INSPECTION_TAG = 20_300 in FetchRequest;
@@ -88,6 +91,9 @@ tags! {
     /// From a topic restore: the end offset of the previous batch, or 0, as an `int64` (ADR 0028).
     PREVIOUS_END_TAG = 20_400 in produce_request::PartitionProduceData;
 
+    /// In `__consumer_offsets`: the topics that the committer also consumes, but in which the group has no offset, as
+    /// names with commas between them (ADR 0012).
+    UNCOMMITTED_TOPICS_TAG = 20_300 in OffsetCommitValue;
     /// In `__transaction_state`: the ids of the transaction's topics, of 16 bytes each.
     TOPIC_IDS_TAG = 20_300 in TransactionLogValue;
     /// In `__remote_log_metadata`: an end offset of the metadata log at which the segment's topic existed, as an

@@ -77,6 +77,7 @@ impl Broker {
     pub(crate) fn on_connection_closed(&mut self, connection: ConnectionId, cx: &Context<'_>) {
         self.shares.on_connection_closed(connection, cx);
         self.coordinators.groups.shared.poll_timeouts.on_connection_closed(connection);
+        self.coordinators.groups.shared.lookups.on_connection_closed(connection);
     }
 
     fn serve_from_replicas(&mut self, request: &Request, body: ReplicaBody, cx: &mut Context<'_>) {

@@ -30,7 +30,7 @@ use crate::interface::input::{Input, RequestId};
 const PROPERTIES: [(&str, &str); 2] =
     [("offsets.topic.num.partitions", "3"), ("group.initial.rebalance.delay.ms", "0")];
 
-fn test_node() -> TestNode {
+pub(super) fn test_node() -> TestNode {
     let mut m = TestNode::with(&PROPERTIES);
     m.create_topic("orders", 2, &[]);
     let found = m.call(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });

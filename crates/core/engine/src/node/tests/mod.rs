@@ -28,6 +28,7 @@ mod streams_groups;
 mod takeover;
 mod topic_restore;
 mod transactions;
+mod uncommitted_topics;
 
 use alloc::vec;
 use alloc::vec::Vec;

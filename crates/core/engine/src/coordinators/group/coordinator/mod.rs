@@ -12,6 +12,7 @@ mod completion;
 mod consumer;
 mod expiry;
 mod group;
+mod lookups;
 mod members;
 mod memory;
 mod modern;
@@ -48,6 +49,7 @@ use crate::interface::input::{Request, RequestId};
 use crate::primitives::random::Random;
 use crate::replica::{MarkerSlot, Replicas};
 
+use lookups::Lookups;
 use poll_timeouts::PollTimeouts;
 use reads::DeferredRead;
 use shard::GroupShard;
@@ -80,6 +82,7 @@ pub(crate) struct Shared {
     share_changes: ShareChanges,
     lag: LagQueries,
     pub(crate) poll_timeouts: PollTimeouts,
+    pub(crate) lookups: Lookups,
 }
 
 impl Shared {
@@ -104,6 +107,7 @@ impl GroupCoordinator {
             share_changes: ShareChanges::default(),
             lag: LagQueries::default(),
             poll_timeouts: PollTimeouts::default(),
+            lookups: Lookups::default(),
         })
     }
 

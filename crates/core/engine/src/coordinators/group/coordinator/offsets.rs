@@ -13,8 +13,10 @@ use ottla_protocol::messages::{
 };
 
 use super::completion::Completion;
+use super::lookups::Committer;
 use super::reads::Visibility;
 use super::{GroupCoordinator, Groups};
+use crate::api::to_batched_group;
 use crate::context::Context;
 use crate::coordinators::group::offsets::{self, Admission, Offsets};
 use crate::coordinators::group::share::Share;
@@ -34,6 +36,8 @@ impl GroupCoordinator {
     }
 
     pub(super) fn fetch_offsets(&mut self, request: &Request, body: &OffsetFetchRequest, cx: &mut Context<'_>) {
+        self.note_lookup(request, body, cx);
+
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
             let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx);
             offsets::fetch_response(body.clone(), request.version, cx.image, offsets).into()
@@ -43,6 +47,22 @@ impl GroupCoordinator {
         let rejected = body.groups.iter().filter(|group| self.offsets_of(group, Visibility::Latest, cx).is_err());
         let rejected: Vec<&str> = rejected.map(|group| group.group_id.as_str()).collect();
         self.respond_when_committed(request.id, rejected, build, cx);
+    }
+
+    fn note_lookup(&mut self, request: &Request, body: &OffsetFetchRequest, cx: &mut Context<'_>) {
+        let requested = match &body.groups[..] {
+            [] if body.topics.is_some() => &to_batched_group(body.clone()),
+            [only] if only.topics.is_some() => only,
+            // A consumer has only one group, and names its partitions.
+            _ => return,
+        };
+
+        // Ignore the error: the client repeats its request at the coordinator.
+        let _ = self.execute(&requested.group_id, cx, |groups, cx| {
+            let offsets = groups.state.groups.get(requested.group_id.as_str()).map(|group| &group.offsets);
+            groups.shared.lookups.on_fetch(&request.origin, requested, body.require_stable, offsets, cx.image);
+            Ok(())
+        });
     }
 
     fn offsets_of(
@@ -70,16 +90,22 @@ impl Groups<'_> {
             self.check_commit(request.version, body, cx)?;
         }
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
-        let Admission { response, records } =
+        let Admission { response, mut records } =
             offsets::admit(body, request.version, viewer, cx.image, max_metadata, cx.now.wall);
         if records.is_empty() {
             cx.respond(request.id, response.into());
         } else {
+            self.add_uncommitted_topics(Committer::Consumer(&request.origin), &body.group_id, &mut records);
             self.admit_offsets(&body.group_id, &records, request, cx)?;
             let completion = Completion::OffsetCommit(request.id, Box::new(response));
             self.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
         }
         Ok(())
+    }
+
+    pub(super) fn add_uncommitted_topics(&mut self, committer: Committer<'_>, id: &str, records: &mut [GroupRecord]) {
+        let offsets = self.state.groups.get(id).map(|group| &group.offsets);
+        self.shared.lookups.on_commit(committer, id, offsets, records);
     }
 
     fn check_commit(&mut self, version: i16, body: &OffsetCommitRequest, cx: &Context<'_>) -> Result<(), ErrorCode> {

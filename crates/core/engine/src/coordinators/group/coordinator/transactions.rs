@@ -15,6 +15,7 @@ use ottla_protocol::messages::{
 };
 
 use super::completion::Completion;
+use super::lookups::Committer;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::api::{Api as _, txn_offset_commit_error};
 use crate::context::Context;
@@ -144,12 +145,13 @@ impl Groups<'_> {
         let (commit, commit_version) = to_offset_commit(body, request.version);
         self.check_transactional_commit(&commit, commit_version, cx)?;
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
-        let Admission { response, records } =
+        let Admission { response, mut records } =
             offsets::admit(&commit, commit_version, Viewer::Client, cx.image, max_metadata, cx.now.wall);
         if records.is_empty() {
             cx.respond(request.id, to_response(response, request.version).into());
             return Ok(());
         }
+        self.add_uncommitted_topics(Committer::Producer(&request.origin), &body.group_id, &mut records);
         self.admit_offsets(&body.group_id, &records, request, cx)?;
         let producer = ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch);
         let completion = Completion::TxnOffsetCommit(request.id, request.version, Box::new(response));

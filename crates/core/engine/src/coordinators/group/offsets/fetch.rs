@@ -15,6 +15,7 @@ use alloc::vec::Vec;
 use core::cell::Cell;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::LIST_UNCOMMITTED_TAG;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use ottla_protocol::messages::offset_fetch_response::{
@@ -42,12 +43,16 @@ pub fn fetch_response<'a>(
 ) -> OffsetFetchResponse {
     let left = Cell::new(MAX_OFFSET_FETCH_BYTES);
     let require_stable = request.require_stable;
+    let lists_uncommitted = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == LIST_UNCOMMITTED_TAG);
     let group_response = |group: &OffsetFetchRequestGroup| match offsets(group) {
         Ok(offsets) if !reserve(group, version, image, offsets, &left) => too_large_group_response(group),
         Ok(offsets) => {
             let mut topics = topics(group, version, image, offsets.unwrap_or(&Offsets::default()));
             if let Some(offsets) = offsets.filter(|offsets| require_stable && offsets.has_open_transaction()) {
                 topics.iter_mut().for_each(|topic| withhold_unstable(topic, image, offsets));
+            }
+            if let Some(offsets) = offsets.filter(|_| lists_uncommitted && group.topics.is_none()) {
+                topics.extend(uncommitted_topics(image, offsets));
             }
             OffsetFetchResponseGroup { group_id: group.group_id.clone(), topics, ..Default::default() }
         }
@@ -89,7 +94,7 @@ fn reserve(
     let needed: usize = match &group.topics {
         None => {
             let all = offsets.into_iter().flat_map(Offsets::iter).flat_map(|(_, partitions)| partitions.values());
-            all.map(|committed| bytes(Some(committed))).sum()
+            all.map(|committed| bytes(Some(committed)) + committed.uncommitted_topics.held_bytes()).sum()
         }
         Some(topics) => {
             let of_topic = |topic: &OffsetFetchRequestTopics| -> usize {
@@ -173,6 +178,19 @@ fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets)
         partitions,
         ..Default::default()
     })
+}
+
+/// Returns an entry without partitions for each existing topic that the group consumes, but has no offset in.
+fn uncommitted_topics(image: &Image, offsets: &Offsets) -> Vec<OffsetFetchResponseTopics> {
+    let mut entries = Vec::new();
+    for name in offsets.uncommitted_topics() {
+        if let Some(topic) = image.topics.by_name(name)
+            && Viewer::Client.sees(image, name)
+        {
+            entries.push(OffsetFetchResponseTopics { name: name.into(), topic_id: topic.id, ..Default::default() });
+        }
+    }
+    entries
 }
 
 fn partition_result(

@@ -8,11 +8,12 @@ mod expiry;
 mod fetch;
 #[cfg(test)]
 mod tests;
+mod uncommitted;
 
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
@@ -21,6 +22,7 @@ use ottla_protocol::records::TransactionResult;
 pub use commit::{Admission, admit, fail_admitted};
 pub use expiry::Retention;
 pub use fetch::fetch_response;
+pub use uncommitted::TopicNames;
 
 /// The committed offset of one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,11 +42,14 @@ pub struct Committed {
     /// The offset of the commit's record in `__consumer_offsets`. If two commits conflict, the commit with the higher
     /// record offset wins.
     pub record_offset: Offset,
+    /// The topics that the committer also consumed, but in which the group had no offset.
+    pub uncommitted_topics: TopicNames,
 }
 
 impl Committed {
     fn new(value: OffsetCommitValue, record_offset: Offset) -> Self {
         Self {
+            uncommitted_topics: TopicNames::read(&value),
             offset: Offset::new(value.offset),
             leader_epoch: LeaderEpoch::from_wire(value.leader_epoch),
             metadata: value.metadata,
@@ -53,6 +58,10 @@ impl Committed {
             topic_id: value.topic_id,
             record_offset,
         }
+    }
+
+    fn held_bytes(&self) -> usize {
+        offset_bytes(&self.metadata, &self.uncommitted_topics)
     }
 }
 
@@ -70,14 +79,14 @@ const fn topic_bytes(topic: &str) -> usize {
     TOPIC_BYTES + topic.len()
 }
 
-fn offset_bytes(metadata: &str) -> usize {
-    OFFSET_BYTES + metadata.len().max(MIN_METADATA_BYTES)
+fn offset_bytes(metadata: &str, uncommitted_topics: &TopicNames) -> usize {
+    OFFSET_BYTES + metadata.len().max(MIN_METADATA_BYTES) + uncommitted_topics.held_bytes()
 }
 
 fn insert(table: &mut Table, held_bytes: &mut usize, topic: &str, partition: PartitionId, committed: Committed) {
-    *held_bytes += offset_bytes(&committed.metadata);
+    *held_bytes += committed.held_bytes();
     if let Some(partitions) = table.get_mut(topic) {
-        *held_bytes -= partitions.insert(partition, committed).map_or(0, |old| offset_bytes(&old.metadata));
+        *held_bytes -= partitions.insert(partition, committed).map_or(0, |old| old.held_bytes());
     } else {
         *held_bytes += topic_bytes(topic);
         table.insert(topic.into(), OrdMap::from([(partition, committed)]));
@@ -86,7 +95,7 @@ fn insert(table: &mut Table, held_bytes: &mut usize, topic: &str, partition: Par
 
 fn remove(table: &mut Table, held_bytes: &mut usize, topic: &str, partition: PartitionId) {
     if let Some(partitions) = table.get_mut(topic) {
-        *held_bytes -= partitions.remove(&partition).map_or(0, |old| offset_bytes(&old.metadata));
+        *held_bytes -= partitions.remove(&partition).map_or(0, |old| old.held_bytes());
         if partitions.is_empty() {
             *held_bytes -= topic_bytes(topic);
             table.remove(topic);
@@ -157,7 +166,7 @@ impl Offsets {
         for (topic, partitions) in pending {
             self.held_bytes -= topic_bytes(&topic);
             for (partition, pending) in partitions {
-                self.held_bytes -= offset_bytes(&pending.metadata);
+                self.held_bytes -= pending.held_bytes();
                 if result == TransactionResult::Commit
                     && self.get(&topic, None, partition).is_none_or(|it| it.record_offset < pending.record_offset)
                 {
@@ -185,7 +194,8 @@ impl Offsets {
                 bytes += topic_bytes(&key.topic);
             }
             let old = partitions.and_then(|it| it.get(&PartitionId::new(key.partition)));
-            bytes += offset_bytes(&value.metadata).saturating_sub(old.map_or(0, |it| offset_bytes(&it.metadata)));
+            let new_bytes = offset_bytes(&value.metadata, &TopicNames::read(value));
+            bytes += new_bytes.saturating_sub(old.map_or(0, Committed::held_bytes));
         }
         bytes
     }
@@ -219,6 +229,13 @@ impl Offsets {
     /// Returns the committed offsets stored under this topic name, including those of deleted topics.
     pub fn of_topic(&self, topic: &str) -> Option<&OrdMap<PartitionId, Committed>> {
         self.committed.get(topic)
+    }
+
+    /// Returns the topics that the group's committers have consumed, but in which it has no offset.
+    fn uncommitted_topics(&self) -> OrdSet<&str> {
+        let all = self.committed.values().flat_map(OrdMap::values);
+        let names = all.flat_map(|committed| committed.uncommitted_topics.iter());
+        names.filter(|name| self.of_topic(name).is_none()).collect()
     }
 
     /// Returns whether there are neither committed nor pending offsets.

@@ -11,6 +11,7 @@ use ottla_protocol::messages::txn_offset_commit_request::{
 use ottla_protocol::messages::{AddOffsetsToTxnRequest, OffsetFetchRequest, TxnOffsetCommitRequest};
 
 use super::super::groups::{code_of, commit_of, committed, delete, deleted, stable_single_member};
+use super::super::uncommitted_topics::{look_up, uncommitted};
 use super::{ID, PROTOCOLS, Producer, Protocol, TestNode, code, is_marker_append, log, test_node};
 use crate::interface::effect::Effect;
 
@@ -75,6 +76,20 @@ fn an_offset_takes_effect_only_if_its_transaction_commits() {
         }
         assert_eq!(log(&m, "__consumer_offsets", 0), "dAdCdA");
     }
+}
+
+#[test]
+fn a_transactional_commit_stores_the_topics_that_its_consumer_has_looked_up() {
+    let mut m = test_node(&[]);
+    let mut producer = Producer::init(&mut m, Protocol::Kip890);
+    for (connection, topic, require_stable) in [(2, "consumed", true), (3, "monitored", false)] {
+        m.create_topic(topic, 1, &[]);
+        look_up(&mut m, connection, &["orders", topic], require_stable);
+    }
+
+    send_offset(&mut m, &producer, 5);
+    producer.end(&mut m, true).unwrap();
+    assert_eq!(uncommitted(&mut m), ["consumed"]);
 }
 
 #[test]
