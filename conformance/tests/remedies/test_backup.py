@@ -142,7 +142,8 @@ def test_partition_without_a_leader_holds_back_the_backup(drill, store):
     cluster = drill.start(3, store.settings(backup_interval_ms=3000))
     orders = Sample(drill, "orders", [3])
     cluster.nodes[2].kill()
-    problem = drill.expect("backup_overdue", saying="orders-0 has no leader.* Start one of its replicas")
+    sentence = "orders-0 has no leader.* Start one of its replicas"
+    problem = drill.expect("backup_overdue", cause="fenced_brokers", saying=sentence)
 
     drill.follow(problem, ("Fix that cause", cluster.nodes[2].start), RUN)
     drill.expect_cleared()
@@ -164,7 +165,7 @@ def test_topic_is_deleted_while_its_only_replica_is_down(drill, store):
     cluster.nodes[2].kill()
     drill.expect("fenced_brokers")
     cluster.ottla("topic", "delete", "orders", "--yes")
-    problem = drill.expect("incomplete_deleted_topics", saying="broker 3 is down")
+    problem = drill.expect("incomplete_deleted_topics", cause="fenced_brokers", saying="broker 3 is down")
 
     drill.follow(problem, ("If a broker or the object store is down, bring it back", cluster.nodes[2].start), RUN)
     drill.expect_cleared()

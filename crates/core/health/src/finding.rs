@@ -1,5 +1,7 @@
 //! What each kind of problem must define.
 
+use ottla_protocol::extension::problem::Awaited;
+
 use crate::component::Component;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
@@ -40,6 +42,12 @@ pub(crate) trait Finding {
     /// If other problems disrupt all of these components, this problem is only their effect.
     fn explained_by(&self) -> Vec<Component> {
         Vec::new()
+    }
+
+    /// Returns what the reporting node waits for. If that is disrupted, it is the cause, whatever
+    /// [`Self::explained_by`] returns.
+    fn awaited(&self) -> Option<&Awaited> {
+        None
     }
 }
 

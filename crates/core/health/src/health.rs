@@ -88,7 +88,8 @@ pub fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
     let mut roots = Vec::<Problem>::new();
     let mut root_by_component = BTreeMap::new();
     for mut problem in problems {
-        let cause = find_root(&problem, &root_by_component);
+        let cause = find_root(&problem.awaited, &root_by_component)
+            .or_else(|| find_root(&problem.explained_by, &root_by_component));
         for component in std::mem::take(&mut problem.disrupts) {
             root_by_component.entry(component).or_insert(cause.unwrap_or(roots.len()));
         }
@@ -103,10 +104,10 @@ pub fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
     roots
 }
 
-/// Returns the index of the first root cause, if everything that would explain `problem` is disrupted.
-fn find_root(problem: &Problem, root_by_component: &BTreeMap<Component, usize>) -> Option<usize> {
+/// Returns the index of the first root cause, if all of `components` are disrupted.
+fn find_root(components: &[Component], root_by_component: &BTreeMap<Component, usize>) -> Option<usize> {
     let mut roots = Vec::new();
-    for component in &problem.explained_by {
+    for component in components {
         let mut enclosing = std::iter::successors(Some(component.clone()), Component::parent);
         roots.push(*enclosing.find_map(|component| root_by_component.get(&component))?);
     }

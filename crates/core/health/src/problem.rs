@@ -36,6 +36,8 @@ pub struct Problem {
     pub(crate) disrupts: Vec<Component>,
     #[serde(skip)]
     pub(crate) explained_by: Vec<Component>,
+    #[serde(skip)]
+    pub(crate) awaited: Vec<Component>,
 }
 
 impl Problem {
@@ -57,6 +59,7 @@ impl Problem {
             effects: Vec::new(),
             disrupts: finding.disrupts(),
             explained_by: finding.explained_by(),
+            awaited: finding.awaited().map(Component::of_awaited).unwrap_or_default(),
         }
     }
 

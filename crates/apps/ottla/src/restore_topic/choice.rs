@@ -158,8 +158,8 @@ impl Search<'_> {
         for topic in point.summary().deleted_topics.iter().filter(|topic| *topic.name == *self.name) {
             let state = State::Deleted(topic.deleted_at.get());
             let contents = match topic.completeness {
-                Completeness::Uploading(_) => None,
-                Completeness::Complete | Completeness::NotKept(_) | Completeness::Incomplete(_) => {
+                Completeness::Uploading(..) => None,
+                Completeness::Complete | Completeness::NotKept(_) | Completeness::Incomplete(..) => {
                     Some((topic.offsets, topic.size_bytes))
                 }
             };
@@ -202,7 +202,7 @@ impl Search<'_> {
 
 /// Names what the brokers have yet to do for a deleted topic.
 fn find_work(deletion: &Deletion, waiting_since: Instant) -> Option<&'static str> {
-    if deletion.partitions.iter().any(|partition| matches!(partition, Completeness::Uploading(_))) {
+    if deletion.partitions.iter().any(|partition| matches!(partition, Completeness::Uploading(..))) {
         return Some("the brokers to upload the topic's last records");
     }
     if !deletion.undecided.is_empty() {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_protocol::extension::problem::Awaited;
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 
@@ -77,6 +78,7 @@ impl Finding for RemoteStorageReadOnly {
 pub(crate) struct TieringFailing {
     pub(crate) replica: Replica,
     pub(crate) reason: Arc<str>,
+    pub(crate) awaited: Option<Awaited>,
 }
 
 impl Finding for TieringFailing {
@@ -107,12 +109,17 @@ impl Finding for TieringFailing {
     fn explained_by(&self) -> Vec<Component> {
         vec![Component::ObjectStore]
     }
+
+    fn awaited(&self) -> Option<&Awaited> {
+        self.awaited.as_ref()
+    }
 }
 
 pub(crate) struct BackupOverdue {
     /// The broker that reports it. Brokers can give different reasons.
     pub(crate) node: NodeId,
     pub(crate) reason: Arc<str>,
+    pub(crate) awaited: Option<Awaited>,
 }
 
 impl Finding for BackupOverdue {
@@ -142,10 +149,15 @@ impl Finding for BackupOverdue {
     fn explained_by(&self) -> Vec<Component> {
         vec![Component::Backup]
     }
+
+    fn awaited(&self) -> Option<&Awaited> {
+        self.awaited.as_ref()
+    }
 }
 
 pub(crate) struct IncompleteDeletedTopics {
     pub(crate) missing: Arc<str>,
+    pub(crate) awaited: Option<Awaited>,
 }
 
 impl Finding for IncompleteDeletedTopics {
@@ -170,6 +182,10 @@ impl Finding for IncompleteDeletedTopics {
 
     fn explained_by(&self) -> Vec<Component> {
         vec![Component::ObjectStore]
+    }
+
+    fn awaited(&self) -> Option<&Awaited> {
+        self.awaited.as_ref()
     }
 }
 

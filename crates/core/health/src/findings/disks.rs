@@ -32,7 +32,7 @@ impl Finding for FailedLogDirs {
     }
 
     fn disrupts(&self) -> Vec<Component> {
-        vec![Component::Replication(self.node)]
+        vec![Component::Replication(self.node), Component::Logs(self.node)]
     }
 }
 

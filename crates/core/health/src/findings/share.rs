@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_protocol::extension::problem::Awaited;
 use ottla_text::shell::Command;
 
 use super::names::clause;
@@ -55,6 +56,7 @@ pub(crate) struct DeadLettersFailing {
     pub(crate) partition: TopicPartition,
     pub(crate) reason: Arc<str>,
     pub(crate) missing_topic: Option<Arc<str>>,
+    pub(crate) awaited: Option<Awaited>,
 }
 
 impl Finding for DeadLettersFailing {
@@ -84,5 +86,9 @@ impl Finding for DeadLettersFailing {
 
     fn disrupts(&self) -> Vec<Component> {
         vec![Component::Group(Arc::clone(&self.group))]
+    }
+
+    fn awaited(&self) -> Option<&Awaited> {
+        self.awaited.as_ref()
     }
 }

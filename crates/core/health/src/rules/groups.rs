@@ -102,6 +102,7 @@ fn check_dead_letters(lag: &GroupLag, partition: &PartitionLag) -> Option<Proble
         partition: partition.partition.clone(),
         reason: reason.into(),
         missing_topic: None,
+        awaited: None,
     }))
 }
 

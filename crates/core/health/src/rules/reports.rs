@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
 use ottla_protocol::extension::problem::{
-    DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
+    BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
 use ottla_protocol::ids::{NodeId, PartitionName};
 
@@ -89,27 +89,31 @@ impl<'a> Reports<'a> {
                 Problem::new(UncleanableLogs { replica: Replica { name: partition(&name), node } })
             }
 
-            NodeProblem::DeadLettersFailing(ShareProblem { group, name, reason, missing_topic }) => {
-                Problem::new(DeadLettersFailing { group, partition: partition(&name), reason, missing_topic })
+            NodeProblem::DeadLettersFailing(ShareProblem { group, name, reason, missing_topic, awaited }) => {
+                Problem::new(DeadLettersFailing { group, partition: partition(&name), reason, missing_topic, awaited })
             }
             NodeProblem::ShareStateMissing(ShareProblem { group, name, .. }) => {
                 Problem::new(LostShareState { group, partition: partition(&name) })
             }
 
             NodeProblem::RestoreUnfinished(name) => Problem::new(UnfinishedRestores { topic: name.topic }),
-            NodeProblem::Tiering(failed) => {
-                Problem::new(TieringFailing { replica: replica(node, &failed), reason: failed.reason })
-            }
+            NodeProblem::Tiering(failed) => Problem::new(TieringFailing {
+                replica: replica(node, &failed),
+                reason: failed.reason,
+                awaited: failed.awaited,
+            }),
             NodeProblem::RemoteStorageFailing(reason) => {
                 Problem::new(RemoteStorageFailing { nodes: self.all_reporters_if_first(node, report)?, reason })
             }
             NodeProblem::RemoteStorageReadOnly => {
                 Problem::new(RemoteStorageReadOnly { nodes: self.all_reporters_if_first(node, report)? })
             }
-            NodeProblem::BackupOverdue(reason) => Problem::new(BackupOverdue { node, reason }),
-            NodeProblem::DeletedTopicIncomplete(missing) => {
+            NodeProblem::BackupOverdue(BackupProblem { reason, awaited }) => {
+                Problem::new(BackupOverdue { node, reason, awaited })
+            }
+            NodeProblem::DeletedTopicIncomplete(BackupProblem { reason: missing, awaited }) => {
                 self.all_reporters_if_first(node, report)?;
-                Problem::new(IncompleteDeletedTopics { missing })
+                Problem::new(IncompleteDeletedTopics { missing, awaited })
             }
         })
     }

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use ottla_client_core::TopicPartition;
-use ottla_protocol::extension::problem::{DamageProblem, NodeProblem, Outlook, ReplicaProblem, Stall, StallKind};
+use ottla_protocol::extension::problem::{
+    Awaited, BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
+};
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, PartitionName};
 
 use crate::snapshot::{Broker, Liveness, LogDir, Partition, Quorum, Snapshot, Voter};
@@ -168,7 +170,7 @@ fn orders_0() -> PartitionName {
 }
 
 fn replica_problem(is_leader: bool) -> ReplicaProblem {
-    ReplicaProblem { name: orders_0(), is_leader, reason: "an I/O error".into() }
+    ReplicaProblem { name: orders_0(), is_leader, reason: "an I/O error".into(), awaited: None }
 }
 
 fn damage(outlook: Outlook, is_leader: bool) -> NodeProblem {
@@ -352,8 +354,8 @@ fn a_reported_problem_is_failing_only_if_it_affects_clients() {
         NodeProblem::RemoteStorageFailing("403".into()),
         NodeProblem::RemoteStorageReadOnly,
         NodeProblem::Tiering(replica_problem(true)),
-        NodeProblem::BackupOverdue("no store".into()),
-        NodeProblem::DeletedTopicIncomplete("orders".into()),
+        NodeProblem::BackupOverdue(backup_problem("no store", None)),
+        NodeProblem::DeletedTopicIncomplete(backup_problem("orders", None)),
         NodeProblem::Unknown { kind: "new".into() },
         damage(Outlook::Repairing, false),
         stall(StallKind::HungLogDir, false),
@@ -392,11 +394,11 @@ fn records_are_given_up_only_if_no_stopped_replica_may_have_them() {
 fn a_failing_store_is_one_problem_that_keeps_each_distinct_reason() {
     let cluster = orders()
         .report(1, NodeProblem::RemoteStorageFailing("timed out".into()))
-        .report(1, NodeProblem::BackupOverdue("the store fails".into()))
+        .report(1, NodeProblem::BackupOverdue(backup_problem("the store fails", None)))
         .report(1, NodeProblem::Tiering(replica_problem(true)))
-        .report(1, NodeProblem::DeletedTopicIncomplete("the end of payments".into()))
+        .report(1, NodeProblem::DeletedTopicIncomplete(backup_problem("the end of payments", None)))
         .report(2, NodeProblem::RemoteStorageFailing("timed out".into()))
-        .report(2, NodeProblem::DeletedTopicIncomplete("the end of refunds".into()))
+        .report(2, NodeProblem::DeletedTopicIncomplete(backup_problem("the end of refunds", None)))
         .report(3, NodeProblem::RemoteStorageFailing("403".into()));
     assert_eq!(cluster.causes(), [Kind::RemoteStorageFailing]);
 
@@ -409,6 +411,46 @@ fn a_failing_store_is_one_problem_that_keeps_each_distinct_reason() {
     ] {
         assert!(sentences.contains(expected), "{sentences}");
     }
+}
+
+fn backup_problem(reason: &str, awaited: Option<Awaited>) -> BackupProblem {
+    BackupProblem { reason: reason.into(), awaited }
+}
+
+#[test]
+fn what_waits_for_a_dead_broker_is_its_effect() {
+    let cluster = orders().partition("single", &[3], 1);
+    let name = PartitionName { topic: "single".into(), partition: PartitionId::new(0) };
+    let broker_3 = Some(Awaited::Brokers(nodes(&[3])));
+    let writes = Some(Awaited::Writes("single".into()));
+    let dead_letters = ShareProblem {
+        group: "workers".into(),
+        name: orders_0(),
+        reason: "no leader".into(),
+        missing_topic: None,
+        awaited: writes.clone(),
+    };
+
+    for (report, kind) in [
+        (NodeProblem::BackupOverdue(backup_problem("late", Some(Awaited::Leader(name)))), Kind::BackupOverdue),
+        (NodeProblem::BackupOverdue(backup_problem("late", broker_3.clone())), Kind::BackupOverdue),
+        (NodeProblem::DeletedTopicIncomplete(backup_problem("the end", broker_3)), Kind::IncompleteDeletedTopics),
+        (NodeProblem::Tiering(ReplicaProblem { awaited: writes, ..replica_problem(true) }), Kind::TieringFailing),
+        (NodeProblem::DeadLettersFailing(dead_letters), Kind::DeadLettersFailing),
+    ] {
+        let cluster = cluster.clone().report(1, report);
+        assert!(cluster.clone().kill(2).causes().contains(&kind), "{kind:?}");
+
+        let health = cluster.kill(3).health();
+        let root = health.problems.iter().find(|root| root.with_effects().any(|problem| problem.kind == kind));
+        assert_eq!(root.unwrap().kind, Kind::FencedBrokers, "{kind:?}");
+    }
+}
+
+#[test]
+fn the_reports_of_a_backup_that_waits_for_a_running_broker_are_one_problem() {
+    let report = NodeProblem::BackupOverdue(backup_problem("another store", Some(Awaited::Brokers(nodes(&[3])))));
+    assert_eq!(orders().report(1, report.clone()).report(2, report).causes(), [Kind::BackupOverdue]);
 }
 
 /// Compares the warning with what the loss of each node really does, for every small partition.

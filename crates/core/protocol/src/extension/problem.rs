@@ -45,10 +45,10 @@ pub enum NodeProblem {
     /// The replica's segments cannot be uploaded, read or deleted, or some of its records are in neither tier.
     Tiering(ReplicaProblem),
     /// A restore would lose more than `ottla.backup.interval.ms` of the cluster's writes, or the backup fails in
-    /// another way, for this reason.
-    BackupOverdue(Arc<str>),
-    /// The backup lacks these records of a deleted topic, so an undo would lose them (ADR 0037).
-    DeletedTopicIncomplete(Arc<str>),
+    /// another way.
+    BackupOverdue(BackupProblem),
+    /// The backup lacks records of a deleted topic, so an undo would lose them (ADR 0037). The reason names them.
+    DeletedTopicIncomplete(BackupProblem),
     /// One kind of client state is near its memory budget (ADR 0033).
     MemoryBudget(BudgetProblem),
     /// The node has almost as many connections as it accepts.
@@ -75,6 +75,27 @@ pub enum NodeProblem {
     },
 }
 
+/// Why records are missing from the backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BackupProblem {
+    /// The cause, in words.
+    pub reason: Arc<str>,
+    /// What the backup waits for, unless it has failed for a reason of its own.
+    pub awaited: Option<Awaited>,
+}
+
+/// The part of the cluster without which a task cannot continue.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Awaited {
+    /// The logs on these brokers.
+    Brokers(Vec<NodeId>),
+    /// A leader of this partition.
+    Leader(PartitionName),
+    /// The writes to this topic.
+    Writes(Arc<str>),
+}
+
 /// A share-partition that has a problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShareProblem {
@@ -86,6 +107,8 @@ pub struct ShareProblem {
     pub reason: Arc<str>,
     /// The dead-letter topic, if the cause is that it does not exist.
     pub missing_topic: Option<Arc<str>>,
+    /// The dead-letter topic, if the cause is that a write to it has failed.
+    pub awaited: Option<Awaited>,
 }
 
 /// Records that a replica cannot serve.
@@ -124,6 +147,8 @@ pub struct ReplicaProblem {
     pub is_leader: bool,
     /// The cause, in words.
     pub reason: Arc<str>,
+    /// What the replica waits for, if the cause lies elsewhere in the cluster.
+    pub awaited: Option<Awaited>,
 }
 
 /// What makes no progress, or too little.
@@ -237,10 +262,14 @@ impl NodeProblem {
             Self::CoordinatorFailed(replica)
             | Self::ReplicaOffline(replica)
             | Self::ReplicaWithdrawn(replica)
-            | Self::Tiering(replica) => replica.reason = HIDDEN.into(),
+            | Self::Tiering(replica) => {
+                replica.reason = HIDDEN.into();
+                replica.awaited = None;
+            }
             Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => {
                 share.reason = HIDDEN.into();
                 share.missing_topic = None;
+                share.awaited = None;
             }
             Self::Damage(damage) => damage.log_dir = None,
             _ => {}

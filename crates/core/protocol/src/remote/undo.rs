@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::ids::{ProducerIdAndEpoch, Timestamp, TopicId};
+use crate::ids::{NodeId, ProducerIdAndEpoch, Timestamp, TopicId};
 use crate::log::DeletedLog;
 use crate::records::TransactionResult;
 
@@ -70,10 +70,10 @@ pub enum Completeness {
     Complete,
     /// It has only what was uploaded before the deletion, as when backups were off at that time.
     NotKept(String),
-    /// No running broker can upload the last records.
-    Incomplete(String),
-    /// A running broker has yet to upload the last records.
-    Uploading(String),
+    /// No running broker can upload the last records. These brokers may do so if they, or their logs, return.
+    Incomplete(String, Vec<NodeId>),
+    /// A running broker has yet to upload the last records. It is this one, if that is known.
+    Uploading(String, Option<NodeId>),
 }
 
 impl Completeness {
@@ -82,7 +82,7 @@ impl Completeness {
     pub fn missing(&self) -> Option<&str> {
         match self {
             Self::Complete => None,
-            Self::NotKept(text) | Self::Incomplete(text) | Self::Uploading(text) => Some(text),
+            Self::NotKept(text) | Self::Incomplete(text, _) | Self::Uploading(text, _) => Some(text),
         }
     }
 }

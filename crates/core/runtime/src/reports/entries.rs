@@ -165,8 +165,8 @@ fn deleted_topic_entry(topic: &RestorableTopic) -> DeletedTopic {
         size_bytes: topic.size_bytes,
         state: match topic.completeness {
             Completeness::Complete => DeletedTopicState::Complete,
-            Completeness::NotKept(_) | Completeness::Incomplete(_) => DeletedTopicState::Incomplete,
-            Completeness::Uploading(_) => DeletedTopicState::Uploading,
+            Completeness::NotKept(_) | Completeness::Incomplete(..) => DeletedTopicState::Incomplete,
+            Completeness::Uploading(..) => DeletedTopicState::Uploading,
         },
         missing: topic.completeness.missing().map(str::to_owned),
     }

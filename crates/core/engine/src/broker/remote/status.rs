@@ -5,9 +5,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::extension::problem::{Awaited, BackupProblem, NodeProblem};
 use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
-use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
+use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 
 use super::backups::BackupStatus;
 use super::queue::Backoff;
@@ -268,19 +268,23 @@ impl Remote {
     /// Lists the problems that concern no single partition.
     pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = NodeProblem> {
         let failing = self.health.store_error.clone().map(NodeProblem::RemoteStorageFailing);
-        let reason = if self.lacks_store {
-            Some(format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into())
+        let problem = if self.lacks_store {
+            let reason = format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into();
+            Some(BackupProblem { reason, awaited: None })
         } else {
             self.backups.health.problem()
         };
-        let overdue = reason.map(NodeProblem::BackupOverdue);
+        let overdue = problem.map(NodeProblem::BackupOverdue);
         let undo = self.backups.health.undo_problem().map(NodeProblem::DeletedTopicIncomplete);
         [failing, overdue, undo, self.is_read_only.then_some(NodeProblem::RemoteStorageReadOnly)].into_iter().flatten()
     }
 
-    /// Lists the partitions for which something fails, with the reason.
-    pub(in crate::broker) fn failures(&self) -> impl Iterator<Item = (LogId, &str)> {
-        self.health.failures.iter().map(|((log, _), reason)| (*log, &**reason))
+    /// Lists the partitions for which something fails, with the reason and what they wait for.
+    pub(in crate::broker) fn failures(&self) -> impl Iterator<Item = (LogId, &str, Option<Awaited>)> {
+        self.health.failures.iter().map(|((log, operation), reason)| {
+            let awaits_topic = *operation == Operation::Metadata;
+            (*log, &**reason, awaits_topic.then(|| Awaited::Writes(REMOTE_LOG_METADATA_TOPIC.into())))
+        })
     }
 
     pub(in crate::broker) fn status(&self, replicas: &Replicas) -> RemoteStatus {

@@ -110,6 +110,9 @@ impl Broker {
         let offline =
             self.logs.offline().filter_map(|log| Some((log, self.shared.replicas.get(log)?.offline_reason()?)));
         let uncleanable = self.cleaner.uncleanable().take(MAX_PER_KIND).filter_map(|log| self.shared.replicas.get(log));
+        let tiering = self.remote.failures().take(MAX_PER_KIND).filter_map(|(log, reason, awaited)| {
+            Some(ReplicaProblem { awaited, ..self.describe_replica(log, reason)? })
+        });
 
         self.stalls
             .findings()
@@ -123,7 +126,7 @@ impl Broker {
             .chain(uncleanable.map(|replica| NodeProblem::LogUncleanable(replica.name.clone())))
             .chain(self.shares.problems(MAX_PER_KIND))
             .chain(self.remote.problems())
-            .chain(self.describe(self.remote.failures()).map(NodeProblem::Tiering))
+            .chain(tiering.map(NodeProblem::Tiering))
     }
 
     pub(crate) fn remote_status(&self) -> RemoteStatus {
@@ -137,13 +140,12 @@ impl Broker {
     }
 
     fn describe<'a>(&self, logs: impl Iterator<Item = (LogId, &'a str)>) -> impl Iterator<Item = ReplicaProblem> {
-        logs.take(MAX_PER_KIND).filter_map(|(log, reason)| {
-            let replica = self.shared.replicas.get(log)?;
-            Some(ReplicaProblem {
-                name: replica.name.clone(),
-                is_leader: replica.is_leader(),
-                reason: Arc::from(reason),
-            })
-        })
+        logs.take(MAX_PER_KIND).filter_map(|(log, reason)| self.describe_replica(log, reason))
+    }
+
+    fn describe_replica(&self, log: LogId, reason: &str) -> Option<ReplicaProblem> {
+        let replica = self.shared.replicas.get(log)?;
+        let name = replica.name.clone();
+        Some(ReplicaProblem { name, is_leader: replica.is_leader(), reason: Arc::from(reason), awaited: None })
     }
 }

@@ -147,7 +147,8 @@ impl Shares {
                     let group = key.group.clone();
                     let name = replica.name.clone();
                     let reason = "the share coordinator has no state".into();
-                    self.missing_state.insert(key.clone(), ShareProblem { group, name, reason, missing_topic: None });
+                    self.missing_state
+                        .insert(key.clone(), ShareProblem { group, name, reason, missing_topic: None, awaited: None });
                 }
             }
         }

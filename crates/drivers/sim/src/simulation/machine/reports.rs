@@ -121,11 +121,17 @@ impl ReportSource for Facts<'_> {
         let mut problems = Vec::from_iter(self.node.problems());
         problems.push(NodeProblem::LogDirFull(PROBLEM_CAUSE.into()));
         for name in self.partitions() {
-            let replica = ReplicaProblem { name: name.clone(), is_leader: false, reason: PROBLEM_CAUSE.into() };
+            let replica =
+                ReplicaProblem { name: name.clone(), is_leader: false, reason: PROBLEM_CAUSE.into(), awaited: None };
             problems.push(NodeProblem::ReplicaOffline(replica));
 
-            let share =
-                ShareProblem { group: SHARE_GROUP.into(), name, reason: PROBLEM_CAUSE.into(), missing_topic: None };
+            let share = ShareProblem {
+                group: SHARE_GROUP.into(),
+                name,
+                reason: PROBLEM_CAUSE.into(),
+                missing_topic: None,
+                awaited: None,
+            };
             problems.push(NodeProblem::DeadLettersFailing(share));
         }
         problems

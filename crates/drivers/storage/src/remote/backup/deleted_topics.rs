@@ -144,10 +144,10 @@ impl Catalog {
         match &partition.sources {
             Some(sources) => sources.completeness(tail, |broker| self.brokers.contains_key(&broker)),
             None if !self.is_read_by_all(tombstone.entry) => {
-                Completeness::Uploading(format!("{}: no broker has uploaded them yet", tail()))
+                Completeness::Uploading(format!("{}: no broker has uploaded them yet", tail()), None)
             }
             None if tombstone.is_described => {
-                Completeness::Incomplete(format!("{}: no running broker has their log", tail()))
+                Completeness::Incomplete(format!("{}: no running broker has their log", tail()), Vec::new())
             }
             None => Completeness::NotKept(format!("{}: no broker has kept them after the deletion", tail())),
         }
@@ -160,7 +160,7 @@ impl Catalog {
     }
 
     fn is_uploading(&self, tombstone: &Tombstone) -> bool {
-        matches!(self.topic_completeness(tombstone), Completeness::Uploading(_))
+        matches!(self.topic_completeness(tombstone), Completeness::Uploading(..))
     }
 
     pub(super) fn has_open_deletion(&self) -> bool {

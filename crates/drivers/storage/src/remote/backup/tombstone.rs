@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::DeletedTopic;
 use ottla_protocol::remote::Completeness;
 use serde::{Deserialize, Serialize};
@@ -118,7 +119,8 @@ impl Sources {
     /// Judges the copy. `tail` names the records after its end.
     pub(super) fn completeness(&self, tail: impl Fn() -> String, is_unfenced: impl Fn(i32) -> bool) -> Completeness {
         if let Some(broker) = self.turn(is_unfenced) {
-            return Completeness::Uploading(format!("{}: broker {broker} has not uploaded them yet", tail()));
+            let missing = format!("{}: broker {broker} has not uploaded them yet", tail());
+            return Completeness::Uploading(missing, Some(NodeId::new(broker)));
         }
 
         let awaits_replica = self.brokers_with(Upload::Pending).chain(self.brokers_with(Upload::Failed)).count() > 0;
@@ -136,7 +138,16 @@ impl Sources {
         if reasons.is_empty() {
             reasons.push("no broker that runs Ottla was in sync".to_owned());
         }
-        Completeness::Incomplete(format!("{}: {}", tail(), reasons.join("; ")))
+        Completeness::Incomplete(format!("{}: {}", tail(), reasons.join("; ")), self.awaited_brokers())
+    }
+
+    /// Returns the brokers that are down or, if none is, those whose logs may return.
+    fn awaited_brokers(&self) -> Vec<NodeId> {
+        let mut awaited = Vec::from_iter(self.brokers_with(Upload::Pending));
+        if awaited.is_empty() {
+            awaited.extend(self.brokers_with(Upload::Failed).chain(self.brokers_with(Upload::Absent)));
+        }
+        awaited.into_iter().map(NodeId::new).collect()
     }
 
     fn are_all_done(&self) -> bool {
@@ -175,8 +186,8 @@ mod tests {
             let sources = Sources { leader_epoch: 0, replicas, open_producers: BTreeMap::new() };
             let state = match sources.completeness(String::new, |broker| broker != FENCED) {
                 Completeness::Complete => "complete",
-                Completeness::NotKept(_) | Completeness::Incomplete(_) => "incomplete",
-                Completeness::Uploading(_) => "uploading",
+                Completeness::NotKept(_) | Completeness::Incomplete(..) => "incomplete",
+                Completeness::Uploading(..) => "uploading",
             };
             assert_eq!(state, expected, "{sources:?}");
         }

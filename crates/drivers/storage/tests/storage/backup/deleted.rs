@@ -36,7 +36,7 @@ fn a_tail_that_needs_many_jobs_outlasts_the_retention() {
     broker.delete(LOG);
 
     broker.deleted[0].local = LocalLog::Closing;
-    assert!(matches!(broker.rounds(10).deleted_topics[0].completeness, Completeness::Uploading(_)));
+    assert!(matches!(broker.rounds(10).deleted_topics[0].completeness, Completeness::Uploading(..)));
 
     broker.deleted[0].local = LocalLog::Kept;
     broker.rounds(1);
@@ -49,7 +49,8 @@ fn the_records_of_an_absent_log_are_reported_as_missing_until_it_returns() {
     let mut kept = broker.deleted.clone();
     broker.deleted[0].local = LocalLog::Absent;
     let missing = "any records of t-0 from offset 3: broker 1 no longer has their log";
-    assert_eq!(broker.rounds(1).deleted_topics[0].completeness, Completeness::Incomplete(missing.into()));
+    let incomplete = Completeness::Incomplete(missing.into(), vec![ottla_protocol::ids::NodeId::new(1)]);
+    assert_eq!(broker.rounds(1).deleted_topics[0].completeness, incomplete);
 
     kept[0].local = LocalLog::Kept;
     broker.deleted = kept;

@@ -236,7 +236,7 @@ impl DeletedLogs {
                     partitions: usize::try_from(topic.partitions).unwrap_or(0),
                     offsets: 0,
                     size_bytes: 0,
-                    completeness: Completeness::Uploading(describe_unreported(topic, own)),
+                    completeness: Completeness::Uploading(describe_unreported(topic, own), Some(own)),
                 });
             }
         }

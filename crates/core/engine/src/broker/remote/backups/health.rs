@@ -4,8 +4,9 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_protocol::ids::{Timestamp, TopicId};
-use ottla_protocol::log::StorageErrorKind;
+use ottla_protocol::extension::problem::{Awaited, BackupProblem};
+use ottla_protocol::ids::{NodeId, PartitionName, Timestamp, TopicId};
+use ottla_protocol::log::{LogId, StorageErrorKind};
 use ottla_protocol::remote::{
     BackupProgress, BackupRequests, BackupStep, BackupSummary, BackupTime, Completeness, Laggard,
     REMOTE_LOG_METADATA_TOPIC, RestorableTopic,
@@ -73,11 +74,11 @@ pub(in crate::broker::remote) struct BackupHealth {
     missing: Option<String>,
     refresh_at: Mono,
     status: BackupStatus,
-    problem: Option<Arc<str>>,
+    problem: Option<BackupProblem>,
     /// The [`DeletedLogs::changed_at`] of the status's deleted topics. `None` if the catalog has changed since.
     listed_at: Option<Mono>,
     /// Describes the records of a deleted topic that cannot be uploaded.
-    undo_problem: Option<Arc<str>>,
+    undo_problem: Option<BackupProblem>,
 }
 
 const fn to_ms(time: Mono) -> i64 {
@@ -97,11 +98,11 @@ impl BackupHealth {
         self.is_enabled().then(|| self.status.clone())
     }
 
-    pub(in crate::broker::remote) fn problem(&self) -> Option<Arc<str>> {
+    pub(in crate::broker::remote) fn problem(&self) -> Option<BackupProblem> {
         self.problem.clone()
     }
 
-    pub(in crate::broker::remote) fn undo_problem(&self) -> Option<Arc<str>> {
+    pub(in crate::broker::remote) fn undo_problem(&self) -> Option<BackupProblem> {
         self.undo_problem.clone()
     }
 
@@ -109,7 +110,7 @@ impl BackupHealth {
     pub(super) fn can_upload(&self, id: TopicId) -> bool {
         let topics = &self.summary.deleted_topics;
         let index = topics.binary_search_by_key(&id, |topic| topic.id);
-        let is_incomplete = index.is_ok_and(|index| matches!(topics[index].completeness, Completeness::Incomplete(_)));
+        let is_incomplete = index.is_ok_and(|index| matches!(topics[index].completeness, Completeness::Incomplete(..)));
         !is_incomplete && !self.keeps_failing()
     }
 
@@ -191,14 +192,15 @@ impl BackupHealth {
             self.sweep_error = None;
         }
         let is_late = lag_ms.min(enabled_ms) > interval_ms.saturating_add(interval_ms / 10);
-        let problem = self.find_problem(is_late, interval_ms, cx).map(Arc::from);
-        if let (None, Some(reason)) = (&self.problem, &problem) {
+        let problem = self.find_problem(is_late, interval_ms, cx);
+        if let (None, Some(BackupProblem { reason, .. })) = (&self.problem, &problem) {
             warn(None, format!("the backup fails: {reason}").into(), cx);
         }
         self.problem = problem;
         let is_stuck = self.keeps_failing() || deleted.changed_at().max(enabled_at).plus_ms(interval_ms) < now;
-        self.undo_problem = self.find_undo_problem(is_stuck).map(Arc::from);
+        self.undo_problem = self.find_undo_problem(is_stuck);
         let is_waiting = !self.has_fulfilled(cx.config.remote_storage.backup_requests);
+        let obstacle = self.problem().or_else(|| is_waiting.then(|| self.cause(is_late, cx)));
         self.status = BackupStatus {
             interval_ms,
             retention_ms: cx.config.remote_storage.backup_retention_ms,
@@ -211,67 +213,94 @@ impl BackupHealth {
             size_bytes: self.summary.size_bytes,
             completed_request: self.summary.completed.backup,
             completed_purge: self.summary.completed.purge,
-            obstacle: self.problem().or_else(|| is_waiting.then(|| self.cause(is_late, cx).into())),
+            obstacle: obstacle.map(|problem| problem.reason),
             deleted_topics: Arc::clone(&self.status.deleted_topics),
         };
     }
 
-    fn find_problem(&self, is_late: bool, interval_ms: i64, cx: &Context<'_>) -> Option<String> {
+    fn find_problem(&self, is_late: bool, interval_ms: i64, cx: &Context<'_>) -> Option<BackupProblem> {
         let cannot_start = !self.has_copied && self.keeps_failing();
         if cannot_start {
-            return self.error.clone();
+            return self.error.as_deref().map(failure);
         }
         if is_late {
-            let cause = self.cause(is_late, cx);
-            return Some(match self.summary.complete {
+            let BackupProblem { reason: cause, awaited } = self.cause(is_late, cx);
+            let reason = match self.summary.complete {
                 Some(_) => format!("a restore would lose the last {} s of writes: {cause}", self.status.lag_ms / 1000),
                 None => format!("there is no complete backup yet: {cause}"),
-            });
+            };
+            return Some(BackupProblem { reason: reason.into(), awaited });
         }
         let sweep_error = self.sweep_error.as_ref().filter(|(since, _)| since.plus_ms(interval_ms) < cx.now.mono);
-        self.missing.as_ref().or(sweep_error.map(|(_, reason)| reason)).cloned()
+        self.missing.as_deref().or(sweep_error.map(|(_, reason)| reason.as_str())).map(failure)
     }
 
     /// An upload in progress is a problem only if it `is_stuck`.
-    fn find_undo_problem(&self, is_stuck: bool) -> Option<String> {
+    fn find_undo_problem(&self, is_stuck: bool) -> Option<BackupProblem> {
         self.status.deleted_topics.iter().find_map(|topic| match (&topic.completeness, &self.error) {
-            (Completeness::Incomplete(missing), _) => Some(missing.clone()),
-            (Completeness::Uploading(missing), Some(error)) if is_stuck => Some(format!("{missing}: {error}")),
-            (Completeness::Uploading(missing), None) if is_stuck => Some(missing.clone()),
-            (Completeness::Complete | Completeness::NotKept(_) | Completeness::Uploading(_), _) => None,
+            (Completeness::Incomplete(missing, brokers), _) => Some(waiting_for(brokers, missing)),
+            (Completeness::Uploading(missing, _), Some(error)) if is_stuck => {
+                Some(failure(&format!("{missing}: {error}")))
+            }
+            (Completeness::Uploading(missing, broker), None) if is_stuck => {
+                Some(waiting_for(broker.as_slice(), missing))
+            }
+            (Completeness::Complete | Completeness::NotKept(_) | Completeness::Uploading(..), _) => None,
         })
     }
 
-    fn cause(&self, is_late: bool, cx: &Context<'_>) -> String {
+    fn cause(&self, is_late: bool, cx: &Context<'_>) -> BackupProblem {
         if let Some(error) = &self.error {
-            return error.clone();
+            return failure(error);
         }
         if cx.image.topics.by_name(REMOTE_LOG_METADATA_TOPIC).is_none() {
-            return format!("{REMOTE_LOG_METADATA_TOPIC} has not been created");
+            return failure(&format!("{REMOTE_LOG_METADATA_TOPIC} has not been created"));
         }
+
         // A broker that does not get to read the catalog knows nothing about the others.
         let age_ms = self.clock_ms(cx.now.mono).saturating_sub(self.summary.latest.clock_ms);
         let own = cx.config.node_id;
         match self.summary.laggard {
-            Some(Laggard::Broker(id)) if !is_late => format!("broker {id} has not finished its uploads"),
-            Some(Laggard::Broker(id)) if id != own && age_ms <= self.status.interval_ms / 2 => format!(
-                "broker {id} does not write to the store of broker {own}. Check that it is not overloaded, and that \
-                 both run Ottla with the same {REMOTE_STORAGE_URL} and ottla.backup.interval.ms"
-            ),
-            Some(Laggard::Partition(log)) => {
-                let topic = cx.image.topics.by_id(log.topic_id).map_or("a deleted topic", |topic| &topic.name);
-                match cx.image.partition(log).and_then(|partition| partition.leader) {
-                    Some(id) => format!("broker {id} has not finished copying {topic}-{}", log.partition),
-                    None => format!(
-                        "{topic}-{} has no leader, which also holds back the offsets of all groups. Start one of its \
-                         replicas, or delete the topic",
-                        log.partition
-                    ),
-                }
+            Some(Laggard::Broker(id)) if !is_late => {
+                waiting_for(&[id], &format!("broker {id} has not finished its uploads"))
             }
+            Some(Laggard::Broker(id)) if id != own && age_ms <= self.status.interval_ms / 2 => {
+                let reason = format!(
+                    "broker {id} does not write to the store of broker {own}. Check that it is not overloaded, and \
+                     that both run Ottla with the same {REMOTE_STORAGE_URL} and ottla.backup.interval.ms"
+                );
+                waiting_for(&[id], &reason)
+            }
+            Some(Laggard::Partition(log)) => waiting_for_partition(log, cx),
             Some(Laggard::Broker(_)) | None => {
-                format!("broker {own} waits for the store, or for remote.log.manager.copy.max.bytes.per.second")
+                let reason =
+                    format!("broker {own} waits for the store, or for remote.log.manager.copy.max.bytes.per.second");
+                waiting_for(&[own], &reason)
             }
         }
     }
+}
+
+/// Describes an error of the backup itself.
+fn failure(reason: &str) -> BackupProblem {
+    BackupProblem { reason: reason.into(), awaited: None }
+}
+
+fn waiting_for(brokers: &[NodeId], reason: &str) -> BackupProblem {
+    BackupProblem { reason: reason.into(), awaited: Some(Awaited::Brokers(brokers.to_vec())) }
+}
+
+fn waiting_for_partition(log: LogId, cx: &Context<'_>) -> BackupProblem {
+    let topic = cx.image.topics.by_id(log.topic_id).map_or("a deleted topic", |topic| &topic.name);
+    let partition = log.partition;
+    if let Some(id) = cx.image.partition(log).and_then(|partition| partition.leader) {
+        return waiting_for(&[id], &format!("broker {id} has not finished copying {topic}-{partition}"));
+    }
+
+    let reason = format!(
+        "{topic}-{partition} has no leader, which also holds back the offsets of all groups. Start one of its \
+         replicas, or delete the topic"
+    );
+    let name = PartitionName { topic: topic.into(), partition };
+    BackupProblem { reason: reason.into(), awaited: Some(Awaited::Leader(name)) }
 }

@@ -12,7 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::problem::ShareProblem;
+use ottla_protocol::extension::problem::{Awaited, ShareProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::ResponseBody;
@@ -200,7 +200,11 @@ impl Shares {
 
     fn on_dead_letters_written(&mut self, write: &Write, response: Option<&ResponseBody>, cx: &Context<'_>) {
         if let Err(reason) = write.result(response) {
-            return self.retry_dead_letters(&write.key, write.load, reason, cx);
+            self.retry_dead_letters(&write.key, write.load, reason, cx);
+            if let Some(problem) = self.dead_letters.problems.get_mut(&write.key) {
+                problem.awaited = Some(Awaited::Writes(write.target.topic.clone()));
+            }
+            return;
         }
         let Some(partition) = self.table.of_load(&write.key, write.load).and_then(|it| it.active()) else { return };
         partition.finish_archiving(write.offsets.iter().map(|offset| *offset..offset.next()).collect(), true);
@@ -230,9 +234,8 @@ impl Shares {
             let name = partition.name.clone();
             let topic = settings(&group, cx.config, cx.image).dead_letter_topic;
             let missing_topic = topic.filter(|topic| Target::is_missing(topic, cx)).map(Into::into);
-            self.dead_letters
-                .problems
-                .insert(key.clone(), ShareProblem { group, name, reason: reason.as_str().into(), missing_topic });
+            let problem = ShareProblem { group, name, reason: reason.as_str().into(), missing_topic, awaited: None };
+            self.dead_letters.problems.insert(key.clone(), problem);
             if failures == DEAD_LETTER_ALARM_FAILURES || reason != earlier_reason {
                 partition.changes.push(ShareChange::DeadLettersFailed { reason });
             }
