@@ -1,6 +1,6 @@
 // The remark beside a replica's log. It explains why that log differs from those of the other replicas.
 
-import { replicaLag } from "../cluster/entities";
+import { isUnderMinIsr, replicaLag } from "../cluster/entities";
 import type { DamageStatus } from "../contract";
 import { fit, textWidth } from "../marks/measure";
 import { Ring } from "../marks/shapes";
@@ -62,11 +62,10 @@ function leaderRemark(row: RowProps): Remark | null {
     return { words: [`duplicate of offset ${duplicate.d.base}`, "retry ignored"], detail: "not appended again" };
   const waiting = partition.leo - partition.hw;
   const pending = pendingReplicas(partition).map(({ id }) => id);
-  if (waiting > 0 && (pending.length > 0 || partition.isr.length < topic.min_isr)) {
-    const detail =
-      partition.isr.length < topic.min_isr
-        ? "the ISR is too small"
-        : `not yet on ${pending.length <= 2 ? brokerNames(pending) : "all followers"}`;
+  if (waiting > 0 && (pending.length > 0 || isUnderMinIsr(topic, partition))) {
+    const detail = isUnderMinIsr(topic, partition)
+      ? "the ISR is too small"
+      : `not yet on ${pending.length <= 2 ? brokerNames(pending) : "all followers"}`;
     return { words: [count(waiting, "uncommitted record"), `${number(waiting)} pending`], detail };
   }
   const followers = partition.replicas.filter((other) => other !== replica);

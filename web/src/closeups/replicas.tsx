@@ -1,4 +1,4 @@
-import { controllerCaption } from "../cluster/entities";
+import { controllerCaption, isUnderMinIsr } from "../cluster/entities";
 import type { State } from "../contract";
 import { LostCell } from "../marks/cell";
 import { Drawing, Selectable, Sized } from "../marks/drawing";
@@ -156,7 +156,7 @@ function Isr({ topic, partition, rows, right, width, top, bottom }: Layout) {
         </text>
       </g>
       <text
-        class={partition.isr.length < topic.min_isr ? "bad" : undefined}
+        class={isUnderMinIsr(topic, partition) ? "bad" : undefined}
         x={x}
         y={y + 32}
         data-word="min.insync.replicas"

@@ -29,6 +29,11 @@ export interface TopicPartition {
   partition: Partition;
 }
 
+/** Whether `acks=all` writes are rejected. The replicas that a move is adding do not raise the minimum. */
+export function isUnderMinIsr(topic: Topic, { isr, replicas, adding }: Partition): boolean {
+  return isr.length < Math.min(topic.min_isr, replicas.length - adding.length);
+}
+
 export const partitionsOf = (state: State): TopicPartition[] =>
   state.topics.flatMap((topic) =>
     topic.partitions.map((partition) => ({ part: `${topic.id}/${partition.id}`, topic, partition })),

@@ -3,7 +3,7 @@
 import type { Details, Event, EventOf, Filter, Id, State } from "../contract";
 import { messageName } from "../simulation/message-id";
 import { count, duration, list, number, SECOND } from "../text/format";
-import { findPartition, lookUp } from "./entities";
+import { findPartition, isUnderMinIsr, lookUp } from "./entities";
 import { faultyEntities, narrateFault } from "./fault-narration";
 import { narrateRedirect } from "./journey";
 import { narrateReplicaChange } from "./replica-narration";
@@ -204,7 +204,7 @@ function narratePartition(event: Event, state: State): Narration | null {
       return makeNarration(
         `rep:${part}@${event.d.broker}`,
         `Broker ${event.d.broker} was removed from the ISR of ${name}.`,
-        partition.isr.length < Math.min(topic.min_isr, topic.rf)
+        isUnderMinIsr(topic, partition)
           ? `The ISR is below min.insync.replicas=${topic.min_isr}, so acks=all writes are rejected.`
           : partition.isr.length === 1
             ? "The leader is alone in the ISR, so the high watermark waits for no follower."

@@ -4,7 +4,7 @@ import type { Event, EventOf, Rec, State } from "../contract";
 import { capitalize, duration, number, spellOut, type NarrationText } from "../text/format";
 import { lastOf, ofKind } from "../simulation/view";
 import { brokerNames } from "../text/names";
-import { findPartition } from "./entities";
+import { findPartition, isUnderMinIsr } from "./entities";
 import { partTitle, titleOf } from "./titles";
 
 /** The event kinds that update a tracked record's narration. */
@@ -153,7 +153,7 @@ function narrateReplication(name: string, journey: Journey, state: State): Narra
       `${journey.request?.d.acks === "all" ? "The leader sends the ack" : "Consumers can read it"} once ${who} it too.`,
     ];
   }
-  return log.partition.isr.length < Math.min(log.topic.min_isr, all)
+  return isUnderMinIsr(log.topic, log.partition)
     ? [where, "The ISR is below min.insync.replicas, so the high watermark waits."]
     : [where, "Every in-sync replica has the record, so the high watermark can advance."];
 }

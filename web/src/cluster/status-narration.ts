@@ -2,7 +2,7 @@
 
 import type { Group, Id, Producer, State, Topic } from "../contract";
 import { count, duration, list, number, SECOND, spelledCount, spellOut, type NarrationText } from "../text/format";
-import { memberId, partitionsOf, type TopicPartition } from "./entities";
+import { isUnderMinIsr, memberId, partitionsOf, type TopicPartition } from "./entities";
 import { faultyEntities, narrateFault } from "./fault-narration";
 import { groupTitle, partTitle, producerTitle, titleOf } from "./titles";
 
@@ -49,7 +49,7 @@ function narrateUnavailability(state: State): Narration | null {
       `${subject(state, offline)} offline.`,
       "A partition without a leader can be neither written nor read.",
     );
-  const short = logs.filter(({ partition, topic }) => partition.isr.length < Math.min(topic.min_isr, topic.rf));
+  const short = logs.filter(({ partition, topic }) => isUnderMinIsr(topic, partition));
   if (short.length === 0) return null;
   return makeNarration(
     highlightOf(short),

@@ -46,7 +46,7 @@ pub async fn check_with(reader: Reader<'_>, metadata: &Metadata, brokers: &Listi
 
     match reader.forwarder {
         Some(forwarder) => Box::pin(facts.add_from_controller(admin, forwarder, metadata)).await,
-        None => facts.warnings.push("disks, the quorum and reassignments need DESCRIBE on the cluster".to_owned()),
+        None => facts.go_without_controller(),
     }
 
     let items = [rules::of_cluster(&facts.snapshot), applications.items].concat();
@@ -145,6 +145,20 @@ impl Facts {
                 obstacles: plan.obstacles,
                 pause: plan.pause,
             };
+        }
+    }
+
+    fn go_without_controller(&mut self) {
+        self.warnings.push("disks, the quorum and reassignments need DESCRIBE on the cluster".to_owned());
+
+        // A running broker's replica that is out of sync may be one that a move is adding, which no write needs.
+        let Snapshot { brokers, partitions, .. } = &mut self.snapshot;
+        let is_up = |node: &&NodeId| brokers.get(node).is_some_and(|broker| broker.liveness == Liveness::Up);
+        for partition in partitions {
+            let mut missing = partition.replicas.iter().filter(|node| !partition.isr.contains(node)).peekable();
+            if missing.peek().is_some() && missing.all(|node| is_up(&node)) {
+                partition.min_isr = None;
+            }
         }
     }
 

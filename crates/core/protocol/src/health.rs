@@ -24,10 +24,31 @@ impl Replication {
         self.has_leader && self.in_sync + self.adding < self.replicas
     }
 
-    /// Returns whether the leader rejects `acks=all` writes. `min_insync_replicas` is capped at the size of the replica
-    /// set, which includes the replicas that a reassignment is adding.
+    /// Returns the effective min ISR: the ISR size that `acks=all` writes and the high watermark need.
+    ///
+    /// It is `min_insync_replicas`, capped at the replication factor from before any reassignment in progress. So a
+    /// move neither raises nor lowers it until the move completes. Apache Kafka also counts the replicas that are being
+    /// added, and then rejects the writes to a partition with one replica while that partition moves.
+    #[must_use]
+    pub fn min_isr(self, min_insync_replicas: usize) -> usize {
+        min_insync_replicas.min(self.replicas.saturating_sub(self.adding).max(1))
+    }
+
+    /// Returns how many more replicas must join the ISR before it reaches the [effective min ISR](Self::min_isr).
+    #[must_use]
+    pub fn isr_shortfall(self, min_insync_replicas: usize) -> usize {
+        self.min_isr(min_insync_replicas).saturating_sub(self.in_sync)
+    }
+
+    /// Returns whether the leader rejects `acks=all` writes.
     #[must_use]
     pub fn is_under_min_isr(self, min_insync_replicas: usize) -> bool {
-        self.has_leader && self.in_sync < min_insync_replicas.min(self.replicas)
+        self.has_leader && self.isr_shortfall(min_insync_replicas) > 0
+    }
+
+    /// Returns whether `acks=all` writes need every member of the ISR.
+    #[must_use]
+    pub fn is_at_min_isr(self, min_insync_replicas: usize) -> bool {
+        self.has_leader && self.in_sync == self.min_isr(min_insync_replicas)
     }
 }

@@ -9,7 +9,6 @@ use ottla_engine::metadata::{
     Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic,
 };
 use ottla_protocol::group::coordinator_partition;
-use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_server::http::NodeView;
 
@@ -142,13 +141,8 @@ impl ShownTopic {
 
 impl Health {
     fn count(&mut self, partition: &Partition, min_isr: u32) {
-        let Partition { leader, isr, replicas, adding, .. } = partition;
-        let has_leader = leader.is_some();
-        let replicas = replicas.len();
-        let adding = adding.len();
-        let in_sync = isr.len();
-        let replication = Replication { has_leader, replicas, adding, in_sync };
-        self.offline += usize::from(!has_leader);
+        let replication = partition.replication();
+        self.offline += usize::from(!replication.has_leader);
         self.under_replicated += usize::from(replication.is_under_replicated());
         self.under_min_isr += usize::from(replication.is_under_min_isr(min_isr as usize));
     }

@@ -93,15 +93,25 @@ impl Progress {
 }
 
 impl Move {
-    /// Returns the brokers that are down and may block the move. Target brokers always count. Source brokers count only
-    /// if the partition has no leader to copy from.
+    /// Returns the brokers that are down and block the move.
+    ///
+    /// The brokers that get a replica always count, and the sources if there is no leader to copy from. A broker that
+    /// keeps its replica counts if the move lowers the replication factor, or if nothing is left to copy.
     #[must_use]
     pub fn blocking_brokers(&self, metadata: &Metadata) -> Vec<i32> {
-        let is_offline = metadata.partition(&self.topic_partition()).is_some_and(|it| it.leader.is_none());
-        let mut needed = self.to.clone();
-        if is_offline {
+        let partition = metadata.partition(&self.topic_partition());
+        let is_offline = partition.is_some_and(|it| it.leader.is_none());
+        let is_in_sync = |broker| partition.is_some_and(|it| it.isr.contains(&NodeId::new(broker)));
+        let is_copied = self.copies_data() && self.added().all(is_in_sync);
+
+        let mut needed = Vec::from_iter(self.added());
+        if self.to.len() < self.from.len() || is_copied {
+            needed.clone_from(&self.to);
+        }
+        if is_offline && self.copies_data() {
             needed.extend(&self.from);
         }
+
         needed.retain(|broker| !metadata.brokers.iter().any(|it| it.id.get() == *broker));
         needed
     }
@@ -152,6 +162,23 @@ mod tests {
     use ottla_client::admin::{PartitionDescription, TopicDescription};
 
     use super::*;
+
+    #[test]
+    fn a_broker_that_keeps_its_replica_blocks_a_move_only_if_the_move_needs_it() {
+        let blocking = |to: &[i32], isr: &[i32]| {
+            let isr = Vec::from_iter(isr.iter().copied().map(NodeId::new));
+            let partitions = vec![PartitionDescription { leader: Some(isr[0]), isr, ..Default::default() }];
+            let topic = TopicDescription { name: "t".into(), id: None, is_internal: false, partitions };
+            let all_down = Metadata { topics: vec![topic], ..Default::default() };
+            let moved = Move { topic: "t".into(), from: vec![1, 2, 3], to: to.to_vec(), ..Move::default() };
+            moved.blocking_brokers(&all_down)
+        };
+
+        assert_eq!(blocking(&[1, 2, 4], &[1]), [4]);
+        assert_eq!(blocking(&[1, 2], &[1]), [1, 2]);
+        assert_eq!(blocking(&[4, 2, 3], &[1, 4]), [4, 2, 3]);
+        assert!(blocking(&[3, 2, 1], &[1]).is_empty());
+    }
 
     #[test]
     fn a_move_that_has_ended_is_complete_only_if_the_partition_has_its_target_replicas() {

@@ -10,6 +10,7 @@ mod idle_followers;
 mod list_offsets;
 mod log_start;
 mod probes;
+mod reassignments;
 mod stalled_partitions;
 mod throttles;
 

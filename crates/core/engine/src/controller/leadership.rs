@@ -99,10 +99,11 @@ impl Controller {
     /// A partition has an ELR only while its ISR is smaller than `min.insync.replicas`, so lowering that value can
     /// clear the ELR. A leaderless partition keeps its ELR, however: it commits no records, so its ELR members still
     /// have every committed record. (Apache Kafka clears that ELR, after which only an unclean election is possible.)
+    /// A lower value can also let a reassignment complete.
     pub(super) fn apply_election_config(&mut self, topic: Option<&str>) {
         let edit = |partition: &Partition| {
             let has_candidates = !partition.eligible_leader_replicas.is_empty() || !partition.last_known_elr.is_empty();
-            let is_affected = partition.leader.is_none() || has_candidates;
+            let is_affected = partition.leader.is_none() || has_candidates || partition.is_reassigning();
             is_affected.then(|| partition.clone())
         };
         let Some(name) = topic else { return self.change_partitions(None, Excluded::default(), edit) };

@@ -69,7 +69,7 @@ pub(super) struct Rules<'a> {
 ///
 /// `next` holds the target ISR and replicas. The leader, ELR and last known ELR are derived from them.
 pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>) -> Option<PartitionChangeRecord> {
-    complete_reassignment(&mut next);
+    complete_reassignment(&mut next, rules.min_insync_replicas);
     next.eligible_leader_replicas = eligible(before, &next, rules);
     next.last_known_elr = next_last_known_elr(before, &next, rules);
     if next.isr.is_empty() && !rules.has_eligible_replicas {
@@ -122,29 +122,38 @@ fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) 
     known
 }
 
-/// Completes a reassignment once every target replica is in the ISR (KIP-455).
-fn complete_reassignment(next: &mut Partition) {
-    if !next.is_reassigning() {
+/// Completes a reassignment if its new replicas are in sync, and the partition can do without the old ones (KIP-455).
+pub(super) fn complete_reassignment(next: &mut Partition, min_insync_replicas: usize) {
+    if !next.is_reassigning() || !next.adding.iter().all(|node| next.isr.contains(node)) {
         return;
     }
+
     let stays = |node: &NodeId| !next.removing.contains(node);
     let isr: Vec<NodeId> = next.isr.iter().copied().filter(stays).collect();
-    let has_all = next.replicas.iter().filter(|node| stays(node)).all(|node| isr.contains(node));
-    if isr.is_empty() || !has_all {
-        return;
-    }
     let replicas = next.replicas.iter().copied().zip(next.directories.iter().copied());
     let (replicas, directories) = replicas.filter(|(node, _)| stays(node)).unzip();
-    next.isr = isr;
-    next.replicas = replicas;
-    next.directories = directories;
-    next.removing.clear();
-    next.adding.clear();
+    let completed = Partition { replicas, directories, isr, adding: Vec::new(), removing: Vec::new(), ..next.clone() };
+
+    if can_complete(next, &completed, min_insync_replicas) {
+        *next = completed;
+    }
 }
 
-/// Returns the effective `min.insync.replicas`, capped at the number of replicas.
+/// Returns whether a move can end although some of the replicas that it keeps may be out of sync (KAFKA-19975).
+fn can_complete(moving: &Partition, completed: &Partition, min_insync_replicas: usize) -> bool {
+    // A replica that is removed without a replacement may be all that stands in for the missing ones.
+    let lowers_replication_factor = moving.adding.len() < moving.removing.len();
+    if completed.isr.is_empty() || (lowers_replication_factor && completed.isr.len() < completed.replicas.len()) {
+        return false;
+    }
+
+    // Unlike in Apache Kafka, the completion neither causes nor prolongs an outage.
+    let shortfall = |partition: &Partition| partition.replication().isr_shortfall(min_insync_replicas);
+    shortfall(completed) <= shortfall(moving)
+}
+
 fn min_isr(partition: &Partition, rules: &Rules<'_>) -> usize {
-    rules.min_insync_replicas.min(partition.replicas.len())
+    partition.replication().min_isr(rules.min_insync_replicas)
 }
 
 /// Returns the ELR that results from changing the ISR to `next.isr`.

@@ -1,8 +1,8 @@
 //! Partition reassignment (KIP-455, KIP-860).
 //!
-//! A reassignment first adds the new replicas. Once all target replicas are in the ISR, [`change`] removes the old
-//! ones. A request with a different target replaces an ongoing reassignment, and a request with a null target cancels
-//! it.
+//! A reassignment first adds the new replicas. Once they are in the ISR, and `acks=all` writes do not need the old
+//! ones, [`change`] removes those. A request with a different target replaces an ongoing reassignment, and a request
+//! with a null target cancels it. Either drops the replicas that were being added at once.
 //!
 //! [`change`]: super::partition_change::change
 
@@ -27,7 +27,7 @@ use ottla_protocol::messages::list_partition_reassignments_response::{
 
 use super::Controller;
 use super::leadership::Excluded;
-use super::partition_change::Preference;
+use super::partition_change::{Preference, complete_reassignment};
 use super::placement::LogDirLoad;
 use crate::api::ApiError;
 use crate::metadata::{Partition, Topic, node_ids_to_wire};
@@ -116,6 +116,14 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
         }
+        if stops_writes(before, &next, config.min_insync_replicas as usize) {
+            let message = format!(
+                "Unable to change the reassignment of {}:{id} because a replica that it has added is needed for \
+                 min.insync.replicas. Keep that replica in the target, or wait until another replica is in sync.",
+                topic.name
+            );
+            return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
+        }
         Ok(self.plan_change(topic, id, next, config, Preference::Leader, Excluded::default()))
     }
 
@@ -151,6 +159,16 @@ pub(super) fn keeps_complete_replica(before: &Partition, next: &Partition) -> bo
         complete.clone_from(&before.last_known_elr);
     }
     complete.is_empty() || complete.iter().any(|node| next.replicas.contains(node))
+}
+
+/// Returns whether the partition accepts `acks=all` writes, and would reject them after the change.
+fn stops_writes(before: &Partition, next: &Partition, min_insync_replicas: usize) -> bool {
+    let mut after = next.clone();
+    complete_reassignment(&mut after, min_insync_replicas);
+
+    let is_rejecting = |partition: &Partition| partition.replication().is_under_min_isr(min_insync_replicas);
+    // Without any ISR member, `unclean.leader.election.enable` decides.
+    !is_rejecting(before) && !after.isr.is_empty() && is_rejecting(&after)
 }
 
 /// Returns the replicas from before the ongoing reassignment.

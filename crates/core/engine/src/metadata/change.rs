@@ -29,6 +29,10 @@ pub struct HostedPartition {
     pub replicas: Vec<NodeId>,
     /// The in-sync replicas.
     pub isr: Vec<NodeId>,
+    /// The replicas that a reassignment is adding.
+    pub adding: Vec<NodeId>,
+    /// Whether the controller counts on replicas outside the ISR to have all committed records (KIP-966).
+    pub has_eligible_replicas: bool,
 }
 
 impl HostedPartition {
@@ -45,6 +49,8 @@ impl HostedPartition {
             partition_epoch: partition.partition_epoch,
             replicas: partition.replicas.clone(),
             isr: partition.isr.clone(),
+            adding: partition.adding.clone(),
+            has_eligible_replicas: !partition.eligible_leader_replicas.is_empty(),
         })
     }
 

@@ -333,7 +333,7 @@ impl Node {
 
     /// Describes this node's replicas in the order of their log ids, starting after `after`.
     pub fn replicas(&self, after: Option<LogId>) -> impl Iterator<Item = ReplicaReport> {
-        self.broker.replica_reports(after, self.metadata.image())
+        self.broker.replica_reports(after)
     }
 
     /// Returns this node's transaction metrics.

@@ -178,8 +178,6 @@ impl Replica {
 
     /// Returns whether this replica is a follower in `isr`, and `isr` would satisfy `min.insync.replicas` without it.
     pub(crate) fn is_dispensable_follower(&self, isr: &[NodeId]) -> bool {
-        !self.is_leader()
-            && isr.contains(&self.role.node())
-            && isr.len() > (self.config.min_insync_replicas as usize).max(1)
+        !self.is_leader() && isr.contains(&self.role.node()) && isr.len() > self.min_isr().max(1)
     }
 }

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 use ottla_protocol::log::LogId;
 
@@ -106,6 +107,14 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
+        // The change may have completed the move, which raises the min ISR, or may have left an ELR. The response shows
+        // neither, so the proposal stays in flight until the metadata arrives.
+        let is_new_state =
+            matches!(outcome, IsrOutcome::Changed { partition_epoch, .. } if *partition_epoch > based_on);
+        if is_new_state && self.min_isr() < self.min_isr_with_adding() {
+            return Advance::default();
+        }
+
         if !self.role.on_isr_outcome(based_on, outcome) {
             return Advance::default();
         }
@@ -133,20 +142,38 @@ impl Replica {
         }
     }
 
-    /// Returns whether the ISR has at least `min.insync.replicas` members. If the partition has fewer replicas than
-    /// that, all of them must be in the ISR.
+    /// Returns whether the ISR has at least [`Self::min_isr`] members.
     pub(crate) fn has_min_isr(&self) -> bool {
         self.isr().len() >= self.min_isr()
     }
 
-    /// Returns the ISR size that `acks=all` writes need.
+    /// Returns the ISR size that `acks=all` writes need. See [`Replication::min_isr`].
     pub(crate) fn min_isr(&self) -> usize {
-        (self.config.min_insync_replicas as usize).min(self.replica_count())
+        // An ELR is a promise that nothing is committed, and Apache Kafka's controller makes it by its own rule.
+        if self.role.has_eligible_replicas() {
+            return self.min_isr_with_adding();
+        }
+        self.replication().min_isr(self.config.min_insync_replicas as usize)
     }
 
-    /// Returns whether this replica is the leader and the ISR would satisfy `min.insync.replicas` without it.
+    /// Returns the min ISR by Apache Kafka's rule, which also counts the replicas that are being added.
+    fn min_isr_with_adding(&self) -> usize {
+        Replication { adding: 0, ..self.replication() }.min_isr(self.config.min_insync_replicas as usize)
+    }
+
+    /// Returns the partition's counts. Only a leader knows the ISR.
+    pub(super) fn replication(&self) -> Replication {
+        Replication {
+            has_leader: self.leader().is_some(),
+            replicas: self.replica_count(),
+            adding: self.role.adding().len(),
+            in_sync: self.isr().len(),
+        }
+    }
+
+    /// Returns whether this replica is the leader and the ISR would satisfy [`Self::min_isr`] without it.
     pub(crate) fn is_dispensable(&self) -> bool {
-        self.isr().len() > (self.config.min_insync_replicas as usize).max(1)
+        self.isr().len() > self.min_isr().max(1)
     }
 
     /// Gives up leadership for the rest of this epoch, after the controller has removed this replica from the ISR.

@@ -2,13 +2,11 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::LogId;
 
 use super::Replica;
 use crate::interface::event::PartitionName;
-use crate::metadata::Image;
 use crate::primitives::time::Mono;
 
 /// The leader's view of one partition.
@@ -67,7 +65,7 @@ impl Replica {
     }
 
     /// Returns the replica's status.
-    pub(crate) fn report(&self, image: &Image, is_withdrawn: bool) -> ReplicaReport {
+    pub(crate) fn report(&self, is_withdrawn: bool) -> ReplicaReport {
         let is_following = self.is_online() && !self.is_leader();
         ReplicaReport {
             log: self.log,
@@ -80,7 +78,7 @@ impl Replica {
             follower_lag: is_following.then(|| self.role.leader_high_watermark().distance_from(self.log_end_offset())),
             is_offline: self.offline_reason().is_some(),
             is_withdrawn,
-            leader: self.is_leader().then(|| self.leader_health(image)),
+            leader: self.is_leader().then(|| self.leader_health()),
         }
     }
 
@@ -89,15 +87,11 @@ impl Replica {
         self.availability.offline_reason()
     }
 
-    fn leader_health(&self, image: &Image) -> LeaderHealth {
-        let topic = image.topics.by_id(self.log.topic_id);
-        let adding = topic.and_then(|topic| topic.partition(self.log.partition)).map_or(0, |it| it.adding.len());
+    fn leader_health(&self) -> LeaderHealth {
         let lag = self.is_online().then(|| self.high_watermark().distance_from(self.last_stable_offset()));
-        let replication =
-            Replication { has_leader: true, replicas: self.replica_count(), adding, in_sync: self.isr().len() };
         LeaderHealth {
-            is_under_replicated: replication.is_under_replicated(),
-            is_under_min_isr: replication.is_under_min_isr(self.config.min_insync_replicas as usize),
+            is_under_replicated: self.replication().is_under_replicated(),
+            is_under_min_isr: !self.has_min_isr(),
             is_at_min_isr: self.isr().len() == self.min_isr(),
             last_stable_offset_lag: lag.unwrap_or(0),
         }

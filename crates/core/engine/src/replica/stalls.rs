@@ -15,7 +15,8 @@ use crate::metadata::HostedPartition;
 use crate::primitives::disk_progress::{DiskProgress, PendingJob};
 use crate::primitives::time::Now;
 
-/// Slowness never leaves a partition with fewer in-sync replicas than this, whatever `min.insync.replicas` is.
+/// Slowness never leaves a replicated partition with fewer in-sync replicas than this, whatever `min.insync.replicas`
+/// is.
 const MIN_KEPT_ISR: usize = 2;
 
 /// How far the followers have replicated a leader's log.
@@ -69,7 +70,8 @@ impl Replica {
 
     /// Returns the ISR size below which no slow or stalled follower is removed, and no slow leader withdraws.
     pub(crate) fn min_kept_isr(&self) -> usize {
-        self.min_isr().max(MIN_KEPT_ISR)
+        // A partition with one replica must not wait for the target of its move.
+        self.min_isr().max(self.replication().min_isr(MIN_KEPT_ISR))
     }
 
     /// Returns the ISR size below which the partition needs a replica that is held down.

@@ -46,6 +46,8 @@ fn hosted(leader: Option<NodeId>, leader_epoch: i32, partition_epoch: i32) -> Ho
         partition_epoch: PartitionEpoch::new(partition_epoch),
         replicas: vec![ME],
         isr: vec![ME],
+        adding: vec![],
+        has_eligible_replicas: false,
     }
 }
 

@@ -63,9 +63,9 @@ pub(crate) struct UnderMinIsr {
 impl Finding for UnderMinIsr {
     const TITLE: &str = "Writes rejected";
     const SEVERITY: Severity = Severity::Failing;
-    const DOCS: &str = "A partition's ISR is smaller than both `min.insync.replicas` and its replica set, so it \
-        rejects `acks=all` writes with NOT_ENOUGH_REPLICAS. Lowering the topic's `min.insync.replicas` accepts them \
-        again, with a weaker guarantee.";
+    const DOCS: &str = "A partition's ISR is smaller than both `min.insync.replicas` and its replication factor, \
+        so it rejects `acks=all` writes with NOT_ENOUGH_REPLICAS. Lowering the topic's `min.insync.replicas` accepts \
+        them again, with a weaker guarantee.";
     const LESSON: Option<&str> = Some("explore/run/min-insync");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -77,9 +77,6 @@ impl Finding for UnderMinIsr {
     }
 
     fn remedy(&self) -> Remedy {
-        if self.missing.is_empty() {
-            return Remedy::run("The new replicas are still being copied. Wait for them:", wait_for_moves());
-        }
         bring_back(&self.missing)
     }
 

@@ -22,8 +22,6 @@ pub(crate) struct TooFewReplicas {
     /// The replication factor that survives the loss of a node.
     pub(crate) needed: usize,
     pub(crate) brokers: usize,
-    /// Whether `min.insync.replicas` exceeds the present replicas, which is harmless only until more are assigned.
-    pub(crate) blocks_writes: bool,
 }
 
 impl Finding for TooFewReplicas {
@@ -46,9 +44,6 @@ impl Finding for TooFewReplicas {
         let mut text = String::new();
         if self.brokers < self.needed {
             text += &format!("First grow the cluster to {} brokers. ", self.needed);
-        }
-        if self.blocks_writes {
-            text += "Choose a time when the producers can wait, because acks=all writes fail until the copy ends. ";
         }
 
         let factor = self.needed.max(self.brokers.min(USUAL_REPLICATION_FACTOR));

@@ -67,7 +67,7 @@ fn conditions(snapshot: &Snapshot, partition: &Partition) -> Vec<Condition> {
     if let Some(min_isr) = partition.min_isr {
         if replication.is_under_min_isr(min_isr) {
             found.push(Condition::UnderMinIsr { missing: partition.missing_replicas() });
-        } else if replication.is_under_replicated() && replication.in_sync == min_isr {
+        } else if replication.is_under_replicated() && replication.is_at_min_isr(min_isr) {
             found.push(Condition::AtMinIsr { missing: partition.missing_replicas() });
         }
     }
@@ -101,7 +101,7 @@ fn has_misplaced_leader(snapshot: &Snapshot, partition: &Partition) -> bool {
 /// Finds the topics that need every replica of one of their partitions. `partitions` are sorted by topic.
 fn check_redundancy(partitions: &[&Partition], brokers: usize, problems: &mut Vec<Problem>) {
     let mut too_strict = BTreeMap::<usize, Vec<Arc<str>>>::new();
-    let mut too_few = BTreeMap::<(usize, bool), Vec<Arc<str>>>::new();
+    let mut too_few = BTreeMap::<usize, Vec<Arc<str>>>::new();
     for of_topic in partitions.chunk_by(|a, b| a.name.topic == b.name.topic) {
         let topic = Arc::clone(&of_topic[0].name.topic);
         let min_isr = of_topic[0].min_isr.unwrap_or(1);
@@ -114,14 +114,14 @@ fn check_redundancy(partitions: &[&Partition], brokers: usize, problems: &mut Ve
         if replicas >= USUAL_REPLICATION_FACTOR {
             too_strict.entry(replicas).or_default().push(topic);
         } else {
-            too_few.entry((min_isr.saturating_add(1), replicas < min_isr)).or_default().push(topic);
+            too_few.entry(min_isr.saturating_add(1)).or_default().push(topic);
         }
     }
 
     for (replicas, topics) in too_strict {
         problems.push(Problem::new(MinIsrTooHigh { topics, replicas }));
     }
-    for ((needed, blocks_writes), topics) in too_few {
-        problems.push(Problem::new(TooFewReplicas { topics, needed, brokers, blocks_writes }));
+    for (needed, topics) in too_few {
+        problems.push(Problem::new(TooFewReplicas { topics, needed, brokers }));
     }
 }

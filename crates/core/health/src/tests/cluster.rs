@@ -221,10 +221,9 @@ fn a_replica_that_is_being_added_is_not_missing() {
     // The metadata was read before the reassignment began.
     assert_eq!(orders().adding(&[4]).kinds(), [Kind::Reassignments]);
 
-    // The leader counts the new replica when it caps `min.insync.replicas`, and so rejects writes.
+    // Nor does it count toward the min ISR.
     let growing = Cluster::of(3).partition("orders", &[1, 2], 2).isr(&[1]).adding(&[2]);
-    assert_eq!(commands(&growing.only(Kind::UnderMinIsr)), ["ottla partition status --wait"]);
-    assert!(!growing.kinds().contains(&Kind::UnderReplicated));
+    assert_eq!(growing.kinds(), [Kind::TooFewReplicas, Kind::Reassignments]);
 }
 
 #[test]

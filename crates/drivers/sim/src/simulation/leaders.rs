@@ -9,6 +9,7 @@
 //! dropped an fsync.
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{ProduceRequest, ResponseBody};
@@ -144,8 +145,10 @@ impl Simulation {
         let name = self.topics.iter().find(|known| known.id == topic).map(|known| &known.name);
         let planned = name.and_then(|name| self.plan.topic(name));
         let min_isr = planned.and_then(|planned| planned.setting("min.insync.replicas"));
-        let replicas = planned.map_or(1, |planned| planned.replication_factor.into());
-        usize::try_from(min_isr.unwrap_or(1).min(replicas)).unwrap_or(1)
+        // No move of a seed lowers the replication factor.
+        let replicas = planned.and_then(|planned| usize::try_from(planned.replication_factor).ok()).unwrap_or(1);
+        let replication = Replication { has_leader: true, replicas, adding: 0, in_sync: replicas };
+        replication.min_isr(usize::try_from(min_isr.unwrap_or(1)).unwrap_or(1))
     }
 }
 

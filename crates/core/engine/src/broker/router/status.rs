@@ -27,8 +27,8 @@ const MAX_PER_KIND: usize = 1000;
 
 impl Broker {
     /// Describes the replicas whose log id follows `after`, in order.
-    pub(crate) fn replica_reports(&self, after: Option<LogId>, image: &Image) -> impl Iterator<Item = ReplicaReport> {
-        self.shared.replicas.iter_after(after).map(move |it| it.report(image, self.withdrawals.is_withdrawn(it.log)))
+    pub(crate) fn replica_reports(&self, after: Option<LogId>) -> impl Iterator<Item = ReplicaReport> {
+        self.shared.replicas.iter_after(after).map(|it| it.report(self.withdrawals.is_withdrawn(it.log)))
     }
 
     /// Returns when the broker's session expires, unless the controller accepts another heartbeat.

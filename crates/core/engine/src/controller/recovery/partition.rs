@@ -97,7 +97,9 @@ impl PartitionRecovery {
         if let Some(leader) = unreported_last_leader(partition, &candidates) {
             return Next::Elect(leader);
         }
-        let has_all = candidates.len() == partition.replicas.len();
+        let expected =
+            Vec::from_iter(partition.replicas.iter().filter(|node| !is_dead_target(**node, partition, image)));
+        let has_all = expected.iter().all(|node| candidates.iter().any(|it| it.node == **node));
         // Require a report from a replica that had every committed record. Without one, the missing replicas may hold
         // the only copies of some committed records.
         let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
@@ -105,7 +107,7 @@ impl PartitionRecovery {
         // `min.insync.replicas` is.
         let awaited = if image.feature_level(ELR_VERSION) == 0 { partition.last_known_elr.first() } else { None };
         let has_awaited = awaited.is_none_or(|node| self.reports.contains_key(node));
-        let has_half = candidates.len() * 2 >= partition.replicas.len();
+        let has_half = candidates.len() * 2 >= expected.len();
         let is_sufficient = has_complete && has_awaited && has_half;
         let choice = choose(&candidates, self.leader_epoch);
         let deadline = if is_sufficient && let Some(timeout_ms) = timeout_ms {
@@ -166,6 +168,13 @@ impl PartitionRecovery {
         candidates.sort_by_key(|it| !it.was_last_leader);
         candidates
     }
+}
+
+/// Returns whether a move is adding this replica, its broker is down, and no committed record depends on it. Without
+/// the move, the recovery would not wait for that replica.
+fn is_dead_target(node: NodeId, partition: &Partition, image: &Image) -> bool {
+    let was_complete = partition.last_known_elr.contains(&node) || partition.eligible_leader_replicas.contains(&node);
+    partition.adding.contains(&node) && !was_complete && !image.is_active(node)
 }
 
 /// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log,

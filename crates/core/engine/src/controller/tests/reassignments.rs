@@ -14,6 +14,7 @@ use ottla_protocol::messages::{
 use super::alter_partition::{proposal, propose};
 use super::cluster::{Cluster, log_dir};
 use crate::metadata::node_ids_to_wire;
+use crate::metadata::tests::driver::alter_config_request;
 
 fn change(cluster: &mut Cluster) -> PartitionChangeRecord {
     match cluster.take_records().concat().remove(0) {
@@ -155,4 +156,72 @@ fn replication_factor_is_checked_against_the_target_of_an_ongoing_reassignment()
     assert_eq!(cluster.reassign("talk", Some(vec![4, 5, 6])), 0);
     assert_eq!(reassign(&mut cluster, &[4, 5]), rejected);
     assert_eq!(reassign(&mut cluster, &[4, 5, 7]), 0);
+}
+
+/// Returns a cluster whose partition is moving to `to`. The `dead` brokers were fenced before, and all the other
+/// replicas have since joined the ISR.
+fn after_copy(min_insync_replicas: &str, from: &[i32], to: &[i32], dead: &[i32]) -> Cluster {
+    let mut cluster = Cluster::with(&[4, 5, 6, 7, 8], &[("min.insync.replicas", min_insync_replicas)]);
+    let id = cluster.create("talk", &[from]);
+    for broker in dead {
+        cluster.heartbeat(*broker, |request| request.want_fence = true);
+    }
+    assert_eq!(cluster.reassign("talk", Some(to.to_vec())), 0);
+
+    let mut isr = node_ids_to_wire(&cluster.partition("talk", 0).replicas);
+    isr.retain(|broker| !dead.contains(broker));
+    let expansion = proposal(&cluster, "talk", &isr);
+    let leader = cluster.state("talk", 0).0.unwrap();
+    propose(&mut cluster, leader, id, expansion);
+    cluster
+}
+
+#[test]
+fn a_move_completes_without_a_dead_replica_unless_that_costs_writes_or_replicas() {
+    type Brokers = &'static [i32];
+    let cases: [(&str, Brokers, Brokers, Brokers, bool); 10] = [
+        ("2", &[4, 5, 6], &[4, 7, 6], &[5, 6], true),
+        ("2", &[4, 5, 6], &[7, 5, 6], &[6], true),
+        ("2", &[4, 5], &[4, 5, 6], &[5], true),
+        ("1", &[4, 5, 6], &[7, 5, 6], &[5, 6], true),
+        // The partition rejects writes either way.
+        ("3", &[4, 5, 6], &[4, 7, 6], &[5, 6], true),
+        // The writes need the old replica, or would need a third one.
+        ("2", &[4, 5, 6], &[7, 5, 6], &[5, 6], false),
+        ("3", &[4, 5], &[4, 5, 6], &[5], false),
+        // The replication factor falls.
+        ("1", &[4, 5, 6], &[4, 6], &[6], false),
+        ("1", &[4, 5, 6], &[7, 6], &[6], false),
+        // A new replica is dead.
+        ("2", &[4], &[4, 5, 6], &[6], false),
+    ];
+
+    for case @ (min_insync_replicas, from, to, dead, completes) in cases {
+        let cluster = after_copy(min_insync_replicas, from, to, dead);
+        assert_eq!(!cluster.partition("talk", 0).is_reassigning(), completes, "{case:?}");
+    }
+}
+
+#[test]
+fn a_move_that_writes_depend_on_completes_once_the_min_isr_is_lowered() {
+    let mut cluster = after_copy("2", &[4, 5, 6], &[7, 5, 6], &[5, 6]);
+    cluster.node.call(1, alter_config_request(2, "talk", "min.insync.replicas", Some("1")));
+    assert_eq!(cluster.state("talk", 0), (Some(7), vec![7], vec![]));
+}
+
+#[test]
+fn a_new_replica_that_writes_depend_on_is_not_dropped() {
+    let mut cluster = after_copy("2", &[4, 5, 6], &[7, 5, 6], &[5, 6]);
+    let rejected = ErrorCode::InvalidReplicaAssignment.code();
+
+    assert_eq!(cluster.reassign("talk", None), rejected);
+    assert_eq!(cluster.reassign("talk", Some(vec![8, 5, 6])), rejected);
+    assert_eq!(cluster.reassign("talk", Some(vec![7, 8, 6])), 0);
+}
+
+#[test]
+fn a_new_replica_is_not_eligible_once_the_leader_can_commit_without_it() {
+    let mut cluster = after_copy("2", &[4], &[4, 5, 6], &[6]);
+    cluster.heartbeat(5, |request| request.want_fence = true);
+    assert_eq!(cluster.state("talk", 0), (Some(4), vec![4], vec![]));
 }

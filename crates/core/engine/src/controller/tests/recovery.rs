@@ -434,3 +434,14 @@ fn without_elr_recovery_does_not_time_out_on_the_last_leader() {
     outage.restart(2, Ok(100));
     assert_eq!(outage.leader(), Some(2));
 }
+
+#[test]
+fn the_only_replica_does_not_wait_for_the_dead_targets_of_its_move() {
+    let mut outage = Outage::before_crash("2", true);
+    assert_eq!(outage.cluster.reassign("orders", Some(vec![2])), 0);
+    assert_eq!(outage.cluster.reassign("orders", Some(vec![2, 3, 4])), 0);
+    outage.shut_down();
+
+    outage.restart(2, Ok(10));
+    assert_eq!(outage.leader(), Some(2));
+}

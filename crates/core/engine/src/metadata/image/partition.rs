@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LOST_DIRECTORY;
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
@@ -66,6 +67,17 @@ impl Partition {
     #[must_use]
     pub fn target_replicas(&self) -> Vec<NodeId> {
         self.replicas.iter().copied().filter(|node| !self.removing.contains(node)).collect()
+    }
+
+    /// Returns the counts from which the effective min ISR and the partition's health follow.
+    #[must_use]
+    pub const fn replication(&self) -> Replication {
+        Replication {
+            has_leader: self.leader.is_some(),
+            replicas: self.replicas.len(),
+            adding: self.adding.len(),
+            in_sync: self.isr.len(),
+        }
     }
 
     pub(super) fn from_record(record: &PartitionRecord) -> Self {

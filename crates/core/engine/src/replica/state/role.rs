@@ -32,6 +32,9 @@ pub(crate) struct Role {
     is_in_sync: bool,
     partition_epoch: PartitionEpoch,
     replica_count: usize,
+    /// The replicas that a reassignment is adding.
+    adding: Vec<NodeId>,
+    has_eligible_replicas: bool,
     leadership: Option<Leadership>,
     leader_high_watermark: Offset,
     /// `replica.lag.time.max.ms`.
@@ -50,6 +53,8 @@ impl Role {
             is_in_sync: hosted.isr.contains(&node),
             partition_epoch: hosted.partition_epoch,
             replica_count: hosted.replicas.len(),
+            adding: hosted.adding.clone(),
+            has_eligible_replicas: hosted.has_eligible_replicas,
             leadership: leads.then(|| Leadership::begin(node, &hosted.replicas, &hosted.isr, now)),
             leader_high_watermark: Offset::ZERO,
             lag_time_max_ms,
@@ -68,6 +73,8 @@ impl Role {
         self.has_resigned &= !is_new_epoch;
         self.leader = if self.has_resigned { None } else { hosted.leader };
         self.replica_count = hosted.replicas.len();
+        self.adding.clone_from(&hosted.adding);
+        self.has_eligible_replicas = hosted.has_eligible_replicas;
         self.is_in_sync = hosted.isr.contains(&self.node);
         match &mut self.leadership {
             _ if self.leader != Some(self.node) => self.leadership = None,
@@ -159,6 +166,14 @@ impl Role {
 
     pub(crate) const fn replica_count(&self) -> usize {
         self.replica_count
+    }
+
+    pub(crate) fn adding(&self) -> &[NodeId] {
+        &self.adding
+    }
+
+    pub(crate) const fn has_eligible_replicas(&self) -> bool {
+        self.has_eligible_replicas
     }
 
     /// Returns the high watermark in the latest response of a follower's leader.

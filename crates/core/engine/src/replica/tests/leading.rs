@@ -250,7 +250,7 @@ fn stale_alter_partition_response_is_ignored() {
 fn under_replicated_partitions_are_counted() {
     let count = |isr: &[i32], min_insync_replicas| {
         let replica = leader(isr, min_insync_replicas).replica;
-        let found = ReplicationReport::of(&[replica.report(&crate::metadata::Image::default(), false)]);
+        let found = ReplicationReport::of(&[replica.report(false)]);
         assert_eq!((found.partitions, found.led, found.offline), (1, 1, 0));
         (found.under_replicated, found.at_min_isr, found.under_min_isr)
     };
@@ -419,5 +419,36 @@ fn eligible_leader_replica_holds_back_every_kind_of_deletion() {
         for among in [Followers::Live, Followers::InSync] {
             assert_eq!(h.replica.low_watermark(among, Some(&partition), false).get(), expected);
         }
+    }
+}
+
+/// Returns the state of a partition that grows from one replica to three.
+fn growing(isr: &[i32]) -> HostedPartition {
+    HostedPartition { adding: nodes(&[2, 3]), ..state(1, LEADER_EPOCH, 1, isr) }
+}
+
+/// The first change may have completed the move. The controller would then put the replicas that leave the ISR into the
+/// ELR, while this leader would still commit alone.
+#[test]
+fn a_leader_whose_min_isr_may_have_risen_waits_for_the_metadata() {
+    let mut b = Harness::of(&growing(&[1, 2]), 2, None, empty_log());
+    b.fetched(3, 0, after(1));
+    assert_eq!(b.proposed(after(1)), Some(vec![1, 2, 3]));
+    b.changed(2, &[1, 2, 3], after(2));
+
+    b.write_one(1);
+    assert_eq!(b.proposed(after(60_000)), None);
+    assert_eq!(b.high_watermark(), 0);
+}
+
+/// Apache Kafka's controller has an ELR in this state.
+#[test]
+fn a_leader_commits_nothing_during_a_move_while_there_is_an_elr() {
+    for (has_eligible_replicas, high_watermark) in [(false, 1), (true, 0)] {
+        let mut b = Harness::of(&state(1, LEADER_EPOCH, 0, &[1, 2]), 2, None, empty_log());
+        b.write_one(1);
+
+        b.change(&HostedPartition { has_eligible_replicas, ..growing(&[1]) });
+        assert_eq!(b.high_watermark(), high_watermark);
     }
 }
