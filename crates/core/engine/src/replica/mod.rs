@@ -315,6 +315,25 @@ impl Replica {
         self.is_listed(self.config.follower_throttled_replicas.as_deref())
     }
 
+    /// Returns whether the leader's throttle may hold back this follower.
+    pub(crate) fn throttles_follower(&self, node: NodeId) -> bool {
+        let replicas = self.config.leader_throttled_replicas.as_deref();
+        self.is_listed(replicas) && !self.isr().contains(&node) && !self.is_spared_by_move(node, replicas)
+    }
+
+    /// Returns whether this follower's own throttle may hold it back while it is outside the ISR.
+    pub(crate) fn throttles_own_fetches(&self) -> bool {
+        let replicas = self.config.follower_throttled_replicas.as_deref();
+        self.is_listed(replicas) && !self.is_spared_by_move(self.role.node(), replicas)
+    }
+
+    /// The throttle of a move is for the replicas that it adds. An original replica that has returned must not wait
+    /// behind them. Only `*` means every replica.
+    fn is_spared_by_move(&self, node: NodeId, replicas: Option<&ThrottledReplicas>) -> bool {
+        let adding = self.role.adding();
+        matches!(replicas, Some(ThrottledReplicas::Listed(_))) && !adding.is_empty() && !adding.contains(&node)
+    }
+
     fn is_listed(&self, replicas: Option<&ThrottledReplicas>) -> bool {
         replicas.is_some_and(|replicas| replicas.contains(self.log.partition, self.role.node()))
     }

@@ -113,5 +113,5 @@ impl Fetcher {
 /// Returns whether the replication throttle may hold back a replica. It never holds back a member of the ISR (KIP-73).
 pub(super) fn is_throttled(replica: &Replica, cx: &Context<'_>) -> bool {
     let partition = || cx.image.partition(replica.log);
-    replica.is_follower_throttled() && partition().is_some_and(|it| !it.isr.contains(&cx.config.node_id))
+    replica.throttles_own_fetches() && partition().is_some_and(|it| !it.isr.contains(&cx.config.node_id))
 }

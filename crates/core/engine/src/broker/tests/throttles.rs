@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
+use ottla_protocol::balancer::MOVING_PARTITIONS;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, ReadSlice};
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -81,6 +82,22 @@ fn follower_holds_back_only_replicas_outside_the_isr() {
         assert_eq!(f.cluster.node.calls.len(), usize::from(is_in_sync));
         f.cluster.node.advance_with_ticks(300);
         assert_eq!(f.cluster.node.calls.len(), 1, "3,000 bytes take 2 s after the burst");
+    }
+}
+
+#[test]
+fn the_throttle_of_a_move_spares_an_original_replica_that_is_out_of_sync() {
+    for (list, value) in [("leader.replication.throttled.replicas", "0:1,0:2"), (MOVING_PARTITIONS, "0")] {
+        let mut f = Fixture::new(&[1, 2]);
+        f.cluster.start(3);
+        f.fence(2);
+        assert_eq!(f.cluster.reassign("orders", Some(vec![1, 2, 3])), 0);
+        f.set_config(TOPIC, "orders", list, value);
+        f.set_config(BROKER, "1", "leader.replication.throttled.rate", "1000");
+
+        assert!(f.is_served(3));
+        assert!(!f.is_served(3), "{list}");
+        assert!(f.is_served(2), "{list}");
     }
 }
 

@@ -329,7 +329,7 @@ impl Fetches {
                 None => self.readers.record(found.log, &fetch.reader, cx.now.mono),
                 Some(_) if !replica.is_leader_throttled() => {}
                 // As in Kafka, in-sync followers count against the rate, although they are never held back.
-                Some(follower) if replica.isr().contains(&follower.node) => {
+                Some(follower) if !replica.throttles_follower(follower.node) => {
                     self.throttle.record_exempt(cx.now.mono, slot.read_bytes());
                 }
                 Some(_) => self.throttle.record(cx.now.mono, slot.read_bytes()),

@@ -62,11 +62,7 @@ impl Fetch {
         let requester = &self.requester;
         let is_held_back = |log: LogId| {
             let Some(follower) = requester.follower else { return false };
-            is_over_rate
-                && view
-                    .replicas
-                    .get(log)
-                    .is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
+            is_over_rate && view.replicas.get(log).is_some_and(|it| it.throttles_follower(follower.node))
         };
         for (index, slot) in self.slots.iter_mut().enumerate() {
             slot.read = None;
