@@ -197,10 +197,10 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
     events.sort_by_key(|it| (it.time_ms, Category::of(&it.kind) != Category::Node));
     let rank = |at: &usize| {
         let record = &records[*at];
-        // A topic is reported after the configs that it is created with.
-        let is_topic = record.kind.starts_with("topic.");
+        // A topic is reported after the configs that it is created with, and a move after those of its throttle.
+        let is_operation = record.kind.starts_with("topic.") || record.kind.starts_with("reassignment.");
         let is_symptom = record.node("follower").is_some() || SYMPTOMS.contains(&&*record.kind);
-        (causes[*at].is_none(), record.category() == Category::Node, !is_symptom, is_topic, Reverse(*at))
+        (causes[*at].is_none(), record.category() == Category::Node, !is_symptom, is_operation, Reverse(*at))
     };
     let main = members.iter().copied().max_by_key(rank).expect("an incident has an event");
     let all: Vec<&Record> = members.iter().map(|at| &records[*at]).collect();

@@ -182,6 +182,16 @@ fn each_request_is_one_incident_whose_client_cannot_forge_the_sentence() {
 }
 
 #[test]
+fn a_reassignment_is_the_headline_of_its_request() {
+    let mut cluster = Cluster::default();
+    cluster.add(1, "config.changed topic:orders", json!({"key": "retention.ms", "new": "1"}), request("cli", 1));
+    cluster.add(1, "reassignment.started part:orders/0", json!({}), request("cli", 1));
+
+    let [incident] = &cluster.incidents()[..] else { panic!() };
+    assert!(incident.text.starts_with("The reassignment of "), "{}", incident.text);
+}
+
+#[test]
 fn a_flood_leaves_a_gap_only_in_its_own_category() {
     let mut cluster = Cluster::default();
     cluster.add(1, "topic.deleted topic:orders", json!({}), request("cli", 1));

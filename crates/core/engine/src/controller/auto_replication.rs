@@ -4,9 +4,9 @@
 //! and schemas would depend on that node permanently. (Apache Kafka instead delays creating a topic until there are
 //! enough brokers for its replication factor.)
 //!
-//! An operator's assignment always wins. If an operator assigns any partition of one of these topics, the controller
-//! disables that topic's expansion. The setting is stored in the cluster's dynamic configuration, so later controllers
-//! do not change the topic either.
+//! An operator's choice of fewer replicas always wins, and disables that topic's expansion. The setting is stored in
+//! the cluster's dynamic configuration, so later controllers do not change the topic either. A move to other brokers is
+//! no such choice: `cluster heal`, `broker remove` and other tools move these topics with all the rest.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -35,6 +35,19 @@ impl Controller {
     pub(super) fn on_explicit_assignment(&mut self, topic: &str) {
         if let Some(topic) = self.expanding_topics().into_iter().find(|system| system.name == topic) {
             self.set_config(ConfigResource::cluster(), topic.property, Some("false".into()));
+        }
+    }
+
+    /// Disables a topic's automatic expansion if it would undo an operator's change of a partition's target replicas.
+    pub(super) fn on_explicit_reassignment(&mut self, topic: &str, before: &[NodeId], after: &[NodeId]) {
+        let is_limit = after.len() < before.len() || after == before;
+        if !is_limit {
+            return;
+        }
+
+        let would_expand = |system: &SystemTopic| after.len() < usize::try_from(system.replication_factor).unwrap_or(1);
+        if self.expanding_topics().iter().any(|system| system.name == topic && would_expand(system)) {
+            self.on_explicit_assignment(topic);
         }
     }
 

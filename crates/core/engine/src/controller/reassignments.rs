@@ -91,11 +91,13 @@ impl Controller {
                 reassigned(partition, replicas, load)
             }
         };
+        let targets_before = partition.target_replicas();
+        let targets_after = next.target_replicas();
         let change = self.plan_reassignment(topic, id, partition, next)?;
         if let Some(change) = change {
             self.emit(change);
         }
-        self.on_explicit_assignment(name);
+        self.on_explicit_reassignment(name, &targets_before, &targets_after);
         self.disown_move(name, id);
         Ok(())
     }

@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::messages::MetadataRecord;
+
 use super::cluster::{Cluster, create_topics_request};
 use crate::metadata::node_ids_to_wire;
 
@@ -87,6 +89,24 @@ fn an_explicit_assignment_is_never_changed() {
             assert_eq!(replicas(&cluster, topic), assigned);
         }
     }
+}
+
+#[test]
+fn a_move_to_other_brokers_leaves_the_expansion_enabled() {
+    let mut cluster = Cluster::new(&[]);
+    create_topic(&mut cluster, OFFSETS);
+    cluster.start(2);
+    assert_eq!(cluster.reassign(OFFSETS, Some([2, 1].to_vec())), 0);
+    cluster.start(3);
+    cluster.start(4);
+    assert!(replicas(&cluster, OFFSETS).iter().all(|replicas| replicas.len() == 3));
+
+    cluster.take_records();
+    for _ in 0..2 {
+        assert_eq!(cluster.reassign(OFFSETS, Some([2, 3, 4].to_vec())), 0);
+    }
+    let records = cluster.take_records().concat();
+    assert!(records.iter().all(|record| matches!(record, MetadataRecord::PartitionChangeRecord(_))), "{records:?}");
 }
 
 #[test]

@@ -159,7 +159,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __consumer_offsets as brokers join, up to \
-         offsets.topic.replication.factor. The controller sets this to false when an operator assigns that topic's \
+         offsets.topic.replication.factor. The controller sets this to false when an operator reduces that topic's \
          replicas.",
     ),
     key(
@@ -170,7 +170,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __transaction_state as brokers join, up to \
-         transaction.state.log.replication.factor. The controller sets this to false when an operator assigns that \
+         transaction.state.log.replication.factor. The controller sets this to false when an operator reduces that \
          topic's replicas.",
     ),
     key(
@@ -181,7 +181,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __share_group_state as brokers join, up to \
-         share.coordinator.state.topic.replication.factor. The controller sets this to false when an operator assigns \
+         share.coordinator.state.topic.replication.factor. The controller sets this to false when an operator reduces \
          that topic's replicas.",
     ),
     key(
@@ -239,7 +239,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to the schema registry's topic as brokers join, up to three. The \
-         controller sets this to false when an operator assigns that topic's replicas.",
+         controller sets this to false when an operator reduces that topic's replicas.",
     ),
     key(
         "ottla.stall.failover.enable",

@@ -196,7 +196,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __remote_log_metadata as brokers join. The controller sets this to \
-         false when an operator assigns that topic's replicas.",
+         false when an operator reduces that topic's replicas.",
     ),
     key(
         "ottla.remote.storage.cache.bytes",
