@@ -1,6 +1,8 @@
 """The remedies for leaders, ISRs and replication factors."""
 
+import contextlib
 import functools
+import threading
 
 import pytest
 from confluent_kafka import Producer
@@ -8,6 +10,41 @@ from confluent_kafka import Producer
 from harness.remedies.drill import RUN
 
 pytestmark = pytest.mark.remedies
+
+
+@contextlib.contextmanager
+def writing_without_retries(cluster, topic, size=100):
+    """Keeps writing to a topic with acks=all, and fails if one of the writes lacks in-sync replicas."""
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "acks": "all", "retries": 0, "log_level": 0})
+    results, stopped = [], threading.Event()
+
+    def write():
+        producer.produce(topic, bytes(size), on_delivery=lambda error, _: results.append(error and error.name()))
+        producer.flush(60)
+
+    def keep_writing():
+        for _ in range(6000):
+            write()
+            if stopped.wait(0.05):
+                return
+
+    thread = threading.Thread(target=keep_writing, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        stopped.set()
+        thread.join()
+
+    # A move can change the leader, after which a producer has to retry.
+    assert None in results and set(results) <= {None, "NOT_LEADER_FOR_PARTITION"}, set(results)
+
+
+def fill(cluster, topic):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for _ in range(20):
+        producer.produce(topic, bytes(500_000))
+    assert producer.flush(60) == 0
 
 
 @pytest.mark.provokes("min_isr_too_high")
@@ -46,12 +83,14 @@ def test_stopped_broker_is_one_problem(drill):
 @pytest.mark.soak
 @pytest.mark.provokes("too_few_replicas")
 def test_topic_has_one_replica(drill):
-    cluster = drill.start(3)
+    cluster = drill.start(3, {"min.insync.replicas": 2})
     cluster.ottla("topic", "create", "single", "--replication-factor", 1)
     cluster.ottla("produce", "single", "written before")
+    fill(cluster, "single")
 
-    drill.follow(drill.expect("too_few_replicas", saying="single"), RUN)
-    drill.expect_cleared()
+    with writing_without_retries(cluster, "single"):
+        drill.follow(drill.expect("too_few_replicas", saying="single"), RUN)
+        drill.expect_cleared()
 
     cluster.nodes[2].stop()
     cluster.ottla("produce", "single", "survives the loss of a node")
@@ -81,11 +120,7 @@ def start_endless_move(cluster):
     """Adds a replica to a topic that has one, with a throttle under which the copy would take months."""
     cluster.ottla("topic", "create", "large", "--replication-factor", 1)
     cluster.ottla("partition", "move", "large", "--partition", 0, "--to", 1, "--yes")
-
-    producer = Producer({"bootstrap.servers": cluster.bootstrap})
-    for _ in range(20):
-        producer.produce("large", bytes(500_000))
-    assert producer.flush(60) == 0
+    fill(cluster, "large")
 
     cluster.ottla("partition", "move", "large", "--partition", 0, "--to", "1,2", "--throttle", 1, "--no-wait", "--yes")
 
@@ -97,14 +132,43 @@ def lift_throttle(cluster):
 
 
 @pytest.mark.soak
-@pytest.mark.provokes("reassignments", "under_min_isr")
+@pytest.mark.provokes("reassignments")
 def test_move_is_in_progress(drill):
-    cluster = drill.start(3)
+    cluster = drill.start(3, {"min.insync.replicas": 2})
     start_endless_move(cluster)
 
-    moving = drill.expect("reassignments", saying="large-0")
-    rejecting = drill.expect("under_min_isr", saying="large-0")
+    with writing_without_retries(cluster, "large"):
+        moving = drill.expect("reassignments", saying="large-0")
+        drill.follow(moving, ("throttle is above the write rate", lambda: lift_throttle(cluster)))
+        drill.expect_cleared()
 
-    drill.follow(moving, ("throttle is above the write rate", lambda: lift_throttle(cluster)))
-    drill.follow(rejecting, RUN)
-    drill.expect_cleared()
+
+@pytest.mark.soak
+@pytest.mark.provokes("slow_moves")
+def test_operators_throttle_is_below_the_write_rate(drill):
+    cluster = drill.start(3, {"min.insync.replicas": 2})
+    start_endless_move(cluster)
+
+    with writing_without_retries(cluster, "large"):
+        problem = drill.expect("slow_moves", saying="large-0")
+        assert "COPIED" in cluster.ottla("partition", "status")
+
+        drill.follow(problem, RUN)
+        cluster.ottla("partition", "status", "--wait")
+        drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("slow_moves")
+def test_throttle_of_self_healing_is_below_the_write_rate(drill):
+    cluster = drill.start(4, {"min.insync.replicas": 2}, controllers=1)
+    cluster.ottla("config", "set", "--cluster", "ottla.balancer.throttle.bytes.per.second=1000", "--yes")
+    cluster.ottla("topic", "create", "large", "--replication-factor", 1)
+    cluster.ottla("partition", "move", "large", "--partition", 0, "--to", 4, "--yes")
+    fill(cluster, "large")
+
+    with writing_without_retries(cluster, "large", size=10_000):
+        cluster.ottla("broker", "remove", 4, "--no-wait", "--yes")
+        drill.follow(drill.expect("slow_moves", saying="large"), RUN)
+        cluster.ottla("partition", "status", "--wait")
+        drill.expect_cleared()

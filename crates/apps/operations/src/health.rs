@@ -3,14 +3,14 @@
 use futures_util::future::{join, join_all, join4};
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
-use ottla_health::snapshot::{Broker, Healing, Liveness, Quorum, Snapshot, Voter};
+use ottla_health::snapshot::{Broker, Healing, Liveness, OutpacedMove, Quorum, Snapshot, Voter};
 use ottla_health::{Problem, rules};
 use ottla_protocol::extension::problem::NodeProblem;
 
 use crate::brokers::{self, BrokerCondition, BrokerSummary};
 use crate::healing::Recommendation;
 use crate::quorum::{QuorumStatus, Role};
-use crate::reassign::{BalancerMode, read_moves};
+use crate::reassign::{BalancerMode, Move, MoveStatus, read_moves};
 use crate::topics::min_insync_replicas;
 use crate::{DETAIL_TIMEOUT, Listing, activity, broker_settings, problems};
 
@@ -133,6 +133,8 @@ impl Facts {
             }
         }
 
+        self.add_outpaced_moves(admin, Move::of_reassignments(&reassignments, balancer.as_ref())).await;
+
         let Some(status) = balancer else { return };
         self.snapshot.statuses = self.snapshot.brokers.keys().map(|node| (*node, status.broker(node.get()))).collect();
         self.snapshot.maintenance = status.maintenance.iter().copied().map(NodeId::new).collect();
@@ -145,6 +147,16 @@ impl Facts {
                 obstacles: plan.obstacles,
                 pause: plan.pause,
             };
+        }
+    }
+
+    async fn add_outpaced_moves(&mut self, admin: &Admin, moves: Vec<Move>) {
+        for status in MoveStatus::read(admin, moves).await.into_iter().filter(MoveStatus::is_outpaced) {
+            self.snapshot.outpaced_moves.push(OutpacedMove {
+                partition: status.running.topic_partition(),
+                needed_bytes_per_second: status.needed_bytes_per_second,
+                has_balancer_throttle: status.has_balancer_throttle,
+            });
         }
     }
 

@@ -94,6 +94,7 @@ kinds! {
     "too_few_replicas": Partitions, redundancy::TooFewReplicas;
     "min_isr_too_high": Partitions, redundancy::MinIsrTooHigh;
     "misplaced_leaders": Partitions, partitions::MisplacedLeaders;
+    "slow_moves": Partitions, partitions::SlowMoves;
     "reassignments": Partitions, partitions::Reassignments;
     "maintenance": Nodes, operations::Maintenance;
     "removals": Nodes, operations::Removals;

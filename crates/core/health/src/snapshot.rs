@@ -19,6 +19,8 @@ pub struct Snapshot {
     pub quorum: Quorum,
     /// The partitions. Those whose replicas are all in sync matter only for notices.
     pub partitions: Vec<Partition>,
+    /// The moves that their throttle keeps from finishing.
+    pub outpaced_moves: Vec<OutpacedMove>,
     /// What the nodes report about themselves.
     pub reports: Vec<(NodeId, NodeProblem)>,
     /// The brokers that respond, but have not sent their report, each with the error.
@@ -110,6 +112,17 @@ pub struct Partition {
     pub is_moving: bool,
     /// `min.insync.replicas`, if it is known.
     pub min_isr: Option<usize>,
+}
+
+/// A move whose throttle is used up by new records.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OutpacedMove {
+    /// The partition that moves.
+    pub partition: TopicPartition,
+    /// The rate that the throttle must exceed.
+    pub needed_bytes_per_second: u64,
+    /// Whether the throttle is that of self-healing, and not an operator's.
+    pub has_balancer_throttle: bool,
 }
 
 /// The plan of self-healing (ADR 0034).

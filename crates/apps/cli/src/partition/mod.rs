@@ -8,17 +8,18 @@ use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use ottla_client::TopicPartition;
-use ottla_operations::reassign::{Layout, Move, Plan, PlanError};
+use ottla_operations::reassign::{Layout, Move, MoveStatus, Plan, PlanError};
 
 use self::execution::moves_table;
 pub(crate) use self::execution::{Execution, follow};
+use self::throttle::format_rate;
 pub(crate) use self::throttle::parse_rate;
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::help::examples;
-use crate::outcome::all_succeeded;
-use crate::output::{Report, shell_word};
+use crate::outcome::{abbreviate, all_succeeded};
+use crate::output::{Cell, Report, Table, shell_word};
 use crate::topic;
 use crate::units::plural;
 use crate::watch::Watch;
@@ -164,14 +165,37 @@ async fn status(args: StatusArgs, cx: &Context) -> Result<()> {
     if !args.wait {
         let query = async || {
             let (admin, forwarder) = cx.responsive_admins().await?;
-            let moves = Move::list_running(&admin, &forwarder).await;
-            Ok(moves_report(&moves.map_err(|error| Error::of_controller(&forwarder, error))?))
+            let moves = Move::list(&forwarder).await.map_err(|error| Error::of_controller(&forwarder, error))?;
+            Ok(status_report(&MoveStatus::read(&admin, moves).await))
         };
         return args.watch.run(cx, query).await;
     }
-    let moves = running_moves(cx, &[]).await?;
-    cx.print(&moves_report(&moves))?;
+
+    let admin = cx.admin().await?;
+    let statuses = MoveStatus::read(&admin, Move::list(&admin).await?).await;
+    cx.print(&status_report(&statuses))?;
+    let moves = Vec::from_iter(statuses.into_iter().map(|status| status.running));
     if moves.is_empty() { Ok(()) } else { follow(cx, &moves).await }
+}
+
+fn status_report(statuses: &[MoveStatus]) -> Report {
+    let rows = statuses.iter().map(|MoveStatus { running, copied_bytes, .. }| {
+        let [from, to] = [&running.from, &running.to].map(Cell::list);
+        let size_bytes = if running.copies_data() { running.size_bytes } else { None };
+        let [copied, size, rate] =
+            [*copied_bytes, size_bytes, running.throttle_bytes_per_second].map(|it| Cell::from(it.map(Cell::bytes)));
+        let reason = running.reason.as_ref().into();
+        [(*running.topic).into(), running.partition.into(), from, to, copied, size, rate, reason]
+    });
+    let table = Table::new(["TOPIC", "PARTITION", "FROM", "TO", "COPIED", "SIZE", "THROTTLE/S", "REASON"], rows);
+
+    let mut warnings = Vec::new();
+    let outpaced = Vec::from_iter(statuses.iter().filter(|status| status.is_outpaced()));
+    if let Some(needed) = outpaced.iter().map(|status| status.needed_bytes_per_second).max() {
+        let partitions = abbreviate(&Vec::from_iter(outpaced.iter().map(|status| status.running.topic_partition())));
+        warnings.push(format!("moving {partitions} cannot finish unless the throttle exceeds {}", format_rate(needed)));
+    }
+    Report::new("Move", statuses).table(table).with_warnings(warnings).if_empty(NO_MOVES)
 }
 
 fn moves_report(moves: &[Move]) -> Report {

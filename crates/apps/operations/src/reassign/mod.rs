@@ -9,6 +9,7 @@ mod balancer;
 mod layout;
 mod plan;
 mod progress;
+mod status;
 pub mod throttle;
 
 use ottla_client::admin::Results;
@@ -22,6 +23,7 @@ pub use self::layout::Layout;
 pub(crate) use self::layout::{disk_of, name_of, partition_state};
 pub use self::plan::{BrokerLoad, Move, Plan, PlanError};
 pub use self::progress::Progress;
+pub use self::status::MoveStatus;
 
 impl Plan {
     /// Starts all moves, and returns for each whether the controller accepted it. Their throttle, if any, must be set

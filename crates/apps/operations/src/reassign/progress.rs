@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join;
 use ottla_client::admin::{LogDir, Metadata, Reassignment, Results};
 use ottla_client::{Admin, NodeId, Result, TopicPartition};
+use ottla_protocol::extension::balancer::BalancerStatus;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::balancer::read_moves;
 use super::plan::Move;
+use super::status::MoveStatus;
 use super::throttle;
 use crate::{DETAIL_TIMEOUT, ids};
 
@@ -122,17 +124,8 @@ impl Move {
     /// # Errors
     /// Fails if the controller does not respond in time.
     pub async fn list_running(admin: &Admin, forwarder: &Admin) -> Result<Vec<Self>> {
-        let mut moves = Self::list(forwarder).await?;
-        let admin = admin.limited_to(DETAIL_TIMEOUT);
-        let partitions: Vec<_> = moves.iter().map(Self::topic_partition).collect();
-        let sizes = crate::topics::partition_sizes(&admin.describe_log_dirs(Some(&partitions)).await);
-        // Ignore errors: like the sizes, the rates are optional details.
-        let mut rates = throttle::read_rates(&admin, &moves).await.unwrap_or_default().into_iter();
-        for it in &mut moves {
-            it.size_bytes = sizes.get(&it.topic_partition()).copied();
-            it.set_throttle(rates.next().flatten().or(it.throttle_bytes_per_second));
-        }
-        Ok(moves)
+        let statuses = MoveStatus::read(admin, Self::list(forwarder).await?).await;
+        Ok(statuses.into_iter().map(|status| status.running).collect())
     }
 
     /// Like [`Self::list_running`], but without sizes, and with only the balancer's throttle.
@@ -141,18 +134,25 @@ impl Move {
     /// Fails if the controller does not respond in time.
     pub async fn list(admin: &Admin) -> Result<Vec<Self>> {
         let (running, balancer) = read_moves(admin).await?;
-        let moves = running.into_iter().map(|(TopicPartition { topic, partition }, it)| {
+        Ok(Self::of_reassignments(&running, balancer.as_ref()))
+    }
+
+    pub(crate) fn of_reassignments(
+        running: &BTreeMap<TopicPartition, Reassignment>,
+        balancer: Option<&BalancerStatus>,
+    ) -> Vec<Self> {
+        let moves = running.iter().map(|(TopicPartition { topic, partition }, it)| {
             let without =
                 |nodes: &[NodeId]| it.replicas.iter().filter(|it| !nodes.contains(it)).map(|it| it.get()).collect();
             let from = without(&it.adding);
             let to = without(&it.removing);
             let partition = partition.get();
-            let owner = balancer.as_ref().filter(|it| it.is_moving(&topic, partition));
+            let owner = balancer.filter(|it| it.is_moving(topic, partition));
             let reason = owner.map(|_| "self-healing".to_owned());
             let throttle_bytes_per_second = owner.map(|it| it.throttle_bytes_per_second);
-            Self { topic, partition, from, to, size_bytes: None, reason, throttle_bytes_per_second }
+            Self { topic: topic.clone(), partition, from, to, size_bytes: None, reason, throttle_bytes_per_second }
         });
-        Ok(moves.collect())
+        moves.collect()
     }
 }
 

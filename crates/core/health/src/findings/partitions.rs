@@ -183,6 +183,44 @@ impl Finding for MisplacedLeaders {
     }
 }
 
+pub(crate) struct SlowMoves {
+    pub(crate) partitions: Vec<TopicPartition>,
+    /// The rate that the throttle must exceed.
+    pub(crate) needed_bytes_per_second: u64,
+    pub(crate) has_balancer_throttle: bool,
+}
+
+impl Finding for SlowMoves {
+    const TITLE: &str = "Moves cannot finish";
+    const SEVERITY: Severity = Severity::Warning;
+    const DOCS: &str = "Over the last minute or two, the writes to the moving partitions have used up the throttle of \
+        their moves, so the new replicas do not catch up. The moves on a broker share its rate, and what a leader \
+        sends to its in-sync followers counts too.";
+    const IS_VISIBLE_TO_NODES: bool = false;
+
+    fn subjects(&self) -> Vec<Subject> {
+        self.partitions.iter().map(Subject::partition).collect()
+    }
+
+    fn sentence(&self) -> String {
+        format!("New records use up the throttle, so moving {} cannot finish.", name_partitions(&self.partitions))
+    }
+
+    fn remedy(&self) -> Remedy {
+        const MIB: u64 = 1 << 20;
+
+        // Twice the rate leaves as much for the old records as for the new ones.
+        let rate_mib = self.needed_bytes_per_second.saturating_mul(2).div_ceil(MIB);
+        if self.has_balancer_throttle {
+            let setting = format!("ottla.balancer.throttle.bytes.per.second={}", rate_mib.saturating_mul(MIB));
+            let raise = Command::new("config set").flag("--cluster").arg(&setting);
+            return Remedy::run("Raise the throttle of self-healing:", raise);
+        }
+
+        Remedy::run("Raise the throttle:", Command::new("partition throttle").arg(format!("{rate_mib}MiB")))
+    }
+}
+
 pub(crate) struct Reassignments {
     pub(crate) partitions: Vec<TopicPartition>,
 }

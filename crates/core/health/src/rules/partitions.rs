@@ -8,7 +8,7 @@ use ottla_protocol::extension::status::LeaderRank;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::partitions::{
-    AtMinIsr, MisplacedLeaders, OfflinePartitions, Reassignments, UnderMinIsr, UnderReplicated,
+    AtMinIsr, MisplacedLeaders, OfflinePartitions, Reassignments, SlowMoves, UnderMinIsr, UnderReplicated,
 };
 use crate::findings::redundancy::{MinIsrTooHigh, TooFewReplicas, USUAL_REPLICATION_FACTOR};
 use crate::problem::Problem;
@@ -48,8 +48,20 @@ pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
         });
     }
 
+    check_throttles(snapshot, problems);
     if snapshot.brokers.len() > 1 {
         check_redundancy(&partitions, snapshot.brokers.len(), problems);
+    }
+}
+
+/// Reports one problem for the throttle of self-healing, and one for the operator's.
+fn check_throttles(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
+    for has_balancer_throttle in [true, false] {
+        let moves = snapshot.outpaced_moves.iter().filter(|it| it.has_balancer_throttle == has_balancer_throttle);
+        if let Some(needed_bytes_per_second) = moves.clone().map(|it| it.needed_bytes_per_second).max() {
+            let partitions = moves.map(|it| it.partition.clone()).collect();
+            problems.push(Problem::new(SlowMoves { partitions, needed_bytes_per_second, has_balancer_throttle }));
+        }
     }
 }
 

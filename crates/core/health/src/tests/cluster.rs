@@ -8,7 +8,7 @@ use ottla_protocol::extension::problem::{
 };
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, PartitionName};
 
-use crate::snapshot::{Broker, Liveness, LogDir, Partition, Quorum, Snapshot, Voter};
+use crate::snapshot::{Broker, Liveness, LogDir, OutpacedMove, Partition, Quorum, Snapshot, Voter};
 use crate::{Health, Kind, Problem, Severity, Status, Subject, rules};
 
 const GIB: u64 = 1 << 30;
@@ -224,6 +224,20 @@ fn a_replica_that_is_being_added_is_not_missing() {
     // Nor does it count toward the min ISR.
     let growing = Cluster::of(3).partition("orders", &[1, 2], 2).isr(&[1]).adding(&[2]);
     assert_eq!(growing.kinds(), [Kind::TooFewReplicas, Kind::Reassignments]);
+}
+
+#[test]
+fn the_remedy_for_a_slow_move_raises_the_throttle_that_applies_to_it() {
+    let remedy = |has_balancer_throttle| {
+        let mut cluster = orders().adding(&[4]);
+        let partition = TopicPartition::new("orders", 0);
+        cluster.0.outpaced_moves =
+            vec![OutpacedMove { partition, needed_bytes_per_second: 3 << 20, has_balancer_throttle }];
+        commands(&cluster.only(Kind::SlowMoves)).join("")
+    };
+
+    assert_eq!(remedy(false), "ottla partition throttle 6MiB");
+    assert_eq!(remedy(true), "ottla config set --cluster ottla.balancer.throttle.bytes.per.second=6291456");
 }
 
 #[test]
