@@ -1,7 +1,11 @@
 """The remedies for log directories."""
 
+import shutil
+from pathlib import Path
+
 import pytest
 
+from harness.paths import wait_until
 from harness.remedies.nodes import DrillCluster
 from harness.remedies.samples import Sample
 from harness.remedies.tmpfs import MIB, Tmpfs
@@ -124,4 +128,33 @@ def test_topic_has_nearly_filled_the_disk(drill):
         drill.cluster.ottla("config", "set", "--topic", "clicks", "retention.bytes=1MiB", "--yes")
 
     drill.follow(drill.expect("low_disk_space"), ("shorten the retention of large topics", shorten_retention))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("stray_logs")
+def test_broker_returns_after_its_replicas_were_moved_or_deleted(drill):
+    cluster = drill.start(4, controllers=1)
+    node = cluster.brokers[3]
+    for topic in ("moved", "deleted"):
+        cluster.ottla("topic", "create", topic, "--partitions", 1)
+        cluster.ottla("partition", "move", topic, "--partition", 0, "--to", "1,2,4", "--yes")
+        cluster.ottla("produce", topic, "a record")
+
+    node.stop()
+    cluster.ottla("partition", "move", "moved", "--partition", 0, "--to", "1,2,3", "--yes")
+    cluster.ottla("topic", "delete", "deleted", "--yes")
+    node.start()
+
+    def topics_with_strays():
+        return [stray.name.split("-")[0] for stray in node.data.glob("*-stray")]
+
+    # The broker deletes the stray whose records the leader has. Nothing shows that the other one is not needed.
+    wait_until(lambda: topics_with_strays() == ["deleted"] and not (node.data / "moved-0").exists(), topics_with_strays)
+
+    def delete_strays(log_dir):
+        for stray in Path(log_dir).glob("*-stray"):
+            shutil.rmtree(stray)
+
+    drill.follow(drill.expect("stray_logs", saying="1 stray log "), (r"end in -stray from (\S+)", delete_strays))
     drill.expect_cleared()

@@ -35,6 +35,6 @@ pub use disk::{
     CrashKind, Descriptor, Disk, DiskFile, DiskLock, DiskSpace, Entry, FaultPlan, FileMode, Job, MemDisk, Operation,
 };
 pub use journal::JournalConfig;
-pub use manager::{LogDirOwner, LogManager, LogManagerConfig, StartError, inspect_takeover, log_dir_owner};
+pub use manager::{LogDirOwner, LogManager, LogManagerConfig, StartError, StrayUsage, inspect_takeover, log_dir_owner};
 pub use open_files::{FileLimits, FileStats, OpenFiles};
 pub use slice::FileSlice;

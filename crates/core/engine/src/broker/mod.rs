@@ -28,6 +28,7 @@ mod router;
 mod scrubber;
 mod shared;
 mod stalls;
+mod strays;
 #[cfg(test)]
 mod tests;
 mod tiered;

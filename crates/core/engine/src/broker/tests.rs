@@ -12,6 +12,7 @@ mod log_start;
 mod probes;
 mod reassignments;
 mod stalled_partitions;
+mod strays;
 mod throttles;
 
 use alloc::boxed::Box;

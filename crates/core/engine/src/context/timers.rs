@@ -18,6 +18,8 @@ pub(crate) enum Timer {
     CleanerThrottle,
     /// Start the next step of the scrubber.
     Scrub,
+    /// Compare the remaining stray logs with their partitions again.
+    Strays,
     /// Retry the repair of a damaged log, or hand its partition over.
     Repair(LogId),
     /// Retry a move between log directories that has met damage.

@@ -45,6 +45,8 @@ pub enum Link {
     Replicas(u32),
     /// To any replica of a partition whose log is damaged on this node: Fetch.
     Repair,
+    /// To the leader of a partition of which this node has a stray log: OffsetForLeaderEpoch and Fetch.
+    Strays,
     /// From the controller to a broker that may have crashed: ApiVersions, to check whether it is still listening.
     Liveness,
     /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.

@@ -139,6 +139,10 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_repair_response(id, body, &mut cx);
             }
+            Link::Strays => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_stray_response(id, body.as_ref(), &mut cx);
+            }
             Link::DeadLetters => {
                 let (broker, cx) = self.broker(io);
                 broker.on_dead_letters_response(id, body.as_ref(), &cx);
@@ -179,6 +183,7 @@ impl Node {
             | Link::Forwarding
             | Link::Replicas(_)
             | Link::Repair
+            | Link::Strays
             | Link::Recovery
             | Link::Balancer
             | Link::DeadLetters

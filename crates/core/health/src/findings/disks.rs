@@ -1,6 +1,7 @@
 //! The problems of log directories.
 
 use ottla_protocol::ids::NodeId;
+use ottla_text::{format_count, plural};
 
 use crate::component::Component;
 use crate::finding::Finding;
@@ -91,5 +92,37 @@ impl Finding for LowDiskSpace {
         Remedy::advise(
             "Enlarge the volume, delete other programs' files from it, or shorten the retention of large topics.",
         )
+    }
+}
+
+pub(crate) struct StrayLogs {
+    pub(crate) node: NodeId,
+    pub(crate) path: String,
+    pub(crate) count: usize,
+    pub(crate) size_bytes: u64,
+}
+
+impl Finding for StrayLogs {
+    const TITLE: &str = "Stray logs";
+    const SEVERITY: Severity = Severity::Notice;
+    const DOCS: &str = "A broker keeps partition directories that it does not serve. It deletes one by itself once \
+        the partition is fully replicated, and the leader has its records. See \
+        [A broker has stray logs](../operating.md#a-broker-has-stray-logs).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&[self.node])
+    }
+
+    fn sentence(&self) -> String {
+        let size_mib = format_count(self.size_bytes.div_ceil(1 << 20));
+        format!("Broker {} keeps {} ({size_mib} MiB) in {}.", self.node, plural(self.count, "stray log"), self.path)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(format!(
+            "Once their partitions are fully replicated, the remaining stray logs may have records that no replica \
+             has. If you do not need those, delete the directories that end in -stray from {} on broker {}.",
+            self.path, self.node
+        ))
     }
 }

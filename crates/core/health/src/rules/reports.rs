@@ -13,7 +13,7 @@ use crate::findings::backup::{
     BackupOverdue, IncompleteDeletedTopics, RemoteStorageFailing, RemoteStorageReadOnly, TieringFailing,
     UnfinishedRestores,
 };
-use crate::findings::disks::FullDisks;
+use crate::findings::disks::{FullDisks, StrayLogs};
 use crate::findings::limits::{ConnectionLimits, ExpiringCertificates, MemoryBudgets};
 use crate::findings::names::Replica;
 use crate::findings::nodes::UnknownProblems;
@@ -63,6 +63,9 @@ impl<'a> Reports<'a> {
             NodeProblem::MetadataDamaged => Problem::new(DamagedMetadata { node }),
             NodeProblem::Stall(stall) => self.judge_stall(node, stall),
             NodeProblem::LogDirFull(path) => Problem::new(FullDisks { node, path: path.to_string() }),
+            NodeProblem::StrayLogs { log_dir, count, size_bytes } => {
+                Problem::new(StrayLogs { node, path: log_dir.to_string(), count, size_bytes })
+            }
             NodeProblem::MemoryBudget(budget) => Problem::new(MemoryBudgets { node, budget }),
             NodeProblem::ConnectionsNearLimit { open, max } => Problem::new(ConnectionLimits { node, open, max }),
             NodeProblem::CertificateExpiring { listener, has_expired, .. } => {

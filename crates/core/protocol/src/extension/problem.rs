@@ -22,6 +22,15 @@ pub enum NodeProblem {
     Stall(Stall),
     /// The log directory with this path rejects writes for lack of space.
     LogDirFull(Arc<str>),
+    /// A log directory has stray logs, which use space but are never served.
+    StrayLogs {
+        /// The path of the log directory.
+        log_dir: Arc<str>,
+        /// The number of stray directories in it.
+        count: usize,
+        /// Their total size.
+        size_bytes: u64,
+    },
     /// The node leads this partition of an internal topic, but cannot load its groups or transactions.
     CoordinatorFailed(ReplicaProblem),
     /// The replica's log cannot be used.
@@ -229,6 +238,7 @@ impl NodeProblem {
             | Self::MetadataDamaged
             | Self::Stall(_)
             | Self::LogDirFull(_)
+            | Self::StrayLogs { .. }
             | Self::RemoteStorageFailing(_)
             | Self::RemoteStorageReadOnly
             | Self::BackupOverdue(_)

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use super::{
     AppendReport, CleanReport, DeletedLog, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen,
     LogRead, LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport,
-    MoveStep, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, TimestampAndOffset,
-    UploadBacklog, UploadQuery,
+    MoveStep, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, StrayId, StrayLog, StrayPart,
+    TimestampAndOffset, UploadBacklog, UploadQuery,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -102,8 +102,14 @@ pub enum DiskJob {
     /// Free the directory name of a deleted topic's log, but keep its records for the backup, even across restarts,
     /// until a [`DiskJob::Delete`]. Reported by [`DiskReport::Deleted`].
     KeepDeleted(Box<DeletedLog>),
-    /// Add the `-stray` suffix to a partition directory that is not assigned to this node. Reported only on failure.
+    /// Add the `-stray` suffix to a partition directory that is not assigned to this node. Reported by
+    /// [`DiskReport::StrayMarked`].
     MarkStray(LogId),
+    /// Read the end of the first intact stray whose id is at least this one. Reported by
+    /// [`DiskReport::StrayInspected`].
+    InspectStray(StrayId),
+    /// Delete a stray, or a part of it. Not reported: what cannot be deleted stays a stray.
+    DeleteStray(StrayId, StrayPart),
     /// Describe every log directory. Reported by [`DiskReport::LogDirsDescribed`].
     DescribeLogDirs(Ticket),
     /// Durably replace the `quorum-state` file. Reported by [`DiskReport::QuorumStateWritten`].
@@ -184,6 +190,8 @@ impl DiskJob {
             | Self::Clean(_)
             | Self::Scrub(_)
             | Self::Repair(_)
+            | Self::InspectStray(_)
+            | Self::DeleteStray(..)
             | Self::Move(_)
             | Self::DescribeLogDirs(_) => None,
         }
@@ -230,6 +238,10 @@ pub enum DiskReport {
     Moved(LogId, Result<MoveReport, StorageError>),
     /// Completes [`DiskJob::Delete`] or [`DiskJob::KeepDeleted`].
     Deleted(LogId, Result<(), StorageError>),
+    /// Completes a successful [`DiskJob::MarkStray`].
+    StrayMarked,
+    /// Completes [`DiskJob::InspectStray`], with `None` if there is no further stray.
+    StrayInspected(Option<Box<StrayLog>>),
     /// Completes [`DiskJob::DescribeLogDirs`].
     LogDirsDescribed(Ticket, Vec<LogDirUsage>),
     /// Completes [`DiskJob::WriteQuorumState`]. On success the file is durable.

@@ -16,6 +16,7 @@ mod metadata_damage;
 mod moves;
 mod producers;
 mod startup_scan;
+mod strays;
 mod tiering;
 
 pub use config::{CleanupPolicy, LogConfig, Tiering};
@@ -34,4 +35,5 @@ pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRe
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};
 pub use producers::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck};
 pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};
+pub use strays::{StrayId, StrayLog, StrayPart};
 pub use tiering::{LogPrefix, LogRestart, Upload, UploadBacklog, UploadQuery};

@@ -35,6 +35,8 @@ pub struct StartupScan {
     pub logs: Vec<ScannedLog>,
     /// The logs of deleted topics that are kept for the backup.
     pub kept: Vec<DeletedLog>,
+    /// Whether there are directories with the suffix `-stray`.
+    pub has_strays: bool,
     /// The future logs of unfinished moves between log directories.
     pub futures: Vec<ScannedFuture>,
     /// The broker epoch at the last shutdown, if that shutdown was clean in every log directory (KIP-966).

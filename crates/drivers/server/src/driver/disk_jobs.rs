@@ -127,6 +127,11 @@ impl Driver {
             self.flusher.request(self, log, up_to);
             return None;
         }
+        if let DiskJob::DeleteStray(id, part) = job
+            && let Some(path) = self.storage.stray_path(id)
+        {
+            tracing::info!(path = %path.display(), ?part, "deleting stray records that the partition's replicas have");
+        }
         // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
         // too, and are reported after the node's first job, which opens the metadata log.
         let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_) | DiskJob::Delete(_));
@@ -139,8 +144,8 @@ impl Driver {
             for path in self.storage.take_new_strays() {
                 tracing::warn!(
                     path = %path.display(),
-                    "found a stray log, which is not served but uses disk space; delete the directory if its records \
-                     are not needed"
+                    "found a stray log, which is not served but uses disk space; it is deleted once the partition's \
+                     replicas are known to have its records"
                 );
             }
         }

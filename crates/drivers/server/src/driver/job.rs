@@ -99,6 +99,8 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         | DiskJob::Delete(_)
         | DiskJob::KeepDeleted(_)
         | DiskJob::MarkStray(_)
+        | DiskJob::InspectStray(_)
+        | DiskJob::DeleteStray(..)
         | DiskJob::DescribeLogDirs(_)
         | DiskJob::WriteQuorumState(_)
         | DiskJob::WriteSnapshot { .. }

@@ -84,7 +84,14 @@ impl Pools {
         match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {
             None => &self.of(log_dir).records,
             Some(job) if is_metadata(job) => &self.quorum,
-            Some(DiskJob::Clean(_) | DiskJob::Scrub(_) | DiskJob::Repair(_) | DiskJob::Move(_)) => &self.cleaning,
+            Some(
+                DiskJob::Clean(_)
+                | DiskJob::Scrub(_)
+                | DiskJob::Repair(_)
+                | DiskJob::Move(_)
+                | DiskJob::InspectStray(_)
+                | DiskJob::DeleteStray(..),
+            ) => &self.cleaning,
             Some(_) => &self.of(log_dir).jobs,
         }
     }

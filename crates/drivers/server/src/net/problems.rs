@@ -27,6 +27,10 @@ impl Net {
     /// Returns all problems of this node.
     pub(crate) fn problems(&self) -> Vec<NodeProblem> {
         let mut problems = self.driver.problems(usize::MAX);
+        for usage in self.driver.storage().stray_usage().into_iter().filter(|usage| usage.count > 0) {
+            let log_dir = Arc::from(usage.log_dir.to_string_lossy());
+            problems.push(NodeProblem::StrayLogs { log_dir, count: usage.count, size_bytes: usage.size_bytes });
+        }
         problems.iter_mut().for_each(resolve_path);
         problems.extend(self.budgets().into_iter().filter_map(BudgetReport::into_problem));
 
@@ -49,7 +53,9 @@ impl Net {
 
 /// `log.dirs` may be relative to the node's working directory, which the reader of a report does not know.
 fn resolve_path(problem: &mut NodeProblem) {
-    if let NodeProblem::LogDirFull(path) | NodeProblem::Damage(DamageProblem { log_dir: Some(path), .. }) = problem
+    if let NodeProblem::LogDirFull(path)
+    | NodeProblem::StrayLogs { log_dir: path, .. }
+    | NodeProblem::Damage(DamageProblem { log_dir: Some(path), .. }) = problem
         && let Ok(absolute) = std::path::absolute(&**path)
     {
         *path = Arc::from(absolute.to_string_lossy());

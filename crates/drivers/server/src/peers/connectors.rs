@@ -54,6 +54,7 @@ impl Connectors {
             }
             Link::Replicas(_)
             | Link::Repair
+            | Link::Strays
             | Link::RemoteLogReads
             | Link::RemoteLogWrites
             | Link::Liveness

@@ -94,6 +94,7 @@ impl LogManager {
         }
         self.run_due_deletions(log_dir, now);
         if log_dir.is_online() {
+            self.forget_deleted_strays(log_dir);
             errors.extend(self.replenish_reserve(log_dir).err().map(|error| self.handle_error(log_dir, error)));
         }
         errors
@@ -109,6 +110,7 @@ impl LogManager {
                         || log_dir.reserve.is_short())
             })
             || !self.checkpoints_behind.lock().is_empty()
+            || !self.strays.lock().is_empty()
     }
 
     /// Deletes the files and directories in `log_dir` whose delay has expired, or all of them if a disk is full. Errors

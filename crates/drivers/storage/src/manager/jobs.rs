@@ -69,7 +69,12 @@ impl LogManager {
                 return None;
             }
             DiskJob::Roll(log) => return report_failure(self.roll(log)),
-            DiskJob::MarkStray(log) => return report_failure(self.mark_stray(log)),
+            DiskJob::MarkStray(log) => report_failure(self.mark_stray(log)).unwrap_or(DiskReport::StrayMarked),
+            DiskJob::InspectStray(from) => DiskReport::StrayInspected(self.inspect_stray(from).map(Box::new)),
+            DiskJob::DeleteStray(id, part) => {
+                self.delete_stray(id, part);
+                return None;
+            }
             DiskJob::TrimMetadata(below) => return report_failure(self.trim_metadata(below)),
         })
     }

@@ -175,7 +175,7 @@ impl LogManager {
         let _ = self.disk.sync_dir(&kept.path);
 
         if kept.is_stray {
-            self.new_strays.lock().push(kept.path);
+            self.add_stray(kept.path);
         } else {
             self.schedule_dir_deletion(kept.path, 0);
         }

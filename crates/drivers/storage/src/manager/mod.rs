@@ -19,6 +19,7 @@ mod scrubbing;
 mod space;
 mod start;
 mod stray;
+mod stray_cleanup;
 mod takeover;
 mod truncation;
 
@@ -40,6 +41,8 @@ use self::kept::KeptLog;
 use self::log_dir::LogDir;
 use self::reserve::Share;
 use self::stray::NewName;
+pub use self::stray_cleanup::StrayUsage;
+use self::stray_cleanup::Strays;
 use crate::error::{IoResultExt, into_fatal, missing};
 use crate::files::names;
 use crate::journal::JournalConfig;
@@ -114,8 +117,7 @@ pub struct LogManager {
     closed_logs: AtomicUsize,
     /// The future logs of the moves that are between two steps.
     future_logs: Mutex<OrdMap<LogId, FutureLog>>,
-    /// See [`LogManager::take_new_strays`].
-    new_strays: Mutex<Vec<PathBuf>>,
+    strays: Mutex<Strays>,
     /// The logs that the scrubber examines before it continues its pass.
     suspects: Mutex<scrubbing::Suspects>,
     pass: Mutex<scrubbing::Pass>,
@@ -180,7 +182,7 @@ impl LogManager {
             kept: Mutex::default(),
             closed_logs: AtomicUsize::new(0),
             future_logs: Mutex::default(),
-            new_strays: Mutex::default(),
+            strays: Mutex::default(),
             suspects: Mutex::default(),
             pass: Mutex::default(),
         }

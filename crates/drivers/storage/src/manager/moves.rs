@@ -156,7 +156,7 @@ impl LogManager {
 
         source.checkpoints.remove(&name);
         if has_cut_files {
-            self.new_strays.lock().push(old_dir);
+            self.add_stray(old_dir);
         } else {
             self.schedule_dir_deletion(old_dir, log.delete_delay_ms());
         }

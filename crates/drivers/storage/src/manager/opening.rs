@@ -45,6 +45,7 @@ impl LogManager {
         if found.futures.iter().any(|future| !logs.contains(&future.log)) {
             found.clean_broker_epoch = None;
         }
+        found.has_strays = !self.strays.lock().is_empty();
         self.metadata_log_dir().check_online()?;
         Ok(found)
     }
@@ -81,7 +82,7 @@ impl LogManager {
                 kind @ (DirName::Deleted | DirName::Stray) if entry.is_dir => {
                     match self.scan_kept(log_dir, &entry.name)? {
                         Some(kept) => found.kept.push(kept),
-                        None if kind == DirName::Stray => self.new_strays.lock().push(path),
+                        None if kind == DirName::Stray => self.add_stray(path),
                         None => self.schedule_dir_deletion(path, 0),
                     }
                 }

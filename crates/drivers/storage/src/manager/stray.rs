@@ -20,13 +20,6 @@ use crate::files::{bounds, partition_metadata};
 pub(super) type NewName = fn(&str, Uuid) -> String;
 
 impl LogManager {
-    /// Returns the stray directories that [`LogManager::scan`] found or that were created after the scan. Each is
-    /// returned only once, so that the caller can log it.
-    #[must_use]
-    pub fn take_new_strays(&self) -> Vec<PathBuf> {
-        std::mem::take(&mut *self.new_strays.lock())
-    }
-
     /// Adds the suffix `-stray` to a log's directory, keeping its data. If the log is open, it is closed first.
     /// Otherwise it must have been found by [`LogManager::scan`].
     ///
@@ -37,7 +30,7 @@ impl LogManager {
             Ok((log_dir, open)) => self.close_and_rename(&log_dir, &open, names::stray_dir)?,
             Err(_) => self.rename_scanned(log, names::stray_dir)?,
         };
-        self.new_strays.lock().push(stray);
+        self.add_stray(stray);
         Ok(())
     }
 
@@ -55,8 +48,9 @@ impl LogManager {
     pub(super) fn mark_duplicates_stray(&self, log: LogId) {
         for log_dir in self.log_dirs.iter().filter(|it| it.is_online() && it.scanned.lock().contains_key(&log)) {
             // An error affects only the duplicate's log directory, so the opened log stays usable.
-            let stray = self.rename_scanned_in(log_dir, log, names::stray_dir);
-            self.new_strays.lock().extend(stray.ok().flatten());
+            if let Ok(Some(stray)) = self.rename_scanned_in(log_dir, log, names::stray_dir) {
+                self.add_stray(stray);
+            }
         }
     }
 
@@ -79,7 +73,7 @@ impl LogManager {
 
     pub(super) fn rename_to_stray(&self, log_dir: &LogDir, name: &str, id: Uuid) -> Result<(), StorageError> {
         let stray = self.rename_unopened(log_dir, name, id, names::stray_dir)?;
-        self.new_strays.lock().push(stray);
+        self.add_stray(stray);
         Ok(())
     }
 

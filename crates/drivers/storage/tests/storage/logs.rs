@@ -3,7 +3,7 @@
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
     CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, SequenceCheck,
-    StorageErrorKind,
+    StorageErrorKind, StrayId, StrayPart,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
@@ -28,6 +28,8 @@ on_both_disks!(
     stray_log_is_renamed_and_not_loaded,
     a_replica_can_be_removed_repeatedly,
     open_log_marked_stray_keeps_its_records,
+    a_stray_is_inspected_and_deleted_in_parts,
+    a_stray_with_cut_bytes_is_left_to_the_operator,
     dir_without_topic_id_is_never_served,
     dir_without_topic_id_does_not_prevent_a_clean_shutdown,
     new_log_does_not_inherit_a_leftover_log_start_offset,
@@ -418,6 +420,47 @@ fn open_log_marked_stray_keeps_its_records(harness: &Harness) {
     drop(node);
     harness.disk.rename(&strays[0], &harness.root.join("d0/t-0")).unwrap();
     assert_eq!(open(&harness.start(), config()).log_end_offset, at(end));
+}
+
+fn a_stray_is_inspected_and_deleted_in_parts(harness: &Harness) {
+    let node = harness.start();
+    open(&node, config());
+    let sealed_end = fill(&node, 0, 3);
+    node.roll(LOG).unwrap();
+    let end = fill(&node, sealed_end, 1);
+    node.mark_stray(LOG).unwrap();
+    drop(node);
+
+    let node = harness.start();
+    assert!(node.scan().unwrap().has_strays);
+    let stray = node.inspect_stray(StrayId::default()).unwrap();
+    assert_eq!((stray.log, stray.last_batch.unwrap().next_offset()), (LOG, at(end)));
+    assert_eq!(stray.last_segment_start.unwrap().base_offset, at(sealed_end));
+
+    let size_bytes = node.stray_usage()[0].size_bytes;
+    node.delete_stray(stray.id, StrayPart::EarlierSegments);
+    let rest = node.inspect_stray(stray.id).unwrap();
+    assert_eq!((rest.last_batch, rest.last_segment_start), (stray.last_batch, None));
+    assert!(node.stray_usage()[0].size_bytes < size_bytes);
+
+    node.delete_stray(stray.id, StrayPart::All);
+    assert_eq!(node.stray_usage()[0].count, 0);
+    assert!(!harness.names("d0").iter().any(|name| name.starts_with("t-0")));
+}
+
+fn a_stray_with_cut_bytes_is_left_to_the_operator(harness: &Harness) {
+    let node = harness.start();
+    open(&node, config());
+    fill(&node, 0, 3);
+    node.mark_stray(LOG).unwrap();
+    let path = node.take_new_strays().remove(0);
+    harness.disk.open(&path.join("00000000000000000001-0.cut"), FileMode::CreateEmpty).unwrap();
+    assert_eq!((node.inspect_stray(StrayId::default()), node.stray_usage()[0].count), (None, 1));
+
+    harness.disk.remove_dir_all(&path).unwrap();
+    assert!(node.needs_housekeeping());
+    assert_eq!(node.run_housekeeping(Timestamp::new(0)), []);
+    assert_eq!(node.stray_usage()[0].count, 0);
 }
 
 fn stray_log_is_renamed_and_not_loaded(harness: &Harness) {

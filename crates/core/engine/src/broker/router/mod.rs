@@ -40,6 +40,7 @@ use super::retention::Retention;
 use super::scrubber::Scrubber;
 use super::shared::Shared;
 use super::stalls::Stalls;
+use super::strays::Strays;
 use super::warning_limiter::WarningLimiter;
 use super::withdrawals::{WithdrawalHandle, Withdrawals};
 use crate::config::NodeConfig;
@@ -89,6 +90,7 @@ pub(crate) struct Broker {
     scrubber: Scrubber,
     repairs: Repairs,
     moves: Moves,
+    strays: Strays,
     remote: Remote,
     /// Whether a controlled shutdown waits for the last backup.
     is_stop_deferred: bool,
@@ -124,6 +126,7 @@ impl Broker {
             scrubber: Scrubber::default(),
             repairs: Repairs::default(),
             moves: Moves::default(),
+            strays: Strays::default(),
             remote: Remote::new(static_config.remote_storage.is_enabled(), seed),
             is_stop_deferred: false,
         };
@@ -183,6 +186,7 @@ impl Broker {
                     self.cleaner.start_jobs(&self.shared, cx);
                 }
                 Timer::Scrub => self.scrubber.resume(&self.shared, cx),
+                Timer::Strays => self.strays.on_timer(&self.shared, cx),
                 Timer::Repair(log) => self.on_repair_timer(log, cx),
                 Timer::Move(log) => self.advance_move(log, cx),
                 Timer::MoveThrottle => self.continue_moves(cx),

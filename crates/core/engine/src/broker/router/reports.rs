@@ -90,6 +90,8 @@ impl Broker {
                 self.cleaner.start_jobs(&self.shared, cx);
             }
             DiskReport::Scrubbed(result) => self.on_scrubbed(result, cx),
+            DiskReport::StrayMarked => self.strays.on_marked(&self.shared, cx),
+            DiskReport::StrayInspected(stray) => self.strays.on_inspected(stray.map(|it| *it), &self.shared, cx),
             DiskReport::Repaired(_, result) => self.on_repaired(result, cx),
             DiskReport::Moved(log, result) => self.on_moved(log, &result, cx),
             DiskReport::Deleted(log, result) => {

@@ -156,6 +156,11 @@ impl Broker {
         self.repairs.on_response(call, body, &mut self.shared, cx);
     }
 
+    /// Handles a leader's response about a stray log, or the request's failure (`None`).
+    pub(crate) fn on_stray_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
+        self.strays.on_response(call, body, &self.shared, cx);
+    }
+
     /// Handles a transaction coordinator's response to a verification, or the request's failure (`None`).
     pub(crate) fn on_verification_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         self.verifier.on_response(call, body, cx);

@@ -23,6 +23,7 @@ impl Broker {
         self.logs.start(found.logs);
         self.remote.deleted().start(found.kept);
         self.moves.start(found.futures);
+        self.strays.start(found.has_strays);
     }
 
     /// Starts registration once the metadata image has caught up with the quorum.
@@ -123,6 +124,7 @@ impl Broker {
                 let first_at = |interval_ms: i64| now.plus_ms(interval_ms.min(INITIAL_TASK_DELAY_MS));
                 self.retention.schedule(first_at(cx.config.log_retention_check_interval_ms), cx);
                 self.scrubber.start(first_at(cx.config.log_scrub_interval_ms), &self.shared, cx);
+                self.strays.advance(&self.shared, cx);
                 cx.effects.push(Effect::Ready);
             }
             BrokerState::ControlledShutdown => {

@@ -347,6 +347,8 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::KeepDeleted(_)
         | DiskJob::Roll(_)
         | DiskJob::MarkStray(_)
+        | DiskJob::InspectStray(_)
+        | DiskJob::DeleteStray(..)
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Read(..)
         | DiskJob::Load(..)

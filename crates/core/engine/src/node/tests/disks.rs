@@ -92,7 +92,7 @@ impl Disks {
                 DiskReport::Deleted(log, Ok(()))
             }
             DiskJob::KeepDeleted(deleted) => DiskReport::Deleted(deleted.log, Ok(())),
-            DiskJob::Roll(_) => return None,
+            DiskJob::Roll(_) | DiskJob::InspectStray(_) | DiskJob::DeleteStray(..) => return None,
             DiskJob::MarkStray(log) => {
                 self.logs.remove(&log);
                 self.strays.push(log);

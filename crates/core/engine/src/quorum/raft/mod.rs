@@ -296,6 +296,8 @@ impl Raft {
             | DiskReport::RetentionApplied(..)
             | DiskReport::Cleaned(..)
             | DiskReport::Scrubbed(_)
+            | DiskReport::StrayMarked
+            | DiskReport::StrayInspected(_)
             | DiskReport::Repaired(..)
             | DiskReport::Moved(..)
             | DiskReport::Deleted(..)

@@ -30,6 +30,12 @@ pub(super) const METRICS: &[Metric] = &[
         "Log directories on this node without enough free space to accept writes",
         |s, out| out.value(s.count(|it| matches!(it, NodeProblem::LogDirFull(_)))),
     ),
+    gauge("ottla_stray_logs", "Partition directories on this node that are kept, but never served", |s, out| {
+        out.value(s.node.driver.storage().stray_usage().iter().map(|usage| usage.count).sum::<usize>())
+    }),
+    gauge("ottla_stray_log_bytes", "Size of the stray logs on this node", |s, out| {
+        out.value(s.node.driver.storage().stray_usage().iter().map(|usage| usage.size_bytes).sum::<u64>())
+    }),
     gauge("ottla_jobs_waiting", "Disk jobs queued behind earlier jobs for the same log", |s, out| {
         out.value(s.node.driver.backlog().0)
     }),

@@ -54,6 +54,8 @@ impl LogAliases {
             DiskJob::Delete(_)
             | DiskJob::KeepDeleted(_)
             | DiskJob::MarkStray(_)
+            | DiskJob::InspectStray(_)
+            | DiskJob::DeleteStray(..)
             | DiskJob::Scrub(_)
             | DiskJob::FindUpload(..)
             | DiskJob::DescribeLogDirs(_)
@@ -85,6 +87,8 @@ impl LogAliases {
             | DiskReport::OffsetFound(..)
             | DiskReport::UploadFound(..)
             | DiskReport::Scrubbed(_)
+            | DiskReport::StrayMarked
+            | DiskReport::StrayInspected(_)
             | DiskReport::LogDirsDescribed(..)
             | DiskReport::QuorumStateWritten(_)
             | DiskReport::SnapshotWritten(..)

@@ -81,6 +81,7 @@ impl Machine {
             | DiskJob::FindUpload(..)
             | DiskJob::ReadSnapshot { .. }
             | DiskJob::VerifyMetadata { .. }
+            | DiskJob::InspectStray(_)
             | DiskJob::Scrub(_) => &[Calls::All, Calls::Reads],
             // It usually finds nothing to delete.
             DiskJob::ApplyRetention { .. } => &[Calls::All],

@@ -138,6 +138,33 @@ fn a_stalled_broker_gets_no_replica_of_a_dead_one() {
 }
 
 #[test]
+fn a_broker_that_returns_after_its_replacement_deletes_its_strays_and_is_filled_again() {
+    let mut sim = Simulation::healing(4);
+    sim.configure(MODE, "on");
+
+    for _ in 0..2 {
+        // A follower has no records that the partition lacks, so none of its strays has to stay.
+        sim.configure(MAINTENANCE_BROKERS, &sim.broker(0).to_string());
+        sim.run_for(2 * SECOND_US);
+        let is_hosted = |partition: &Partition| partition.replicas.contains(&sim.broker(0));
+        let (log, ..) = sim.metadata.partitions().find(|(.., partition)| is_hosted(partition)).unwrap();
+        let directory = sim.machines[FIRST_BROKER].directory_of(log);
+
+        sim.crash(FIRST_BROKER);
+        sim.configure(MAINTENANCE_BROKERS, "");
+        sim.eventually("the broker has no replicas", |sim| sim.replicas_on(0) == 0);
+
+        sim.boot_in(FIRST_BROKER, 0);
+        let strays = |sim: &Simulation| sim.machines[FIRST_BROKER].count_sibling_strays(&directory);
+        sim.run_until("the old replicas are strays", |sim| strays(sim) > 0);
+        sim.eventually("the strays are deleted", |sim| strays(sim) == 0);
+        sim.eventually("the broker is filled again", |sim| sim.replicas_on(0) > 0);
+        sim.await_rest();
+    }
+    sim.finish_healing();
+}
+
+#[test]
 fn an_empty_broker_is_filled_and_then_nothing_moves() {
     let mut sim = Simulation::healing(4);
     sim.empty_fourth_broker();
