@@ -38,4 +38,6 @@ pub(super) struct NewVoter {
     pub(super) voter: voters_record::Voter,
     pub(super) deadline: Mono,
     pub(super) ack_when_committed: bool,
+    /// The leader's log end offset when the request arrived.
+    pub(super) requested_at: Offset,
 }

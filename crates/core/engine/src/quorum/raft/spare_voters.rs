@@ -7,6 +7,7 @@ use ottla_protocol::messages::voters_record::Endpoint;
 
 use super::messages::VoterChange;
 use super::peers::ReplicaKey;
+use super::voter_changes::find_by_address;
 use super::{Raft, Role, voters};
 use crate::primitives::time::Mono;
 
@@ -17,7 +18,8 @@ const ADD_TIMEOUT_MS: i64 = 10_000;
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct VoterReplacement {
     pub(crate) dead: NodeId,
-    /// The controller to add first. `None` if the number of voters is even, as it is after that step.
+    /// The controller to add first. `None` if the number of voters is even, as it is after that step, or if the only
+    /// spare has the dead voter's address.
     pub(crate) spare: Option<NodeId>,
     /// The next step.
     pub(crate) change: VoterChange,
@@ -42,17 +44,32 @@ impl Raft {
             it.is_voter() && it.last_contact.plus_ms(timeout_ms.max(fetch_ms)) <= now && may_replace(key.id)
         })?;
         let current = self.voters.current();
+        let removal = VoterReplacement { dead: dead.id, spare: None, change: VoterChange::Remove(*dead) };
         if current.len().is_multiple_of(2) {
-            return Some(VoterReplacement { dead: dead.id, spare: None, change: VoterChange::Remove(*dead) });
+            return Some(removal);
         }
+
         let is_voter = |key: &ReplicaKey| current.iter().any(|voter| voter.key.id == key.id);
-        let mut observers = leader
+        let observers = leader
             .replicas
             .iter()
             .filter(|(key, it)| !is_voter(key) && it.caught_up_at.is_some_and(|at| now < at.plus_ms(fetch_ms)));
-        let (spare, endpoints) = observers.find_map(|(key, _)| Some((*key, endpoints_of(key.id)?)))?;
-        let voter = voters::entry(spare, endpoints);
-        let change = VoterChange::Add { voter, timeout_ms: ADD_TIMEOUT_MS, ack_when_committed: true };
-        Some(VoterReplacement { dead: dead.id, spare: Some(spare.id), change })
+        let latest = self.voters.latest();
+        let entries = &latest.record()?.voters;
+        let mut is_address_reused = false;
+        for (spare, _) in observers {
+            let Some(endpoints) = endpoints_of(spare.id) else { continue };
+            if let Some(owner) = find_by_address(entries, &endpoints) {
+                is_address_reused |= owner == dead.id;
+                continue;
+            }
+
+            let voter = voters::entry(*spare, endpoints);
+            let change = VoterChange::Add { voter, timeout_ms: ADD_TIMEOUT_MS, ack_when_committed: true };
+            return Some(VoterReplacement { dead: dead.id, spare: Some(spare.id), change });
+        }
+
+        // The node at the dead voter's address can join only after the removal.
+        is_address_reused.then_some(removal)
     }
 }

@@ -3,7 +3,7 @@
 //! | state | event | next state |
 //! |---|---|---|
 //! | `Probing` | the new voter responds to ApiVersions and supports the cluster's `kraft.version` | `CatchingUp` |
-//! | `CatchingUp` | the new voter has caught up | `Committing`: the new voter set is appended |
+//! | `CatchingUp` | the new voter has caught up, and may join | `Committing`: the new voter set is appended |
 //! | `Probing`, `CatchingUp` | the timeout expires | failed |
 //! | `Committing` | a majority of the new voter set has the record | done |
 //!
@@ -147,6 +147,13 @@ impl Raft {
             );
             return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
         }
+        if let Some(other) = find_by_address(voters, &voter.endpoints) {
+            let message = format!(
+                "Voter {other} has the same address as node {}. If that node replaces it, first remove voter {other}.",
+                voter.voter_id
+            );
+            return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
+        }
         let Some(to) = super::listeners::select(&voter.endpoints, &self.setup.listener) else {
             return Err(VoterChangeError::new(
                 ErrorCode::InvalidRequest,
@@ -154,7 +161,8 @@ impl Raft {
             ));
         };
         let call = self.calls.send(&to, peer::api_versions_request());
-        let new_voter = NewVoter { voter, deadline: now.mono.plus_ms(timeout_ms.max(0)), ack_when_committed };
+        let deadline = now.mono.plus_ms(timeout_ms.max(0));
+        let new_voter = NewVoter { voter, deadline, ack_when_committed, requested_at: self.log.end_offset() };
         if let Role::Leader(leader) = &mut self.role {
             leader.voter_change = Some(Pending { change_id: Some(change_id), state: State::Probing(call, new_voter) });
         }
@@ -211,6 +219,14 @@ impl Raft {
         if progress.is_none_or(|progress| progress.caught_up_at.is_none()) || self.log.check_appends().is_err() {
             return;
         }
+
+        // A voter that has died just before an auto-join does not count as unresponsive yet. But it lacks the joining
+        // node's registration, which precedes the request.
+        let is_behind = |progress: &Progress| progress.is_voter() && progress.end_offset < Some(new_voter.requested_at);
+        if !new_voter.ack_when_committed && leader.replicas.values().any(is_behind) {
+            return;
+        }
+
         let Some(Pending { mut change_id, state: State::CatchingUp(new_voter) }) = leader.voter_change.take() else {
             unreachable!("checked above")
         };
@@ -333,6 +349,19 @@ impl Raft {
             && self.log.check_appends().is_ok()
             && matches!(&self.role, Role::Leader(it) if !it.is_endpoint_current && it.voter_change.is_none())
     }
+}
+
+/// Returns the id of a voter that listens at one of `endpoints`. Two voters at one address would fail together, and
+/// only one of them can be running.
+pub(super) fn find_by_address(
+    voters: &[voters_record::Voter],
+    endpoints: &[voters_record::Endpoint],
+) -> Option<NodeId> {
+    let is_listed = |own: &voters_record::Endpoint| {
+        endpoints.iter().any(|other| other.port == own.port && other.host.eq_ignore_ascii_case(&own.host))
+    };
+    let found = voters.iter().find(|voter| voter.endpoints.iter().any(is_listed))?;
+    Some(NodeId::new(found.voter_id))
 }
 
 fn position(voters: &[voters_record::Voter], key: ReplicaKey) -> Result<usize, VoterChangeError> {

@@ -33,6 +33,8 @@ use crate::quorum::raft::{Fatal, Raft, RaftEvent, RaftSetup, Timeouts};
 pub(super) struct Member {
     raft: Option<Raft>,
     pub(super) disk: Disk,
+    /// The host name. It is the member's id, unless the member has taken over the address of another.
+    address: i32,
     /// Incremented on each start, so that events for an earlier incarnation are dropped.
     incarnation: u32,
     /// The epoch from the last `Elected` event, or `None` if the member is not the leader.
@@ -124,24 +126,29 @@ impl Cluster {
             next_record: 1 << 64,
         };
         for id in 1..=voters + observers {
-            let log_dir = log_dir_of(id);
-            let member = Member {
-                raft: None,
-                disk: Disk { log_dir, ..Disk::default() },
-                incarnation: 0,
-                leader_epoch: None,
-                applied: OrdMap::new(),
-                end: Offset::ZERO,
-                epoch: 0,
-                jobs_at: 0,
-                started_at: Offset::ZERO,
-                is_observer: id > voters,
-                has_lost_log: false,
-            };
-            cluster.members.insert(id, member);
-            cluster.start(id);
+            cluster.add(id, id);
         }
         cluster
+    }
+
+    /// Starts a new member with an empty disk, at the address that member `address` has.
+    pub(super) fn add(&mut self, id: i32, address: i32) {
+        let member = Member {
+            raft: None,
+            disk: Disk { log_dir: log_dir_of(id), ..Disk::default() },
+            address,
+            incarnation: 0,
+            leader_epoch: None,
+            applied: OrdMap::new(),
+            end: Offset::ZERO,
+            epoch: 0,
+            jobs_at: 0,
+            started_at: Offset::ZERO,
+            is_observer: id > self.voters,
+            has_lost_log: false,
+        };
+        self.members.insert(id, member);
+        self.start(id);
     }
 
     pub(super) fn start(&mut self, id: i32) {
@@ -166,7 +173,7 @@ impl Cluster {
             listener: "CONTROLLER".into(),
             endpoints: Vec::from([ottla_protocol::messages::voters_record::Endpoint {
                 name: "CONTROLLER".into(),
-                host: format!("{id}"),
+                host: format!("{}", member.address),
                 port: 1,
                 ..Default::default()
             }]),
@@ -357,7 +364,8 @@ impl Cluster {
             self.push(after, id, incarnation, Event::Disk(job));
         }
         for Call { id: call, to, body, .. } in calls {
-            let to: i32 = to.host.parse().unwrap();
+            let address: i32 = to.host.parse().unwrap();
+            let (&to, _) = self.members.iter().rev().find(|(_, member)| member.address == address).unwrap();
             if self.is_lost(id, to) {
                 self.push(2_000_000, id, incarnation, Event::Response(call, None));
             } else {

@@ -4,12 +4,13 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::voters_record::Endpoint;
 
 use super::cluster::{Cluster, log_dir_of};
 use crate::interface::effect::Effects;
 use crate::primitives::time::Now;
-use crate::quorum::raft::VoterChange;
 use crate::quorum::raft::peers::ReplicaKey;
+use crate::quorum::raft::{VoterChange, voters};
 
 /// Returns a quorum of `size` voters. Node 1 bootstraps the quorum, and the other nodes join through auto-join.
 pub(super) fn dynamic_quorum(seed: u64, size: i32) -> Cluster {
@@ -53,6 +54,36 @@ fn voter_with_new_disk_replaces_its_old_replica_key() {
         cluster.run_until(20_000, |cluster| cluster.members[&3].end == cluster.members[&1].end && cluster.is_voter(3));
         assert_eq!(cluster.voters(1), [1, 2, 3]);
     }
+}
+
+#[test]
+fn voter_that_restarts_at_once_with_a_new_id_joins_only_after_its_old_id_is_removed() {
+    for (seed, address) in (0..10).zip([3, 4].into_iter().cycle()) {
+        let mut cluster = dynamic_quorum(seed, 3);
+        cluster.kill(3, true);
+        // This record stands in for the registration of the new node.
+        cluster.append(1);
+        cluster.add(4, address);
+        cluster.advance(10_000);
+        assert_eq!(cluster.voters(1), [1, 2, 3]);
+
+        cluster.change_voters(1, VoterChange::Remove(replica(3)));
+        cluster.run_until(10_000, |cluster| cluster.voters(1) == [1, 2, 4]);
+    }
+}
+
+#[test]
+fn operator_cannot_add_a_voter_at_the_address_of_another() {
+    let mut cluster = dynamic_quorum(0, 3);
+    cluster.kill(3, true);
+    cluster.add(4, 3);
+    cluster.advance(5000);
+
+    let endpoint = Endpoint { name: "CONTROLLER".into(), host: "3".into(), port: 1, ..Default::default() };
+    let voter = voters::entry(replica(4), Vec::from([endpoint]));
+    let number = cluster.change_voters(1, VoterChange::Add { voter, timeout_ms: 1000, ack_when_committed: true });
+    cluster.run_until(2000, |cluster| cluster.changes.contains_key(&number));
+    assert_eq!(cluster.changes[&number], ErrorCode::DuplicateVoter.code());
 }
 
 #[test]
