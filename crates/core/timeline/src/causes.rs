@@ -41,6 +41,8 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
         let time_ms = record.key.time_ms;
         if record.kind == "broker.unfenced" {
             seen_ms.retain(|(on, _), _| *on != record.on);
+        } else if let ("ctrl.started", Id::Controller(node)) = (&*record.kind, &record.on) {
+            seen_ms.retain(|(on, _), _| *on != Id::Broker(*node));
         } else if record.kind == "broker.stopping" {
             seen_ms.insert((record.on.clone(), "broker.stopping"), time_ms);
         }
@@ -145,7 +147,15 @@ impl Index<'_> {
         }
         let previous = self.previous_controller(at)?;
         let stopped = self.last_if(at, &Id::Broker(previous), "broker.stopping", &["broker.started"]);
+        let stopped = stopped.filter(|it| Some(*it) > self.controller_start(at, &Id::Broker(previous)));
         guessed(stopped.filter(|it| self.distance_ms(at, *it) <= OPERATION_MS).or_else(|| self.own_stall(at, previous)))
+    }
+
+    /// Returns the last start of a dedicated controller, which ends its outage. The steps of that outage have the
+    /// subject `broker`, because their reporters do not know the node's roles.
+    pub(crate) fn controller_start(&self, at: usize, broker: &Id) -> Option<usize> {
+        let Id::Broker(node) = broker else { return None };
+        self.last(at, &Id::Controller(*node), &["ctrl.started"], |_| true)
     }
 
     pub(crate) fn previous_controller(&self, at: usize) -> Option<i32> {
@@ -223,7 +233,7 @@ impl Index<'_> {
         let on = Id::Broker(node);
         let began = self.last(at, &on, &["stall.began"], &is_match);
         let ended = self.last(at, &on, &["stall.ended"], &is_match);
-        let restarted = self.last(at, &on, &["broker.started"], |_| true);
+        let restarted = self.last(at, &on, &["broker.started"], |_| true).max(self.controller_start(at, &on));
         if began > ended.max(restarted) {
             return began;
         }

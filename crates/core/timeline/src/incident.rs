@@ -133,7 +133,10 @@ fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
     let record = &index.records[at];
     let kind = &*record.kind;
     if OUTAGE.contains(&kind) || kind == "broker.unfenced" {
-        return OUTAGE.iter().filter_map(|step| index.last_if(at, &record.on, step, &OUTAGE_ENDS)).max();
+        return last_step_of_outage(index, at, &record.on);
+    }
+    if let ("ctrl.started", Id::Controller(node)) = (kind, &record.on) {
+        return last_step_of_outage(index, at, &Id::Broker(*node));
     }
     let timed_out = |node| index.closest(at, &Id::Broker(node), "heartbeat.missed", STALL_MS, |_| true);
     let (beginning, same_fields): (_, &[&str]) = match kind {
@@ -156,6 +159,11 @@ fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
         _ => return None,
     };
     index.last(at, &record.on, &[beginning], |it| same_fields.iter().all(|name| it.d.get(*name) == record.d.get(*name)))
+}
+
+fn last_step_of_outage(index: &Index<'_>, at: usize, broker: &Id) -> Option<usize> {
+    let last = OUTAGE.iter().filter_map(|step| index.last_if(at, broker, step, &OUTAGE_ENDS)).max();
+    if last > index.controller_start(at, broker) { last } else { None }
 }
 
 fn similarity(record: &Record) -> Option<Similarity<'_>> {

@@ -91,6 +91,27 @@ fn each_outage_is_one_incident_from_the_failure_to_the_return_of_the_leaders() {
 }
 
 #[test]
+fn the_restart_of_a_dedicated_controller_ends_its_graceful_shutdown() {
+    // A successor knows of a kill, but not of a freeze.
+    for trigger in [Some(Trigger::ProcessDied(7)), None] {
+        let mut cluster = Cluster::default();
+        cluster.add(7, "broker.stopping broker:7", json!({}), None);
+        cluster.now_ms += 5_000;
+        cluster.add(7, "ctrl.started ctrl:7", json!({}), None);
+        cluster.now_ms += 5_000;
+        cluster.add(7, "ctrl.elected ctrl:7", json!({}), None);
+        cluster.now_ms += 5_000;
+        cluster.add(8, "ctrl.elected ctrl:8", json!({}), trigger.clone());
+
+        let incidents = cluster.incidents();
+        let with = |kind: &str| incidents.iter().find(|it| it.events.iter().any(|event| event.kind == kind));
+        let shutdown = Vec::from_iter(with("broker.stopping").unwrap().events.iter().map(|event| &*event.kind));
+        assert_eq!(shutdown, ["broker.stopping", "ctrl.started"]);
+        assert_eq!(with("connection.closed").map(|it| it.level), trigger.map(|_| Level::Alarm));
+    }
+}
+
+#[test]
 fn an_outage_that_is_still_going_on_is_found_by_any_later_range() {
     let mut cluster = Cluster::default();
     cluster.add(1, "broker.fenced broker:2", json!({}), Trigger::SessionExpired(2));
