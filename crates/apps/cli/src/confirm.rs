@@ -1,11 +1,13 @@
 //! `--dry-run`, and the confirmation of destructive commands.
 
 use std::io::{IsTerminal as _, stderr, stdin};
+use std::process::ExitCode;
 
 use clap::{ArgMatches, Args};
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
+use crate::terminal::Format;
 
 /// The flag of a command that changes the cluster but destroys nothing.
 #[derive(Debug, Clone, Copy, Args)]
@@ -66,6 +68,17 @@ impl Confirm {
     pub(crate) fn is_interactive(self) -> bool {
         !self.yes && has_terminal()
     }
+}
+
+/// Asks `question` on the terminal, for a command that has no client.
+///
+/// # Errors
+/// Prints the reason and returns the exit code if the user declines, or if there is no terminal to ask on.
+pub fn confirm(question: &str) -> Result<(), ExitCode> {
+    prompt(question).map_err(|error| {
+        error.report(Format::Table);
+        ExitCode::from(error.exit_code())
+    })
 }
 
 fn has_terminal() -> bool {

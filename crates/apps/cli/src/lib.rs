@@ -60,6 +60,7 @@ mod user;
 pub use client_args::{ClientArgs, Clients};
 pub use command::Command;
 pub use config::parse_setting;
+pub use confirm::confirm;
 pub use demo::run as run_demo;
 pub use fault::{Action, ClientAction, Condition, Fetches, NodeAction, TemporaryMembers, remove_records};
 pub use habits::explain_habit;

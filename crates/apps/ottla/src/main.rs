@@ -12,6 +12,7 @@ mod join;
 mod logging;
 mod nodes;
 mod platform;
+mod recover;
 mod restore;
 mod restore_topic;
 mod secure;
@@ -53,6 +54,8 @@ enum Command {
     Client(ottla_cli::Command),
     /// Restore a cluster, or one topic, from a backup in object storage.
     Restore(Box<restore::RestoreArgs>),
+    /// Recover a metadata quorum that has lost most of its voters for good, from one surviving node.
+    Recover(recover::RecoverArgs),
     /// Serve the web console for any Kafka cluster.
     Console(console::ConsoleArgs),
     /// Run simulated clusters (explorer scenarios or random faults) and check the results.
@@ -92,6 +95,7 @@ fn main() -> ExitCode {
             command.run(program, &support::OwnNode)
         }
         Command::Restore(args) => restore::run(&args),
+        Command::Recover(args) => recover::run(&args),
         Command::Console(args) => console::run(args),
         Command::Sim(args) => sim::run(&args),
     }

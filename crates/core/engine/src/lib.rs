@@ -21,6 +21,7 @@ pub mod node;
 mod partitions;
 mod primitives;
 mod quorum;
+pub mod quorum_recovery;
 mod replica;
 pub mod restore;
 

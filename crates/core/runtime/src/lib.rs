@@ -11,6 +11,7 @@ pub mod discovery;
 pub mod disk;
 pub mod faults;
 mod inbox;
+pub mod quorum_survey;
 pub mod registry;
 pub mod reports;
 pub mod validation;

@@ -24,7 +24,7 @@ pub use host::temp_dir::TempDir;
 pub use lifecycle::bind::ListenError;
 pub use lifecycle::cluster::{Cluster, cluster_configs};
 pub use lifecycle::node::{NodeError, RunningNode, cores};
-pub use lifecycle::{join, restore};
+pub use lifecycle::{join, quorum_recovery, restore};
 pub use limits::descriptors;
 pub use limits::fairness::{FairPermit, FairSemaphore, Owner};
 pub use net::faults;

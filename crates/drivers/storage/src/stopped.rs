@@ -1,5 +1,7 @@
 //! Reads and repairs the logs of a stopped node, without recovering them. The node may be Ottla or Apache Kafka.
 
+mod metadata;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,6 +19,8 @@ use crate::files::names::{self, DirName, FileKind, METADATA_TOPIC};
 use crate::gaps::Gaps;
 use crate::segment::MAX_RELATIVE_OFFSET;
 use crate::{Disk, DiskLock, FileMode, journal};
+
+pub use self::metadata::StoppedMetadata;
 
 /// How to open the logs of a stopped node.
 #[derive(Debug, Clone, Copy, Default)]
@@ -84,7 +88,11 @@ impl StoppedLogs {
             Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem && !options.is_writable => None,
             other => other?,
         };
-        let has_journal = log_dir.is_some_and(|dir| exists(&dir.join(journal::NAME)));
+        Self::list(disk, path, log_dir, lock)
+    }
+
+    fn list(disk: &dyn Disk, path: &Path, log_dir: Option<&Path>, lock: Option<Box<dyn DiskLock>>) -> io::Result<Self> {
+        let has_journal = log_dir.is_some_and(|dir| disk.file_len(&dir.join(journal::NAME)).is_ok());
         let mut logs = Self { segments: Vec::new(), has_journal, warnings: Vec::new(), _lock: lock };
         let checkpoints = log_dir.map(|dir| logs.read_checkpoints(disk, dir)).transpose()?;
         let checkpoints = checkpoints.unwrap_or_default();

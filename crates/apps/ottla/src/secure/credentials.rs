@@ -70,7 +70,7 @@ impl Credentials {
         Ok(Self { authority, node_password: format!("{:032x}", random()?), admin_password: None })
     }
 
-    fn read(path: &Path) -> anyhow::Result<Option<Self>> {
+    pub(super) fn read(path: &Path) -> anyhow::Result<Option<Self>> {
         let parsed = files::read(path)?.map(|text| Self::from_bundle(&text)).transpose();
         parsed.with_context(|| format!("{} is damaged, or was not written by --secure", path.display()))
     }

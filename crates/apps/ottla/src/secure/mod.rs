@@ -13,7 +13,7 @@ pub(crate) mod properties;
 
 use std::path::{self, Path, PathBuf};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use ottla_server::Addresses;
 use ottla_server::config::{NodeConfig, Sources};
 use ottla_server::join::log_dir_owner;
@@ -47,9 +47,7 @@ impl Secure {
     /// Fails if the data directory cannot be secured, if credentials are missing, or if a file is unusable.
     pub(crate) async fn prepare(args: &StartArgs, node: &NodeConfig, sources: &mut Sources) -> anyhow::Result<Self> {
         properties::check_http(node)?;
-        let dir = args.secure.secure_dir.clone().unwrap_or_else(|| Path::new(&node.metadata_log_dir).join(DEFAULT_DIR));
-        let dir = path::absolute(dir).context("invalid --secure-dir")?;
-        ensure!(dir.to_str().is_some(), "{} is not valid UTF-8; pass a different --secure-dir", dir.display());
+        let dir = security_dir(node, args.secure.secure_dir.as_deref())?;
         let bundle = args.secure.join_bundle.as_deref();
         check_start(node, &dir, bundle, !args.join.is_empty())?;
 
@@ -99,6 +97,31 @@ impl Secure {
     pub(crate) fn join_bundle(&self) -> PathBuf {
         self.dir.join(files::JOIN_BUNDLE)
     }
+}
+
+/// Adds the settings of `--secure` to `sources` if the node has run with that flag. Changes no file.
+///
+/// # Errors
+/// Fails if the credentials are missing, or if a setting conflicts with them.
+pub(crate) fn add_existing(node: &NodeConfig, dir: Option<&Path>, sources: &mut Sources) -> anyhow::Result<()> {
+    if marker::find(node).is_none() {
+        return Ok(());
+    }
+
+    let dir = security_dir(node, dir)?;
+    let credentials = Credentials::read(&dir.join(files::CLUSTER_SECRETS))?
+        .with_context(|| format!("{} does not contain the node's credentials; pass its --secure-dir", dir.display()))?;
+    properties::enable(sources).map_err(|errors| anyhow!(errors.join("; ")))?;
+    properties::add_credentials(sources, &dir, &credentials);
+    Ok(())
+}
+
+/// Returns the absolute path of the directory with the credentials.
+fn security_dir(node: &NodeConfig, configured: Option<&Path>) -> anyhow::Result<PathBuf> {
+    let dir = configured.map_or_else(|| Path::new(&node.metadata_log_dir).join(DEFAULT_DIR), Path::to_owned);
+    let dir = path::absolute(dir).context("invalid --secure-dir")?;
+    ensure!(dir.to_str().is_some(), "{} is not valid UTF-8; pass a different --secure-dir", dir.display());
+    Ok(dir)
 }
 
 /// Rejects a start that would separate the node from its cluster or lock out its clients.

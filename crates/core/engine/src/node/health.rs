@@ -50,11 +50,12 @@ impl Node {
     /// The problems of the quorum come first.
     pub fn problems(&self) -> impl Iterator<Item = NodeProblem> {
         let no_controller = self.leaderless.is_overdue().then_some(NodeProblem::NoController);
+        let leaderless = self.leaderless.is_overdue().then(|| NodeProblem::Leaderless(self.raft.member_status()));
         let recovering = self.raft.is_recovering().then_some(NodeProblem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(NodeProblem::MetadataDamaged);
         let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
         let budgets = self.budgets().filter_map(BudgetReport::into_problem);
-        let quorum = no_controller.into_iter().chain(recovering).chain(damaged);
+        let quorum = no_controller.into_iter().chain(leaderless).chain(recovering).chain(damaged);
         quorum.chain(self.broker.problems(&self.config)).chain(restores).chain(budgets)
     }
 

@@ -10,6 +10,7 @@ use crate::subject::Subject;
 
 pub(crate) struct Maintenance {
     pub(crate) node: NodeId,
+    pub(crate) is_broker: bool,
 }
 
 impl Finding for Maintenance {
@@ -24,7 +25,7 @@ impl Finding for Maintenance {
     }
 
     fn sentence(&self) -> String {
-        format!("Broker {} is in maintenance.", self.node)
+        format!("{} {} is in maintenance.", if self.is_broker { "Broker" } else { "Controller" }, self.node)
     }
 
     fn remedy(&self) -> Remedy {

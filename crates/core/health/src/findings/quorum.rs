@@ -15,6 +15,46 @@ pub(crate) struct NoController {
     pub(crate) isolated: Vec<NodeId>,
     /// The brokers that do not respond, which may be the missing voters.
     pub(crate) silent: Vec<NodeId>,
+    /// What helps if the missing voters do not return.
+    pub(crate) recovery: Option<QuorumRecovery>,
+}
+
+/// How a quorum gets a majority again, after most voters have lost their disks.
+pub(crate) enum QuorumRecovery {
+    /// Static voters recover by themselves (ADR 0010).
+    Static,
+    /// `node` is the running voter with the best log, which is in `log_dir` (ADR 0041).
+    FromNode { node: NodeId, log_dir: String, lost: Vec<NodeId> },
+    /// No voter serves clients, so it is unknown which ones have survived.
+    FromUnknownNode,
+}
+
+impl QuorumRecovery {
+    fn add_to(&self, remedy: Remedy) -> Remedy {
+        match self {
+            Self::Static => remedy.then(
+                "If voters have lost their disks, start them with the same settings and addresses, and empty data \
+                 directories. The quorum recovers once all voters are running.",
+            ),
+            Self::FromUnknownNode => remedy.then(
+                "Only if most voters have lost their disks for good, stop a surviving controller, and run `ottla \
+                 recover` with its --data or --config on its machine.",
+            ),
+            Self::FromNode { node, log_dir, lost } => {
+                let ids = Vec::from_iter(lost.iter().map(NodeId::to_string)).join(",");
+                let recover = Command::new("recover").option("--data", log_dir).option("--lost", ids);
+                let lost = name_nodes("node", lost);
+                let stop = format!(
+                    "Only if the data of {lost} is lost for good, stop node {node}, and run this on its machine. It \
+                     says what may be lost, and asks first. Add the node's --config if that has security settings:"
+                );
+                remedy.then_run_on_host(stop, &recover).then(format!(
+                    "After that command, start node {node}. Then start {lost} on empty data directories, with the same \
+                     node.id and --join."
+                ))
+            }
+        }
+    }
 }
 
 impl Finding for NoController {
@@ -22,7 +62,8 @@ impl Finding for NoController {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "No active controller responds, or a node has had no contact with it for 5 seconds. Without a \
         controller, failed leaders are not replaced, and the leaders and ISRs that brokers report may be out of \
-        date. See [The quorum has lost its majority](../operating.md#the-quorum-has-lost-its-majority).";
+        date. See [The quorum has lost its majority](../operating.md#the-quorum-has-lost-its-majority), and \
+        [Most voters have lost their disks](../operating.md#most-voters-have-lost-their-disks).";
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -48,7 +89,12 @@ impl Finding for NoController {
         if !self.silent.is_empty() {
             text += &format!(" There is no response from {}.", name_nodes("node", &self.silent));
         }
-        Remedy::advise(text + " If all voters are running, check the links between them, and read their logs.")
+        let start =
+            Remedy::advise(text + " If all voters are running, check the links between them, and read their logs.");
+        match &self.recovery {
+            Some(recovery) => recovery.add_to(start),
+            None => start,
+        }
     }
 
     fn disrupts(&self) -> Vec<Component> {
@@ -114,6 +160,9 @@ pub(crate) struct LaggingVoters {
     pub(crate) node: NodeId,
     /// Whether the majority needs every voter that has caught up.
     pub(crate) is_majority_at_risk: bool,
+    /// Whether it is no broker. The loss of a broker has a remedy of its own.
+    pub(crate) is_dedicated: bool,
+    pub(crate) is_static: bool,
 }
 
 impl Finding for LaggingVoters {
@@ -134,9 +183,17 @@ impl Finding for LaggingVoters {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise(format!(
-            "Start node {}, or read its log if it is running. Do not stop another voter until it has caught up.",
-            self.node
+        let node = self.node;
+        let start = Remedy::advise(format!(
+            "Start node {node}, or read its log if it is running. Do not stop another voter until it has caught up."
+        ));
+        if !self.is_dedicated {
+            return start;
+        }
+
+        let join = if self.is_static { "" } else { " Set its previous node.id, and add --join." };
+        start.then(format!(
+            "If it has lost its disk, start it with the same settings and address, and an empty data directory.{join}"
         ))
     }
 
@@ -173,6 +230,9 @@ impl Finding for TooFewVoters {
         }
 
         let upgrade = Command::new("cluster features upgrade").arg("kraft.version=1");
-        Remedy::run("Make the static quorum dynamic, so that it accepts voters:", upgrade).then(join)
+        let text = "Make the static quorum dynamic, so that it accepts voters. This cannot be undone. If most voters \
+                    later lose their disks, a dynamic quorum needs `ottla recover`, while a static one recovers by \
+                    itself:";
+        Remedy::run(text, upgrade).then(join)
     }
 }

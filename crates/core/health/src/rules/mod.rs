@@ -4,6 +4,7 @@ mod failures;
 mod groups;
 mod nodes;
 mod partitions;
+mod quorum;
 mod rebalances;
 mod reports;
 mod settings;

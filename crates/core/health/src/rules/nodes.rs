@@ -5,6 +5,7 @@ use ottla_protocol::extension::problem::{NodeProblem, Stall, StallKind};
 use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::NodeId;
 
+use super::quorum::quorum_recovery;
 use crate::findings::disks::{FailedLogDirs, LowDiskSpace};
 use crate::findings::nodes::{DifferentSettings, FencedBrokers, SuspectBrokers, UnresponsiveBrokers};
 use crate::findings::operations::{HealingBlocked, HealingPaused, HealingPlanned, Maintenance, Removals};
@@ -84,7 +85,7 @@ fn check_log_dir(snapshot: &Snapshot, node: NodeId, log_dir: &LogDir) -> Option<
 fn check_controller(snapshot: &Snapshot) -> Option<Problem> {
     let silent = snapshot.brokers_with(Liveness::Unresponsive);
     if snapshot.quorum == Quorum::Leaderless {
-        return Some(Problem::new(NoController { isolated: Vec::new(), silent }));
+        return Some(Problem::new(NoController { isolated: Vec::new(), silent, recovery: quorum_recovery(snapshot) }));
     }
 
     let reports = snapshot.reports.iter().filter(|(_, report)| *report == NodeProblem::NoController);
@@ -92,16 +93,18 @@ fn check_controller(snapshot: &Snapshot) -> Option<Problem> {
     if isolated.is_empty() {
         return None;
     }
-    Some(Problem::new(NoController { isolated, silent }))
+    Some(Problem::new(NoController { isolated, silent, recovery: None }))
 }
 
 fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Problem>) {
     let caught_up = voters.iter().filter(|voter| !voter.is_behind).count();
     let majority = voters.len() / 2 + 1;
 
-    for &Voter { node, is_behind, has_hung_disk, .. } in voters {
+    for &Voter { node, is_behind, has_hung_disk, is_static } in voters {
         if is_behind {
-            problems.push(Problem::new(LaggingVoters { node, is_majority_at_risk: caught_up <= majority }));
+            let is_majority_at_risk = caught_up <= majority;
+            let is_dedicated = !snapshot.brokers.contains_key(&node);
+            problems.push(Problem::new(LaggingVoters { node, is_majority_at_risk, is_dedicated, is_static }));
         }
 
         // Clients cannot request the report of a dedicated controller.
@@ -125,7 +128,9 @@ fn reports_hung_disk(snapshot: &Snapshot, node: NodeId) -> bool {
 }
 
 fn check_operations(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
-    problems.extend(snapshot.maintenance.iter().map(|&node| Problem::new(Maintenance { node })));
+    for &node in &snapshot.maintenance {
+        problems.push(Problem::new(Maintenance { node, is_broker: snapshot.brokers.contains_key(&node) }));
+    }
     problems.extend(snapshot.removals.iter().map(|&node| Problem::new(Removals { node })));
 
     let Healing { is_automatic, changes, obstacles, pause } = snapshot.healing.clone();

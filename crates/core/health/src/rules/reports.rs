@@ -57,8 +57,8 @@ impl<'a> Reports<'a> {
     /// Returns `None` if another report or rule gives the same problem.
     fn judge(&self, node: NodeId, report: &NodeProblem) -> Option<Problem> {
         Some(match report.clone() {
-            // The rules for nodes compare this with the quorum.
-            NodeProblem::NoController => return None,
+            // The rules for nodes compare these with the quorum.
+            NodeProblem::NoController | NodeProblem::Leaderless(_) => return None,
             NodeProblem::VoterRecovering => Problem::new(RecoveringVoters { node }),
             NodeProblem::MetadataDamaged => Problem::new(DamagedMetadata { node }),
             NodeProblem::Stall(stall) => self.judge_stall(node, stall),

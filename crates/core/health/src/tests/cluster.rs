@@ -6,6 +6,7 @@ use ottla_client_core::TopicPartition;
 use ottla_protocol::extension::problem::{
     Awaited, BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
+use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, PartitionName};
 
 use crate::snapshot::{Broker, Liveness, LogDir, OutpacedMove, Partition, Quorum, Snapshot, Voter};
@@ -334,6 +335,34 @@ fn a_lost_quorum_is_one_problem() {
     let cluster = cluster.report(3, NodeProblem::NoController);
     assert_eq!((cluster.causes(), cluster.health().status), (vec![Kind::NoController], Status::Failing));
     assert!(cluster.only(Kind::NoController).remedy.to_string().contains("nodes 1 and 2"));
+}
+
+#[test]
+fn the_recovery_of_a_lost_quorum_is_advised_on_the_survivor_with_the_best_log() {
+    // Each survivor is a node and the end of its log. Node 6 is no voter.
+    let advice = |survivors: &[(i32, i64)], is_static| {
+        let mut cluster = Cluster::of(6);
+        cluster.0.quorum = Quorum::Leaderless;
+        for &(node, end_offset) in survivors {
+            let status = MemberStatus {
+                log_dir: format!("/data {node}").into(),
+                last_epoch: 1,
+                end_offset: Offset::new(end_offset),
+                voters: nodes(&[1, 2, 3, 4, 5]),
+                is_static,
+                can_vote: node != 6,
+                has_leader: false,
+            };
+            cluster = cluster.report(node, NodeProblem::Leaderless(status));
+        }
+        cluster.only(Kind::NoController).remedy.to_string()
+    };
+
+    assert!(advice(&[(1, 8), (2, 9), (6, 9)], false).contains("`ottla recover --data '/data 2' --lost 3,4,5`"));
+    assert!(advice(&[(6, 9)], false).contains("stop a surviving controller"));
+    for without_command in [advice(&[(1, 9), (2, 9), (3, 9)], false), advice(&[(1, 9)], true), advice(&[], false)] {
+        assert!(!without_command.contains("ottla recover"), "{without_command}");
+    }
 }
 
 #[test]

@@ -8,6 +8,7 @@ pub mod balancer;
 pub mod clients;
 pub mod event;
 pub mod problem;
+pub mod quorum;
 pub mod rebalance;
 pub mod remote;
 pub mod report;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::quorum::MemberStatus;
 use crate::ids::{NodeId, Offset, PartitionName, Timestamp};
 
 /// A condition of a node that needs attention, or that the node is recovering from.
@@ -14,6 +15,8 @@ use crate::ids::{NodeId, Offset, PartitionName, Timestamp};
 pub enum NodeProblem {
     /// The node has had no contact with an active controller for longer than an election takes.
     NoController,
+    /// Accompanies `no_controller` with the state of the node's metadata log (ADR 0041).
+    Leaderless(MemberStatus),
     /// The node is a voter, and may not vote until it has recovered its metadata log.
     VoterRecovering,
     /// A file of the node's metadata log is damaged, and has not been replaced yet.
@@ -234,6 +237,7 @@ impl NodeProblem {
             Self::LogUncleanable(name) | Self::RestoreUnfinished(name) => Some(name),
             Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => Some(&share.name),
             Self::NoController
+            | Self::Leaderless(_)
             | Self::VoterRecovering
             | Self::MetadataDamaged
             | Self::Stall(_)

@@ -80,6 +80,11 @@ tags! {
     /// Marks a member of the quorum whose metadata log hangs. In that member's Fetch requests, which have no replica
     /// id, it holds the node id, as an `int32`. In a DescribeQuorum response, it is empty (ADR 0032).
     HUNG_DISK_TAG = 20_300 in fetch_request::ReplicaState, describe_quorum_response::ReplicaState;
+    /// Empty. Marks an observer that keeps asking to become a voter, and has to wait for another voter.
+    WAITING_VOTER_TAG = 20_301 in describe_quorum_response::ReplicaState;
+    /// Empty in a request for the metadata log, which then returns no records. In the response, the state of the
+    /// controller's own log, as the JSON of a `MemberStatus` (ADR 0041).
+    MEMBER_STATUS_TAG = 20_301 in FetchRequest, FetchResponse;
     /// From a replica that unclean recovery inspects: the leader epoch of its last committed record (`int32`, -1 if
     /// unknown), and its high watermark (`int64`) (ADR 0009).
     COMMITTED_END_TAG = 20_300 in offset_for_leader_epoch_response::EpochEndOffset;

@@ -6,5 +6,6 @@ pub mod join;
 mod listeners;
 pub(crate) mod node;
 mod node_threads;
+pub mod quorum_recovery;
 pub mod restore;
 mod retry;

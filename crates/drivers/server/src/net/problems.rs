@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ottla_engine::memory::BudgetReport;
 use ottla_protocol::extension::problem::{DamageProblem, NodeProblem};
+use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::Timestamp;
 use ottla_usage::Report;
 
@@ -55,7 +56,8 @@ impl Net {
 fn resolve_path(problem: &mut NodeProblem) {
     if let NodeProblem::LogDirFull(path)
     | NodeProblem::StrayLogs { log_dir: path, .. }
-    | NodeProblem::Damage(DamageProblem { log_dir: Some(path), .. }) = problem
+    | NodeProblem::Damage(DamageProblem { log_dir: Some(path), .. })
+    | NodeProblem::Leaderless(MemberStatus { log_dir: path, .. }) = problem
         && let Ok(absolute) = std::path::absolute(&**path)
     {
         *path = Arc::from(absolute.to_string_lossy());

@@ -52,6 +52,7 @@ use crate::{Disk, FileLimits, OpenFiles};
 
 pub use start::{LogDirOwner, log_dir_owner};
 pub use takeover::inspect_takeover;
+pub(crate) use takeover::read_metadata;
 
 /// The configuration of a [`LogManager`].
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -79,7 +79,8 @@ fn starts_with_legacy_message(disk: &dyn Disk, segment: &Path) -> io::Result<boo
     Ok(is_legacy_message(&message))
 }
 
-fn read_metadata(disk: &dyn Disk, dir: &Path, stored: &mut StoredMetadata) -> io::Result<()> {
+/// Reads the latest snapshot in the metadata log's directory, and the batches after it.
+pub(crate) fn read_metadata(disk: &dyn Disk, dir: &Path, stored: &mut StoredMetadata) -> io::Result<()> {
     let newest = disk.list(dir)?.iter().filter_map(|entry| names::parse_metadata_snapshot(&entry.name)).max();
     if let Some((end_offset, epoch)) = newest {
         let content = read_file(disk, &dir.join(names::metadata_snapshot(end_offset, epoch)), MAX_SNAPSHOT_BYTES)?;

@@ -43,7 +43,8 @@ const RECOVERY_DISPUTED: &str = "the replicas' logs have diverged, and nothing s
      If a disk was restored from a backup, stop its broker first. Then run `ottla partition elect --unclean TOPIC`";
 const NO_ACTIVE_CONTROLLER: &str = "a majority of the controllers is down or unreachable. Existing leaders keep \
      running, but topics and ISRs cannot change and failed leaders are not replaced. Start the missing voters; a \
-     new cluster needs all of controller.quorum.voters for its first election";
+     new cluster needs all of controller.quorum.voters for its first election. If most voters have lost their disks, \
+     see ottla recover --help";
 const LISTENERS_MISSING: &str =
     "clients of these listeners cannot reach this broker's partitions; add each listener to the listeners setting";
 const NO_CONTROLLER_LISTENER: &str =

@@ -24,7 +24,7 @@ use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, Met
 use self::partition_events::partition_events;
 pub use self::releases::check as check_metadata_version;
 use self::security_events::security_event;
-use self::snapshot_changes::changes_between;
+use self::snapshot_changes::{changes_between, is_rolled_back};
 pub use self::takeover::check_takeover;
 use crate::config::{NodeConfig, broker, unprefixed};
 use crate::metadata::image::{ConfigResource, Image, METADATA_VERSION, Partition, ResourceType, Topic, type_name};
@@ -32,8 +32,8 @@ use crate::metadata::{
     Change, HostedPartition, MetadataCause, MetadataEvent, MetadataEventKind, PartitionChanges, describe_deletion,
 };
 use crate::primitives::snapshot_id::SnapshotId;
-use crate::quorum::raft::Fatal;
 use crate::quorum::raft::batches::{Batch, Content, Control, Entry};
+use crate::quorum::raft::{Fatal, forced_recovery};
 
 /// State captured before a record is replayed, to determine what the record changed.
 #[derive(Default)]
@@ -145,7 +145,7 @@ impl Publisher {
     /// # Errors
     ///
     /// Fails if the snapshot's records are inconsistent, or if the node has already caught up and the metadata is not
-    /// supported.
+    /// supported. Also fails if a forced recovery has undone what this running node has acted on.
     pub(crate) fn load_snapshot(&mut self, id: SnapshotId, entries: Vec<Entry>) -> Result<(), Fatal> {
         let before = core::mem::take(&mut self.image);
         let was_caught_up = core::mem::take(&mut self.has_caught_up);
@@ -162,6 +162,16 @@ impl Publisher {
         // covers.
         self.features_offset = Offset::new(id.end_offset.get() - 1);
         if was_caught_up {
+            // A running broker would delete the logs that the snapshot lacks. At startup, it keeps them as strays.
+            if forced_recovery::is_between_epochs(before.epoch, id.epoch)
+                && is_rolled_back(&before, &self.image, self.node)
+            {
+                return Err(Fatal(
+                    "the quorum was recovered with metadata that lacks this broker's registration, or some of its \
+                     replicas. Start the broker again; it keeps those replicas as stray directories"
+                        .into(),
+                ));
+            }
             self.check()?;
             self.has_caught_up = true;
             for change in changes_between(&before, &self.image, self.node) {

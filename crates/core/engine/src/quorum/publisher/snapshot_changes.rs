@@ -55,6 +55,16 @@ pub(crate) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Ve
     changes
 }
 
+/// Returns whether `after` lacks the registration of `node` in `before`, or one of its replicas.
+pub(super) fn is_rolled_back(before: &Image, after: &Image, node: NodeId) -> bool {
+    let broker_epoch = |image: &Image| image.brokers.get(&node).map(|broker| broker.epoch);
+    let is_kept = |replica: HostedPartition| {
+        after.partition(replica.log).is_some_and(|partition| partition.replicas.contains(&node))
+    };
+    let mut replicas = before.topics.iter().flat_map(|topic| hosted(topic, node));
+    broker_epoch(before) != broker_epoch(after) || !replicas.all(is_kept)
+}
+
 fn hosted(topic: &Topic, node: NodeId) -> impl Iterator<Item = HostedPartition> {
     topic.iter().filter_map(move |(id, _)| HostedPartition::of(topic, id, node))
 }

@@ -17,6 +17,8 @@ pub(super) struct Ballot {
     requests: OrdMap<ReplicaKey, RequestState>,
     pub(super) granted: OrdSet<ReplicaKey>,
     rejected: OrdSet<ReplicaKey>,
+    /// The voters whose first request has to succeed or fail before the deadline can be cut short.
+    awaited: OrdSet<ReplicaKey>,
     pub(super) deadline: Mono,
 }
 
@@ -35,8 +37,18 @@ impl Raft {
             requests: others.map(|voter| (voter.key, RequestState::Due(now.mono))).collect(),
             granted: if self.is_in_voter_set() { OrdSet::from([me]) } else { OrdSet::new() },
             rejected: OrdSet::new(),
+            awaited: OrdSet::new(),
             deadline: self.random_election_deadline(now),
         }
+    }
+
+    /// Creates the ballot of a pre-vote.
+    pub(super) fn new_pre_vote(&mut self, now: Now) -> Ballot {
+        let mut ballot = self.new_ballot(now);
+        if self.may_have_missed_recovery() {
+            ballot.awaited = ballot.requests.keys().copied().collect();
+        }
+        ballot
     }
 
     pub(super) fn tick_ballot(&mut self, now: Now, effects: &mut Effects) {
@@ -48,6 +60,9 @@ impl Raft {
         } else if matches!(self.role, Role::Candidate(_)) {
             // The election timed out. Run a pre-vote before bumping the epoch again.
             self.become_prospective(now, effects);
+        } else if ballot.granted.len() >= self.votes_needed() {
+            // The awaited voters have had their chance.
+            self.become_candidate(now, effects);
         } else {
             self.abandon_pre_vote(now, effects);
         }
@@ -101,17 +116,16 @@ impl Raft {
         else {
             return;
         };
-        let Some(response) = response else {
-            *request = RequestState::Due(retry_at);
-            return;
-        };
-        *request = RequestState::Done;
-        if messages::is_granted(response) {
-            ballot.granted.insert(*voter);
+        ballot.awaited.remove(voter);
+        if let Some(response) = response {
+            *request = RequestState::Done;
+            let tally = if messages::is_granted(response) { &mut ballot.granted } else { &mut ballot.rejected };
+            tally.insert(*voter);
         } else {
-            ballot.rejected.insert(*voter);
+            *request = RequestState::Due(retry_at);
         }
-        let is_won = ballot.granted.len() >= needed;
+
+        let is_won = ballot.granted.len() >= needed && ballot.awaited.is_empty();
         let is_lost = ballot.rejected.len() + needed > voters;
         // A candidate that has lost waits for the election timeout or for the winner's BeginQuorumEpoch.
         match matches!(self.role, Role::Prospective(_)) {

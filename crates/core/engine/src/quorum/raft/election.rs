@@ -142,7 +142,8 @@ impl Raft {
 
     /// Returns whether this member may start a pre-vote.
     pub(super) fn can_be_candidate(&self) -> bool {
-        (self.is_in_voter_set() || self.has_uncommitted_removal()) && !self.is_shutting_down && !self.disk.is_stalled
+        let is_eligible = (self.is_in_voter_set() || self.has_uncommitted_removal()) && !self.is_superseded();
+        is_eligible && !self.is_shutting_down && !self.disk.is_stalled
     }
 
     /// Returns whether the latest voter change removes this controller as one of two, and is not known to be committed.

@@ -7,9 +7,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::MEMBER_STATUS_TAG;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, MetadataFile, SnapshotBytes, StorageError, StorageErrorKind};
-use ottla_protocol::messages::{FetchRequest, FetchSnapshotRequest};
+use ottla_protocol::messages::{FetchRequest, FetchResponse, FetchSnapshotRequest};
 use ottla_protocol::records::Records;
 
 use super::log::{LoadPurpose, LogComparison};
@@ -39,6 +40,11 @@ impl Raft {
         let Some(position) = messages::parse_fetch_request(body) else {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::UnknownTopicOrPartition));
         };
+        if body.unknown_tagged_fields.iter().any(|(tag, _)| tag == MEMBER_STATUS_TAG) {
+            let mut response = FetchResponse::default();
+            response.unknown_tagged_fields.push(MEMBER_STATUS_TAG, self.member_status().encode());
+            return self.responses.push((request, response.into()));
+        }
         if position.epoch < 0 || position.log_end.0 < 0 || position.log_end.1 < Offset::ZERO {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::InvalidRequest));
         }

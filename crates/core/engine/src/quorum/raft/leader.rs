@@ -208,8 +208,8 @@ impl Raft {
         }
     }
 
-    /// Sends the BeginQuorumEpoch requests that are due. A voter that has fetched in this epoch does not need the
-    /// request.
+    /// Sends the BeginQuorumEpoch requests that are due. As in Kafka, a voter gets one whenever it has not fetched for
+    /// a while. Its response tells this leader if that voter has recovered the quorum without the others (ADR 0041).
     fn send_begin_quorum_epoch(&mut self, now: Now) {
         let node = self.setup.node;
         let epoch = self.leader_and_epoch.epoch;
@@ -229,13 +229,14 @@ impl Raft {
         }
     }
 
-    /// Handles a BeginQuorumEpoch response, or schedules a retry if the request failed.
+    /// Handles a BeginQuorumEpoch response or a failed request, and schedules the next request.
     pub(super) fn on_begin_epoch_response(&mut self, now: Now, id: CallId, is_acked: bool) {
-        let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
+        let timeouts = self.setup.timeouts;
+        let next_at = now.mono.plus_ms(if is_acked { timeouts.fetch_ms } else { timeouts.retry_backoff_ms });
         let Role::Leader(leader) = &mut self.role else { return };
         let mut requests = leader.replicas.values_mut().filter_map(|replica| replica.begin_epoch_request.as_mut());
         if let Some(request) = requests.find(|request| **request == RequestState::Sent(id)) {
-            *request = if is_acked { RequestState::Done } else { RequestState::Due(retry_at) };
+            *request = RequestState::Due(next_at);
         }
     }
 
@@ -245,7 +246,8 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
         if let Some((_, progress)) = leader.replicas.iter_mut().find(|(known, _)| known.matches(replica)) {
             progress.last_contact = now.mono;
-            progress.begin_epoch_request = progress.begin_epoch_request.map(|_| RequestState::Done);
+            let silent_at = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+            progress.begin_epoch_request = progress.begin_epoch_request.map(|_| RequestState::Due(silent_at));
         }
     }
 

@@ -29,6 +29,7 @@ mod describe;
 mod election;
 mod fetches;
 mod follower;
+pub(crate) mod forced_recovery;
 mod keep_alive;
 mod kraft_version;
 mod leader;

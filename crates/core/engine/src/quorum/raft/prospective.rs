@@ -9,7 +9,7 @@ use crate::primitives::time::Now;
 impl Raft {
     /// Starts a pre-vote.
     pub(super) fn become_prospective(&mut self, now: Now, effects: &mut Effects) {
-        let ballot = self.new_ballot(now);
+        let ballot = self.new_pre_vote(now);
         self.transition_to(Role::Prospective(ballot), effects);
         if self.is_own_majority() {
             self.become_candidate(now, effects);

@@ -8,7 +8,7 @@ use ottla_protocol::messages::{
 
 use super::messages::{self, Candidacy, LeaderAndEpoch};
 use super::peers::ReplicaKey;
-use super::{Fatal, Raft, Role};
+use super::{Fatal, Raft, Role, forced_recovery};
 use crate::api::QuorumBody;
 use crate::interface::effect::Effects;
 use crate::interface::input::RequestId;
@@ -165,6 +165,8 @@ impl Raft {
         let is_up_to_date = it.log_end >= self.required_log_end();
         match &self.role {
             _ if !self.is_trusted_in(it.epoch.saturating_add(it.is_pre_vote.into())) => false,
+            // An Apache Kafka voter does not notice that its log predates a forced recovery.
+            _ if forced_recovery::is_between_epochs(it.log_end.0, it.epoch) => false,
             // A sole voter has ignored the candidate's epoch, and could still elect itself in it.
             _ if self.is_only_voter() => false,
             Role::Starting | Role::Leader(_) => false,

@@ -1,6 +1,7 @@
 //! The configuration of a quorum member.
 
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{NodeId, Uuid};
@@ -22,6 +23,8 @@ pub struct RaftSetup {
     pub log: MetadataLogConfig,
     /// The `directory.id` of the log directory for the metadata log, or `None` to let storage choose.
     pub log_dir: Option<Uuid>,
+    /// The path of that log directory, for reports.
+    pub log_dir_path: Arc<str>,
     /// Whether this node has the controller role and can therefore be a voter.
     pub is_controller: bool,
     /// Whether this controller adds itself to the voter set (KIP-1186). Set by `controller.quorum.auto.join.enable`.
@@ -98,6 +101,7 @@ impl RaftSetup {
             cluster_id: config.cluster_id.clone(),
             log: config.metadata_log,
             log_dir: None,
+            log_dir_path: config.metadata_log_dir.as_str().into(),
             listener,
             endpoints,
             is_controller: config.is_controller,

@@ -10,7 +10,7 @@ use super::follower::FetchState;
 use super::messages;
 use super::peers::RequestState;
 use super::snapshot_file;
-use super::{Fatal, Raft, RaftEvent, Role};
+use super::{Fatal, Raft, RaftEvent, Role, forced_recovery};
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::peer::CallId;
 use crate::primitives::coverage;
@@ -89,6 +89,8 @@ impl Raft {
         let previous_state = core::mem::replace(&mut it.fetch_state, FetchState::Due(now.mono));
         let FetchState::PersistingSnapshot(id, entries) = previous_state else { unreachable!("checked above") };
         it.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+        // The recovery has dropped this member from the voter set, and not an operator's decision against it.
+        self.was_voter &= !forced_recovery::is_between_epochs(self.log.end().0, id.epoch);
         self.log.reset_to_snapshot(id, effects);
         self.voters.reset_to_snapshot(end_offset, &entries);
         self.committed.reset_to(end_offset);

@@ -12,7 +12,7 @@ use super::messages::LeaderAndEpoch;
 use super::peers::ReplicaKey;
 use super::snapshot_file;
 use super::voters::{self, Voters};
-use super::{Fatal, Raft, RaftEvent, Role, batches, storage_error};
+use super::{Fatal, Raft, RaftEvent, Role, batches, forced_recovery, storage_error};
 use crate::config::SoleVoter;
 use crate::interface::effect::{Effect, Effects};
 use crate::metadata::METADATA_TOPIC;
@@ -70,6 +70,9 @@ impl Raft {
     pub(super) fn on_opened(&mut self, now: Now, state: LogState, effects: &mut Effects) -> Result<(), Fatal> {
         if self.log.directory().is_some() {
             self.log.on_truncated(&state)?;
+            if matches!(self.role, Role::Starting) {
+                return self.continue_loading(now, self.committed.next(), effects);
+            }
             self.on_log_written(now, effects);
             return Ok(());
         }
@@ -79,6 +82,11 @@ impl Raft {
             self.begin_recovery((self.log.end().0, flushed));
         }
         match newest.filter(|id| state.log_end_offset < id.end_offset || !self.log.matches_snapshot(*id)) {
+            // A sole voter appends as soon as it starts, so it has to wait until the old log is gone.
+            Some(id) if forced_recovery::is_between_offsets(state.log_end_offset, id.end_offset) => {
+                self.log.reset_to_snapshot(id, effects);
+                return Ok(());
+            }
             // The log is behind the snapshot or diverges from it: the node crashed before flushing the log, or before
             // resetting it to a fetched snapshot. Discard the log, and fetch the records after the snapshot from the
             // leader.
@@ -170,6 +178,12 @@ impl Raft {
             )));
         }
         if self.is_only_voter() {
+            if !self.setup.is_controller {
+                return Err(Fatal(format!(
+                    "this node ({me}) is the only voter in its metadata log, but is not a controller: add \
+                     --controller-port, and controller to its process.roles if that is set"
+                )));
+            }
             if self.setup.sole_voter == SoleVoter::Forbidden {
                 return Err(Fatal(format!(
                     "this node ({me}) is the only voter in its metadata log, so it would run a cluster of its own \

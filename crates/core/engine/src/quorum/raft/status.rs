@@ -1,5 +1,6 @@
-//! A member's view of the quorum, for metrics.
+//! A member's view of the quorum, for metrics and for `ottla recover`.
 
+use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use super::Raft;
@@ -26,6 +27,22 @@ pub struct QuorumStatus {
 }
 
 impl Raft {
+    /// Describes this member's log, and what it means for an election.
+    #[must_use]
+    pub fn member_status(&self) -> MemberStatus {
+        let (last_epoch, end_offset) = self.log.end();
+        let is_trusted = !self.is_recovering() && !self.is_superseded();
+        MemberStatus {
+            log_dir: self.setup.log_dir_path.clone(),
+            last_epoch,
+            end_offset,
+            voters: self.voter_ids().collect(),
+            is_static: self.voters.latest().kraft_version() == 0,
+            can_vote: self.is_in_voter_set() && end_offset > Offset::ZERO && is_trusted,
+            has_leader: self.is_leader() || self.has_leader_contact(),
+        }
+    }
+
     /// Returns this member's view of the quorum.
     #[must_use]
     pub fn status(&self) -> QuorumStatus {

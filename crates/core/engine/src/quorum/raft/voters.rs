@@ -40,6 +40,16 @@ impl Voters {
         self.record.as_ref()
     }
 
+    /// Returns the voters in the voters record, with their endpoints for `listener`.
+    pub(crate) fn members_on(&self, listener: &str) -> Vec<Voter> {
+        let entries = self.record.iter().flat_map(|record| &record.voters);
+        let voter = |(member, entry): (&Voter, &voters_record::Voter)| Voter {
+            key: member.key,
+            endpoint: super::listeners::select(&entry.endpoints, listener),
+        };
+        self.members.iter().zip(entries).map(voter).collect()
+    }
+
     /// Returns whether the voters record lists this replica.
     pub(super) fn contains(&self, replica: ReplicaKey) -> bool {
         self.members.iter().any(|voter| voter.key.matches(replica))
@@ -155,9 +165,7 @@ impl VoterHistory {
             }
         }
         if has_changed {
-            for (member, entry) in voters.members.iter_mut().zip(voters.record.iter().flat_map(|it| &it.voters)) {
-                member.endpoint = super::listeners::select(&entry.endpoints, &self.listener);
-            }
+            voters.members = voters.members_on(&self.listener);
             self.in_log.push((offset, voters));
         }
     }

@@ -25,9 +25,8 @@ use crate::primitives::time::{Mono, Now};
 use crate::quorum::raft::VoterChange;
 use crate::quorum::raft::batches::{Content, Entry, VersionedRecord};
 use crate::quorum::raft::peers::ReplicaKey;
-use crate::quorum::raft::snapshot_file;
-use crate::quorum::raft::voters::Voter;
-use crate::quorum::raft::{Fatal, Raft, RaftEvent, RaftSetup, Timeouts};
+use crate::quorum::raft::voters::{Voter, Voters};
+use crate::quorum::raft::{Fatal, Raft, RaftEvent, RaftSetup, Timeouts, forced_recovery, snapshot_file};
 
 /// A member, which may be running or stopped.
 pub(super) struct Member {
@@ -167,6 +166,7 @@ impl Cluster {
             cluster_id: "cluster".into(),
             log: self.log,
             log_dir: None,
+            log_dir_path: "data".into(),
             is_controller: !member.is_observer || self.voters == 0,
             sole_voter: crate::config::SoleVoter::Allowed,
             auto_join: self.voters == 0,
@@ -237,6 +237,29 @@ impl Cluster {
         let raft = self.members.get_mut(&id).unwrap().raft.as_mut().unwrap();
         assert!(raft.finish_recovery(offset.next(), &mut effects));
         self.execute_effects(id, effects);
+    }
+
+    /// Gives a stopped member the snapshot of a forced recovery, with the records that it has applied. Its
+    /// `quorum-state` is unchanged, as after a command that was interrupted.
+    pub(super) fn force_recovery(&mut self, id: i32) {
+        let now = self.now().wall;
+        let member = self.members.get_mut(&id).unwrap();
+        assert!(member.raft.is_none());
+        let snapshot = forced_recovery::snapshot_id(NodeId::new(id), member.epoch, member.disk.end()).unwrap();
+        let voters = Voters::standalone(ReplicaKey { id: NodeId::new(id), directory: log_dir_of(id) }, Vec::new());
+        let records = Vec::from_iter(member.applied.iter().flat_map(to_snapshot).map(VersionedRecord::of));
+        let batches = snapshot_file::write(snapshot, voters.to_controls(), &records, now, now).unwrap();
+        member.disk.snapshot = Some((snapshot.end_offset, snapshot.epoch, batches));
+    }
+
+    /// Returns the epoch of a running member.
+    pub(super) fn epoch(&self, id: i32) -> i32 {
+        self.members[&id].raft.as_ref().unwrap().epoch()
+    }
+
+    /// Returns how many leaders have been elected so far.
+    pub(super) fn elections(&self) -> usize {
+        self.leaders.len()
     }
 
     pub(super) fn is_alive(&self, id: i32) -> bool {

@@ -51,6 +51,7 @@ impl Member {
             cluster_id: CLUSTER.into(),
             log: NodeConfig::default().metadata_log,
             log_dir: None,
+            log_dir_path: "data".into(),
             is_controller: false,
             sole_voter: crate::config::SoleVoter::Allowed,
             auto_join: false,

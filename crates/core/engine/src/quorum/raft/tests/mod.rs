@@ -6,6 +6,7 @@ pub(crate) mod disk;
 mod durability;
 mod elections;
 mod follower;
+mod forced_recovery;
 mod formats;
 mod golden;
 mod histories;

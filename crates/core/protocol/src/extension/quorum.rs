@@ -1,0 +1,48 @@
+//! What a member of the metadata quorum knows by itself. Without a leader, DescribeQuorum reveals nothing (ADR 0041).
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{NodeId, Offset};
+
+/// One node's replica of the metadata log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MemberStatus {
+    /// The path of the log directory that has the metadata log.
+    pub log_dir: Arc<str>,
+    /// The quorum epoch of the last record.
+    pub last_epoch: i32,
+    /// The end of the log, exclusive.
+    pub end_offset: Offset,
+    /// The voters, according to this node.
+    pub voters: Vec<NodeId>,
+    /// Whether the voters come from the configuration (`kraft.version` 0).
+    pub is_static: bool,
+    /// Whether this node is one of the voters, has records, and may vote.
+    pub can_vote: bool,
+    /// Whether this node is the leader, or is fetching from one.
+    pub has_leader: bool,
+}
+
+impl MemberStatus {
+    /// Returns a value that is greater for a log that is more up to date, as in a Raft election.
+    #[must_use]
+    pub const fn log_end(&self) -> (i32, Offset) {
+        (self.last_epoch, self.end_offset)
+    }
+
+    /// Returns the data of a [`MEMBER_STATUS_TAG`](super::tags::MEMBER_STATUS_TAG).
+    #[must_use]
+    pub fn encode(&self) -> Bytes {
+        serde_json::to_vec(self).expect("the status has no maps").into()
+    }
+
+    /// Reads the result of [`Self::encode`]. Returns `None` if the data is anything else.
+    #[must_use]
+    pub fn decode(data: &[u8]) -> Option<Self> {
+        serde_json::from_slice(data).ok()
+    }
+}

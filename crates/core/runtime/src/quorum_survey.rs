@@ -1,0 +1,71 @@
+//! The requests with which `ottla recover` learns the state of the other nodes (ADR 0041).
+
+use bytes::Bytes;
+use ottla_engine::quorum_recovery::{Peer, PeerState};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::extension::quorum::MemberStatus;
+use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
+use ottla_protocol::extension::tags::MEMBER_STATUS_TAG;
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use ottla_protocol::messages::{DescribeClusterResponse, FetchRequest, FetchResponse, RequestBody, ResponseBody};
+
+/// Returns the request for a node of the cluster `cluster_id`.
+///
+/// A controller serves the metadata log even if it has found no leader since it started. A broker serves only reports.
+#[must_use]
+pub fn request(peer: &Peer, cluster_id: &str) -> RequestBody {
+    if matches!(peer, Peer::Broker(_)) {
+        return ProblemsRequest.to_request().into();
+    }
+
+    let partition = FetchPartition { current_leader_epoch: 0, last_fetched_epoch: 0, ..Default::default() };
+    let topic = FetchTopic { topic_id: Uuid::METADATA_TOPIC, partitions: vec![partition], ..Default::default() };
+    let cluster_id = Some(cluster_id.to_owned());
+    let mut request = FetchRequest { cluster_id, session_epoch: -1, topics: vec![topic], ..Default::default() };
+    request.unknown_tagged_fields.push(MEMBER_STATUS_TAG, Bytes::new());
+    request.into()
+}
+
+/// Reads the response to [`request`].
+///
+/// # Errors
+/// The node has rejected the request with this code.
+#[expect(clippy::wildcard_enum_match_arm, reason = "no other request is sent")]
+pub fn read_state(response: &ResponseBody, cluster_id: &str) -> Result<PeerState, ErrorCode> {
+    match response {
+        ResponseBody::Fetch(response) => controller_state(response),
+        ResponseBody::DescribeCluster(response) => broker_state(response, cluster_id),
+        _ => Err(ErrorCode::CorruptMessage),
+    }
+}
+
+fn controller_state(response: &FetchResponse) -> Result<PeerState, ErrorCode> {
+    match ErrorCode::from_code(response.error_code).unwrap_or(ErrorCode::UnknownServerError) {
+        ErrorCode::None => {}
+        ErrorCode::InconsistentClusterId => return Ok(PeerState::Silent),
+        code => return Err(code),
+    }
+
+    let field = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MEMBER_STATUS_TAG);
+    let Some((_, data)) = field else { return Ok(PeerState::Unknown) };
+    MemberStatus::decode(data).map(PeerState::Member).ok_or(ErrorCode::CorruptMessage)
+}
+
+fn broker_state(response: &DescribeClusterResponse, cluster_id: &str) -> Result<PeerState, ErrorCode> {
+    if response.error_code == 0 && response.cluster_id != cluster_id {
+        return Ok(PeerState::Silent);
+    }
+
+    let problems = match ProblemsRequest::read(response) {
+        Err(ErrorCode::UnsupportedVersion | ErrorCode::BrokerNotAvailable) => return Ok(PeerState::Unknown),
+        problems => problems?,
+    };
+    for problem in problems {
+        if let NodeProblem::Leaderless(status) = problem {
+            return Ok(PeerState::Member(status));
+        }
+    }
+    Ok(PeerState::HasController)
+}
