@@ -19,6 +19,9 @@ use crate::voters;
 pub struct Maintenance {
     /// The broker's id.
     pub broker: i32,
+    /// Whether the node is a dedicated controller instead.
+    #[serde(skip)]
+    pub is_controller: bool,
     /// Whether the broker is in maintenance.
     pub is_active: bool,
     /// Whether the broker is running and unfenced.
@@ -49,9 +52,12 @@ impl Maintenance {
         })?;
         let metadata = admin.metadata().await?;
         let node = NodeId::new(broker);
-        let is_up = metadata.brokers.iter().any(|it| it.id == node);
+        let is_broker = metadata.brokers.iter().chain(&fenced).any(|it| it.id == node);
+        let is_controller = !is_broker && voters::is_member(&quorum, broker);
+        let is_up =
+            metadata.brokers.iter().any(|it| it.id == node) || (is_controller && voters::is_following(&quorum, broker));
         let is_active = status.maintenance.contains(&broker);
-        if !is_up && !is_active && !fenced.iter().any(|it| it.id == node) {
+        if !is_broker && !is_controller && !is_active {
             let rejection = Rejection::new(Failure::NotFound, format!("broker {broker} is not in the cluster"));
             return Err(rejection.hint("`ottla broker list` shows the brokers").into());
         }
@@ -72,6 +78,7 @@ impl Maintenance {
 
         Ok(Self {
             broker,
+            is_controller,
             is_active,
             is_up,
             leaders: stop.leaders,

@@ -122,6 +122,7 @@ mod tests {
             last_fetch: Some(Timestamp::new(last_fetch_ms)),
             last_caught_up: None,
             has_hung_disk: false,
+            is_waiting_to_vote: false,
         };
         let quorum = Quorum {
             leader: NodeId::new(1),

@@ -10,6 +10,7 @@ use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, NodeId};
 use ottla_planner::RemovalRisk;
 use ottla_protocol::balancer::DECOMMISSIONING_BROKERS;
+use ottla_protocol::ids::Uuid;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::log_dirs::{ALL_LOG_DIRS, cordon};
@@ -32,6 +33,8 @@ pub struct Removal {
     pub is_registered: bool,
     /// Whether the node is still a voter.
     pub is_voter: bool,
+    /// The metadata directory of a dedicated controller, until it is barred.
+    pub controller_directory: Option<Uuid>,
     /// What the cluster tolerates less afterwards.
     pub warnings: Vec<String>,
     /// `None` if the active controller runs Apache Kafka.
@@ -58,13 +61,15 @@ impl Removal {
         };
         let mut running = Move::list(admin).await?;
         running.retain(|it| it.from.contains(&broker) && !it.to.contains(&broker));
-        let remaining = quorum.voters.len() - 1;
-        let warning = format!(
-            "afterwards the quorum has only {remaining} of the three voters that it needs to survive a failure"
-        );
-        let warnings = Vec::from_iter((is_voter && remaining < 3).then_some(warning));
-        let removal = Self { broker, plan, running, is_up, is_registered, is_voter, warnings, balancer };
-        Ok((is_registered || is_voter || !removal.is_empty()).then_some(removal))
+        let warnings = Vec::from_iter(voters::removal_warning(&quorum, broker));
+        let controller_directory = if is_registered || balancer.is_none() {
+            None
+        } else {
+            voters::controller_directory(admin, &quorum, broker).await?
+        };
+        let removal =
+            Self { broker, plan, running, is_up, is_registered, is_voter, controller_directory, warnings, balancer };
+        Ok((is_registered || is_voter || controller_directory.is_some() || !removal.is_empty()).then_some(removal))
     }
 
     /// Returns whether the broker has no replicas.
@@ -88,12 +93,15 @@ impl Removal {
         Ok(())
     }
 
-    /// Removes the voter, and unregisters the broker. A running Ottla broker then stops.
+    /// Removes the voter, and unregisters the broker. A running Ottla node then stops.
     ///
     /// # Errors
     /// Fails if the broker has replicas again, or if a controller that runs Apache Kafka would let it register again.
     pub async fn finish(&self, admin: &Admin) -> Result<(), Error> {
         assert!(self.is_empty(), "the caller moves the replicas first");
+        if let Some(directory) = self.controller_directory {
+            voters::bar_controller(admin, self.broker, directory).await?;
+        }
         voters::remove(admin, self.broker).await?;
         if self.is_up && self.balancer.is_none() {
             let message =

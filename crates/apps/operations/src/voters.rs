@@ -1,13 +1,21 @@
 //! Changes the voters of the metadata quorum, unless that would leave it without a majority (KIP-853).
 
-use ottla_client::admin::{ControllerListener, Quorum, QuorumReplica};
+use ottla_client::admin::{ConfigResource, ControllerListener, Quorum, QuorumReplica};
 use ottla_client::{Admin, NodeId};
+use ottla_protocol::balancer::{MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
 use ottla_protocol::ids::Uuid;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::quorum::{QuorumStatus, Role};
 use crate::reassign::balancer_status;
 use crate::text::abbreviate;
+
+/// The smallest quorum that survives the loss of a voter.
+const MIN_VOTERS: usize = 3;
+
+/// What changes when a static quorum becomes dynamic.
+pub const DYNAMIC_QUORUM_WARNING: &str = "That cannot be undone. If most voters later lose their disks, a dynamic \
+    quorum needs `ottla recover`, while a static one recovers by itself";
 
 /// Returns the directory id of the voter `node`, or `None` if the node is no voter.
 ///
@@ -53,9 +61,7 @@ pub fn check_addition(quorum: &Quorum, node: i32) -> Result<Option<Uuid>, Error>
         return Err(static_quorum().into());
     }
     let is_current = QuorumStatus::from(quorum).replicas.iter().any(|it| it.node == node && !it.is_behind());
-    // A node whose disk was replaced is listed with both directories for a while.
-    let latest = quorum.observers.iter().filter(|it| it.id.get() == node).max_by_key(|it| it.last_fetch);
-    if is_current && let Some(directory) = latest.and_then(|it| it.directory_id) {
+    if is_current && let Some(directory) = find_observer(quorum, node).and_then(|it| it.directory_id) {
         return Ok(Some(directory));
     }
     let rejection = Rejection::new(Failure::NotFound, format!("node {node} is not following the metadata log"))
@@ -85,6 +91,61 @@ pub async fn add(admin: &Admin, node: i32, listener: Option<&ControllerListener>
     Ok(())
 }
 
+/// Returns what the quorum tolerates less without the voter `node`, if anything.
+pub(crate) fn removal_warning(quorum: &Quorum, node: i32) -> Option<String> {
+    find(&quorum.voters, node)?;
+
+    // A controller joins only while all voters are fetching.
+    let may_join = voters_behind(quorum, node).is_empty();
+    let joining = quorum.observers.iter().filter(|it| may_join && it.is_waiting_to_vote && it.id.get() != node);
+    let remaining = quorum.voters.len() - 1 + joining.count();
+    (remaining < MIN_VOTERS).then(|| {
+        format!("afterwards the quorum has only {remaining} of the three voters that it needs to survive a failure")
+    })
+}
+
+/// Returns whether `node` is a voter or an observer, and so belongs to the cluster even if it is no broker.
+pub(crate) fn is_member(quorum: &Quorum, node: i32) -> bool {
+    find(&quorum.voters, node).or_else(|| find_observer(quorum, node)).is_some()
+}
+
+/// Returns whether `node` is running, and has caught up with the metadata log.
+pub(crate) fn is_following(quorum: &Quorum, node: i32) -> bool {
+    let replicas = QuorumStatus::from(quorum).replicas;
+    replicas.iter().any(|it| it.node == node && it.caught_up_ms_ago.is_some() && !it.is_behind() && !it.is_silent())
+}
+
+/// Returns the directory id of `node`, which is no broker, unless it is unknown or has been [barred](bar_controller).
+pub(crate) async fn controller_directory(admin: &Admin, quorum: &Quorum, node: i32) -> Result<Option<Uuid>, Error> {
+    let member = find(&quorum.voters, node).or_else(|| find_observer(quorum, node));
+    let Some(directory) = member.and_then(|it| it.directory_id) else { return Ok(None) };
+
+    // The leader lists an observer for five minutes after it has stopped.
+    let described = admin.describe_named_configs([ConfigResource::Cluster], &[REMOVED_LOG_DIRS.to_owned()]).await;
+    for entries in described.into_values() {
+        if entries?.iter().filter_map(|entry| entry.value.as_ref()).any(|ids| ids.contains(&directory.to_string())) {
+            return Ok(None);
+        }
+    }
+    Ok(Some(directory))
+}
+
+/// Keeps the dedicated controller `node` from becoming a voter again with its metadata directory. It stops once it is
+/// no voter. This has to precede [`remove`], or a restart in between would make it a voter again.
+pub(crate) async fn bar_controller(admin: &Admin, node: i32, directory: Uuid) -> Result<(), Error> {
+    let cluster = &ConfigResource::Cluster;
+    // A new node may reuse the id.
+    if balancer_status(admin).await?.is_some_and(|status| status.maintenance.contains(&node)) {
+        admin.edit_config_list(cluster, MAINTENANCE_BROKERS, &node.to_string(), false).await?;
+    }
+    Ok(admin.edit_config_list(cluster, REMOVED_LOG_DIRS, &directory.to_string(), true).await?)
+}
+
+/// A node whose disk was replaced is listed with both directories for a while.
+fn find_observer(quorum: &Quorum, node: i32) -> Option<&QuorumReplica> {
+    quorum.observers.iter().filter(|it| it.id.get() == node).max_by_key(|it| it.last_fetch)
+}
+
 /// Returns the voters other than `node` that the quorum cannot count on.
 pub(crate) fn voters_behind(quorum: &Quorum, node: i32) -> Vec<i32> {
     let replicas = QuorumStatus::from(quorum).replicas.into_iter();
@@ -98,8 +159,9 @@ pub(crate) fn find(replicas: &[QuorumReplica], node: i32) -> Option<&QuorumRepli
 }
 
 fn static_quorum() -> Rejection {
-    Rejection::new(Failure::Unsupported, "the voters of a static quorum cannot be changed at runtime")
-        .hint("make it dynamic with `ottla cluster features upgrade kraft.version=1`")
+    Rejection::new(Failure::Unsupported, "the voters of a static quorum cannot be changed at runtime").hint(format!(
+        "make it dynamic with `ottla cluster features upgrade kraft.version=1`. {DYNAMIC_QUORUM_WARNING}"
+    ))
 }
 
 #[cfg(test)]
@@ -120,6 +182,7 @@ mod tests {
                 last_fetch: time,
                 last_caught_up: time,
                 has_hung_disk: false,
+                is_waiting_to_vote: false,
             }
         };
         let voters = (1..=voters).map(voter).collect();
@@ -130,6 +193,18 @@ mod tests {
             voters,
             observers: vec![],
         }
+    }
+
+    #[test]
+    fn a_waiting_replacement_counts_toward_the_remaining_voters() {
+        let with_observer = |dead: &[i32], is_waiting_to_vote| {
+            let mut quorum = quorum(3, dead);
+            quorum.observers.push(QuorumReplica { id: NodeId::new(4), is_waiting_to_vote, ..quorum.voters[0].clone() });
+            removal_warning(&quorum, 3)
+        };
+        assert_eq!(with_observer(&[3], true), None);
+        assert!(with_observer(&[3], false).is_some_and(|warning| warning.contains("only 2")));
+        assert!(with_observer(&[2, 3], true).is_some());
     }
 
     #[test]

@@ -36,6 +36,11 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
              point the other nodes at a running node"
         );
     }
+    ensure!(
+        !node.is_controller || node.listeners.iter().any(|listener| listener.is_controller),
+        "process.roles includes controller, but the node has no controller listener; add --controller-port, or set \
+         process.roles=broker"
+    );
     // A node without a metadata log has never been part of a cluster, even if an earlier run picked an id.
     let owner = log_dir_owner(node)?;
     let has_joined_before = owner.is_some() && has_metadata(node);
@@ -72,7 +77,7 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     apply_cluster_settings(&cluster, owner.as_ref(), node, &mut sources)?;
     let node = resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node;
     // A node that was rejected at its first attempt may have fetched the metadata log, but has never registered.
-    let is_new = !has_joined_before || !cluster.brokers.contains_key(&node.node_id.get());
+    let is_new = !has_joined_before || (node.is_broker && !cluster.brokers.contains_key(&node.node_id.get()));
     let is_compared = defaults::adopt(&connectors, &cluster, &node, is_new).await?;
     let mut node = defaults::apply(sources, &node)?;
     node.has_unchecked_defaults = !is_compared;
@@ -112,7 +117,7 @@ fn remove_provisional_id(log_dirs: &[String]) -> io::Result<()> {
     Ok(())
 }
 
-fn has_configured_id(sources: &Sources) -> bool {
+pub(crate) fn has_configured_id(sources: &Sources) -> bool {
     ["node.id", "broker.id"].iter().any(|key| sources.get(key).is_some())
 }
 
@@ -163,6 +168,11 @@ fn apply_cluster_settings(
         "node {node_id} is a controller of cluster {id}; pass its previous --controller-port, or choose a different \
          id with --set node.id=N"
     );
+    // Nothing else rejects a dedicated controller with the id of a broker, whose voter it would replace.
+    ensure!(
+        node.is_broker || owner.is_some() || !cluster.brokers.contains_key(&node_id),
+        "node {node_id} is a broker of cluster {id}; choose a different id with --set node.id=N"
+    );
     let controllers: Vec<String> = cluster.controllers.iter().map(ToString::to_string).collect();
     sources.put("controller.quorum.bootstrap.servers", controllers.join(","), FLAG);
     sources.put("ottla.cluster.id", id.as_str(), FLAG);
@@ -184,6 +194,8 @@ fn node_id(
     if let Some(owner) = owner {
         return Ok(owner.node_id.get());
     }
+    // Only a broker's registration fails if another joining node has chosen the same id.
+    ensure!(node.is_broker, "a dedicated controller needs an id; add --set node.id=N");
     let Some(taken) = &cluster.node_ids else {
         bail!(
             "cannot choose a node id, because a controller does not report the ids of offline brokers; add --set \
@@ -255,6 +267,10 @@ mod tests {
         assert!(join_error(&[("ottla.cluster.id", "theirs")], None, |_| {}).contains("ottla.cluster.id"));
         assert!(join_error(&[("node.id", "4")], None, |_| {}).contains("--controller-port"));
         assert!(join_error(&[], None, |cluster| cluster.node_ids = None).contains("--set node.id=N"));
+        let dedicated = [("process.roles", "controller"), ("node.id", "2")];
+        assert!(join_error(&dedicated[..1], None, |_| {}).contains("needs an id"));
+        let add_broker = |cluster: &mut Cluster| _ = cluster.brokers.insert(2, cluster.controllers[0].clone());
+        assert!(join_error(&dedicated, None, add_broker).contains("is a broker"));
         assert!(join_error(&[], None, |cluster| cluster.is_remote = true).contains("--listen 0.0.0.0"));
         let open = [("listeners", "PLAINTEXT://:9092")];
         assert!(join_config(&open, None, |cluster| cluster.is_remote = true).is_ok());

@@ -6,9 +6,10 @@ use anyhow::anyhow;
 use ottla_server::config::{
     NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
 };
+use ottla_server::join::log_dir_owner;
 
 use crate::start_args::StartArgs;
-use crate::{secure, test_mode};
+use crate::{join, secure, test_mode};
 
 /// The default data directory.
 const DEFAULT_DATA: &str = "ottla-data";
@@ -59,8 +60,10 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     if !args.join.is_empty() {
         // `join::complete_config` adds the remaining settings after it has queried the cluster.
         sources.take("controller.quorum.voters");
-        let roles = if args.controller_port.is_some() { "broker,controller" } else { "broker" };
-        sources.put("process.roles", roles, Origin::Flag("--join"));
+        if sources.get("process.roles").is_none() {
+            let roles = if args.controller_port.is_some() { "broker,controller" } else { "broker" };
+            sources.put("process.roles", roles, Origin::Flag("--join"));
+        }
         // A controller started with --join becomes a voter, unless it is meant to be a spare.
         if sources.get("controller.quorum.auto.join.enable").is_none() {
             sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
@@ -78,6 +81,8 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         secure::properties::enable(&mut sources)?;
     }
     check_zookeeper(&sources)?;
+    check_controller_port(args, &sources)?;
+    keep_joined_id(&mut sources)?;
     let settings = match args.controller_port {
         Some(_) => resolve(&without_quorum(&sources))?,
         None => resolve(&sources)?,
@@ -89,6 +94,33 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     apply_listener_flags(args, settings.node, &mut sources);
     let settings = resolve(&sources)?;
     Ok((sources, settings))
+}
+
+fn check_controller_port(args: &StartArgs, sources: &Sources) -> Result<(), Vec<String>> {
+    match sources.get("process.roles") {
+        Some(roles) if args.controller_port.is_some() && !roles.value.contains("controller") => Err(vec![format!(
+            "{}: process.roles does not include controller; add it, or leave out --controller-port",
+            roles.origin
+        )]),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Sets the id that a node has got from `--join`, if it now starts with `controller.quorum.voters` instead.
+fn keep_joined_id(sources: &mut Sources) -> Result<(), Vec<String>> {
+    if sources.get("controller.quorum.voters").is_none() || join::has_configured_id(sources) {
+        return Ok(());
+    }
+
+    // The voters are valid only with the right id. Any other error is reported later.
+    let Ok(Settings { node, .. }) = resolve(&without_quorum(sources)) else { return Ok(()) };
+    let describe = |error: anyhow::Error| vec![format!("{error:#}")];
+    if join::marker::is_set(&node).map_err(describe)?
+        && let Some(owner) = log_dir_owner(&node).map_err(|error| describe(error.into()))?
+    {
+        sources.put("node.id", owner.node_id.to_string(), Origin::Flag("meta.properties"));
+    }
+    Ok(())
 }
 
 /// Rejects a broker that expects to find its cluster through ZooKeeper, because each such broker would form a cluster
@@ -140,6 +172,9 @@ fn without_quorum(sources: &Sources) -> Sources {
 /// unchanged.
 fn apply_listener_flags(args: &StartArgs, node: NodeConfig, sources: &mut Sources) {
     let mut listeners = node.listeners;
+    if let (Some(host), false) = (&args.listen, node.is_broker) {
+        listeners.iter_mut().for_each(|listener| listener.host.clone_from(host));
+    }
     let mut for_clients: Vec<_> = listeners.iter_mut().filter(|listener| !listener.is_controller).collect();
     if let Some(host) = &args.listen {
         for_clients.iter_mut().for_each(|listener| listener.host.clone_from(host));

@@ -40,8 +40,8 @@ pub(crate) struct StartArgs {
     /// With --test, the port of the fault API [default: a free port].
     #[arg(long, value_name = "N", env = "OTTLA_TEST_FAULT_PORT")]
     pub(crate) fault_port: Option<u16>,
-    /// The IP address or host name to bind for Kafka clients, HTTP and the schema registry; 0.0.0.0 binds all
-    /// interfaces [default: localhost].
+    /// The IP address or host name to bind for Kafka clients, HTTP, the schema registry and a dedicated controller;
+    /// 0.0.0.0 binds all interfaces [default: localhost].
     #[arg(long, value_name = "ADDRESS", value_parser = parse_host)]
     pub(crate) listen: Option<String>,
     /// The port for Kafka clients; 0 picks a free port [default: 9092].

@@ -27,7 +27,7 @@ const NOTE_INTERVAL: Duration = Duration::from_secs(10);
     "ottla broker maintenance 2 --end --no-wait",
 ]))]
 pub(super) struct MaintenanceArgs {
-    /// The id of the broker.
+    /// The id of the broker, or of a dedicated controller.
     broker: i32,
     /// End the maintenance, once the broker is running and in sync, and give it its leaderships back.
     #[arg(long)]
@@ -75,7 +75,7 @@ async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &C
         return Err(error.into());
     }
     let verdict = if state.risks.is_empty() { "It is safe to stop" } else { "It has handed over what it can" };
-    let text = format!("Broker {id} is in maintenance. {verdict}.");
+    let text = format!("{} {id} is in maintenance. {verdict}.", noun(&state));
     cx.print(&report(&state).text(text).with_warnings(&state.risks))?;
     cx.note(format!("Afterwards, run `ottla broker maintenance {id} --end`."));
     Ok(())
@@ -98,7 +98,12 @@ async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: 
     let results =
         elections::run(admin, Election::Preferred, changes.iter().map(LeaderChange::topic_partition).collect());
     state.leaders += results.await.values().filter(|it| it.is_ok()).count();
-    cx.print(&report(&Maintenance { is_active: false, ..state }).text(format!("Broker {id} has left maintenance.")))
+    let text = format!("{} {id} has left maintenance.", noun(&state));
+    cx.print(&report(&Maintenance { is_active: false, ..state }).text(text))
+}
+
+const fn noun(state: &Maintenance) -> &'static str {
+    if state.is_controller { "Controller" } else { "Broker" }
 }
 
 /// Polls until `pending` no longer returns what to wait for.

@@ -19,7 +19,7 @@ const ROUND_PAUSE: Duration = Duration::from_millis(200);
 #[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla broker remove 3 --dry-run  # exits with 12 for a static voter"]))]
 pub(super) struct RemoveArgs {
-    /// The id of the broker.
+    /// The id of the broker, or of a dedicated controller.
     broker: i32,
     /// End a removal that was interrupted, or undo a drain, so that the broker gets new replicas again.
     #[arg(long, conflicts_with_all = ["no_wait", "throttle"])]
@@ -44,7 +44,8 @@ pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx
     let execution = execution.throttled_by_default(removal.balancer.as_ref().map(|it| it.throttle_bytes_per_second));
     let report = execution.report(cx, &removal.plan).await?.text(describe_steps(&removal));
     cx.print(&report.with_warnings(&removal.warnings))?;
-    if !execution.confirm.ask(cx, format!("Remove broker {broker} from the cluster?"))? {
+    let noun = if removal.controller_directory.is_some() { "controller" } else { "broker" };
+    if !execution.confirm.ask(cx, format!("Remove {noun} {broker} from the cluster?"))? {
         return Ok(());
     }
     removal.begin(&admin).await.map_err(|error| Error::from(error).context("cannot cordon the broker"))?;
@@ -67,7 +68,7 @@ pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx
             let _progress = cx.progress("Removing", None);
             removal.finish(&admin).await?;
             cx.note(format!(
-                "Removed broker {broker}. Disable its service. To add the machine again, start it with --join and an \
+                "Removed {noun} {broker}. Disable its service. To add the machine again, start it with --join and an \
                  empty data directory."
             ));
             return Ok(());
@@ -89,6 +90,9 @@ fn describe_steps(removal: &Removal) -> String {
     }
     if removal.is_voter {
         steps.push(format!("removes voter {} from the quorum", removal.broker));
+    }
+    if removal.controller_directory.is_some() {
+        steps.push(format!("stops controller {} for good", removal.broker));
     }
     if removal.is_registered {
         steps.push(format!("unregisters broker {}", removal.broker));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 use ottla_client::admin::{Feature, FeatureUpdate};
+use ottla_operations::voters::DYNAMIC_QUORUM_WARNING;
 use serde_json::json;
 
 use crate::confirm::Confirm;
@@ -94,7 +95,10 @@ async fn update(
         updates.iter().map(|it| json!({ "name": it.feature, "level_before": before(it), "level_after": it.level }));
     let rows = updates.iter().map(|it| [(&it.feature).into(), before(it).into(), it.level.into()]);
     let report = Report::new("FeatureChange", items).table(Table::new(["FEATURE", "FROM", "TO"], rows));
-    cx.print(&report.if_empty("The features already have these levels."))?;
+    let becomes_dynamic = updates.iter().any(|update| update.feature == KRAFT_VERSION && !is_downgrade);
+    let warning =
+        becomes_dynamic.then(|| format!("kraft.version=1 makes the quorum dynamic. {DYNAMIC_QUORUM_WARNING}"));
+    cx.print(&report.if_empty("The features already have these levels.").with_warnings(&warning))?;
     if updates.is_empty() {
         return Ok(());
     }

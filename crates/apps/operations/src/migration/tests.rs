@@ -54,6 +54,7 @@ fn cluster(brokers: &[i32], voters: &[i32]) -> Snapshot {
         last_fetch: None,
         last_caught_up: None,
         has_hung_disk: false,
+        is_waiting_to_vote: false,
     };
     let quorum = Quorum {
         leader: NodeId::new(voters[0]),

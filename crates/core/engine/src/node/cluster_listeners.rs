@@ -43,6 +43,7 @@ impl Node {
     pub(super) fn check_cluster_defaults(&self) -> Result<(), Fatal> {
         let brokers = &self.metadata.image().brokers;
         if !self.static_config.has_unchecked_defaults
+            || !self.static_config.is_broker
             || brokers.is_empty()
             || brokers.contains_key(&self.config.node_id)
         {

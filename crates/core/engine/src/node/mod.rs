@@ -113,6 +113,8 @@ pub struct Node {
     connection_configs: ConnectionConfigs,
     /// The quorum epoch in which this standby controller last checked its registration.
     registration_checked_epoch: Option<i32>,
+    /// The result of [`Self::is_barred_controller`], which changes only with the dynamic configs.
+    is_barred: bool,
     broker: Broker,
     requests: Requests,
     grants: GrantCache,
@@ -157,6 +159,7 @@ impl Node {
             leaderless: Leaderless::default(),
             connection_configs: ConnectionConfigs::default(),
             registration_checked_epoch: None,
+            is_barred: false,
             broker: Broker::new(config.clone(), incarnation_id, seed),
             requests: Requests::default(),
             grants: GrantCache::default(),

@@ -72,6 +72,7 @@ impl Node {
             self.raft.mark_registered();
         }
         self.finish_voter_recovery(io);
+        self.stop_if_removed(io);
         self.check_missing_controller(io);
         self.register_with_leader(io);
         if self.broker.is_stopping() {
@@ -233,6 +234,7 @@ impl Node {
                 self.metadata.catch_up()?;
                 self.read_config(io);
                 self.publish(io);
+                self.check_not_removed()?;
                 self.check_cluster_listeners(io)?;
                 self.check_cluster_defaults()?;
                 self.check_configured_voters(io);
@@ -405,6 +407,7 @@ impl Node {
         let layers = metadata::layers(self.metadata.image(), &self.static_config);
         self.config = Arc::new(self.static_config.with_dynamic_config(layers));
         self.connection_configs.announce(self.static_config.connection_overrides(layers), io.effects);
+        self.is_barred = self.is_barred_controller();
         self.broker.configure_rates(&self.config);
         self.fit_budgets_to_brokers();
     }

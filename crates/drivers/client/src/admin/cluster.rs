@@ -8,7 +8,7 @@ use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::balancer::write_rate;
-use ottla_protocol::extension::tags::{HUNG_DISK_TAG, WRITE_RATE_TAG};
+use ottla_protocol::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WRITE_RATE_TAG};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
@@ -59,6 +59,9 @@ pub struct QuorumReplica {
     pub last_caught_up: Option<Timestamp>,
     /// Whether it is a voter whose metadata log hangs. It is always false unless it and the leader run Ottla.
     pub has_hung_disk: bool,
+    /// Whether it is an observer that becomes a voter as soon as it may. It is always false unless the leader runs
+    /// Ottla.
+    pub is_waiting_to_vote: bool,
 }
 
 /// A log directory of a broker.
@@ -243,6 +246,7 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
         last_fetch: Timestamp::from_wire(it.last_fetch_timestamp),
         last_caught_up: Timestamp::from_wire(it.last_caught_up_timestamp),
         has_hung_disk: it.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG),
+        is_waiting_to_vote: it.unknown_tagged_fields.iter().any(|(tag, _)| tag == WAITING_VOTER_TAG),
     });
     let mut replicas: Vec<_> = replicas.collect();
     replicas.sort_by_key(|replica| replica.id);

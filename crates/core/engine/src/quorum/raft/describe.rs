@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::HUNG_DISK_TAG;
+use ottla_protocol::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG};
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::describe_quorum_request::{DescribeQuorumRequest, TopicData as WantedTopic};
 use ottla_protocol::messages::describe_quorum_response::{
@@ -70,6 +70,9 @@ impl Raft {
         let is_me = key.matches(self.me());
         if (is_me && self.disk.is_stalled) || known.is_some_and(|it| Some(now.mono) < it.stalled_until) {
             state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::new());
+        }
+        if known.is_some_and(|progress| !progress.is_voter() && Some(now.mono) < progress.waiting_until) {
+            state.unknown_tagged_fields.push(WAITING_VOTER_TAG, Bytes::new());
         }
         if is_me {
             let log_end_offset = self.log.end_offset().get();

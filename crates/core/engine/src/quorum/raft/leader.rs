@@ -59,6 +59,8 @@ pub(super) struct Progress {
     pub(super) caught_up_at: Option<Mono>,
     /// Until when the replica's latest report of a hung disk counts.
     pub(super) stalled_until: Option<Mono>,
+    /// Until when the observer's latest request to become a voter counts.
+    pub(super) waiting_until: Option<Mono>,
     /// The state of the BeginQuorumEpoch request to a voter; `None` for an observer.
     begin_epoch_request: Option<RequestState>,
 }
@@ -71,6 +73,7 @@ impl Progress {
             last_fetch: None,
             caught_up_at: None,
             stalled_until: None,
+            waiting_until: None,
             begin_epoch_request,
         }
     }

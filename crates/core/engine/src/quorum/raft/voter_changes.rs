@@ -54,8 +54,20 @@ impl Raft {
     /// Starts a voter change. [`RaftEvent::VotersChanged`] reports the outcome under `change_id`, unless this member
     /// loses leadership first.
     pub fn change_voters(&mut self, now: Now, change_id: u64, change: VoterChange, effects: &mut Effects) {
+        if let VoterChange::Add { voter, ack_when_committed: false, .. } = &change {
+            self.record_auto_join(now, key_of(voter));
+        }
         if let Err(error) = self.begin_change(now, change_id, change, effects) {
             self.events.push_back(RaftEvent::VotersChanged(change_id, Err(error)));
+        }
+    }
+
+    /// Remembers that an observer wants to become a voter, until its next attempt is overdue.
+    fn record_auto_join(&mut self, now: Now, observer: ReplicaKey) {
+        if let Role::Leader(leader) = &mut self.role
+            && let Some(progress) = leader.replicas.get_mut(&observer)
+        {
+            progress.waiting_until = Some(now.mono.plus_ms(2 * self.setup.timeouts.request_ms));
         }
     }
 
@@ -296,6 +308,12 @@ impl Raft {
         if let Some(change_id) = change_id {
             self.events.push_back(RaftEvent::VotersChanged(change_id, Err(error)));
         }
+    }
+
+    /// Returns whether this member is not a voter, and no voter change that could be undone has made it so.
+    #[must_use]
+    pub fn has_left_voter_set(&self) -> bool {
+        !self.is_in_voter_set() && !self.is_leader() && self.high_watermark > self.voters.changed_at()
     }
 
     /// Returns whether `node` is a voter that has not contacted this leader within the fetch timeout.

@@ -105,6 +105,6 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ClusterWide(Operation("`ottla broker remove`"), Nothing),
         Supported,
-        "Set when a broker is removed: the ids of the log directories with which no broker can register.",
+        "Set when a node is removed: the ids of the log directories with which no node can register or become a voter.",
     ),
 ];
