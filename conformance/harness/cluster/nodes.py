@@ -39,6 +39,7 @@ SHORT_TIMEOUTS = {
 CONTROLLER_SETTINGS = {
     # Restore preferred leaders quickly, so that every broker leads a partition when a fault hits it.
     "leader.imbalance.check.interval.seconds": 1,
+    "ottla.crash.backoff.ms": 0,
     # Snapshot and trim the metadata log often, so that a node with an empty disk has to fetch a snapshot.
     "metadata.log.max.record.bytes.between.snapshots": 4000,
     "internal.metadata.log.segment.bytes": 4000,

@@ -21,6 +21,7 @@ SETTINGS = nodes.SETTINGS | {
     "ottla.backup.interval.ms": 20_000,
     "ottla.balancer.interval.ms": 1000,
     "ottla.balancer.node.timeout.ms": NODE_TIMEOUT * 1000,
+    "ottla.crash.backoff.ms": 1000,
     "ottla.balancer.throttle.bytes.per.second": THROTTLE,
     # A throttle delays only the following fetch.
     "replica.fetch.max.bytes": 100_000,

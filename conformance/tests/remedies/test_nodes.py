@@ -50,7 +50,7 @@ def test_static_voter_does_not_return(drill):
 @pytest.mark.soak
 @pytest.mark.provokes("suspect_brokers")
 def test_broker_keeps_crashing(drill):
-    cluster = drill.start(3, controllers=1)
+    cluster = drill.start(3, {"ottla.crash.backoff.ms": 10_000}, controllers=1)
     node = cluster.brokers[2]
     for _ in range(3):
         node.kill()

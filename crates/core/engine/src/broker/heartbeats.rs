@@ -4,8 +4,10 @@
 //! A remote controller gets periodic heartbeats, because it fences a broker that stays silent. A controller on the same
 //! node gets a heartbeat only when there is a change to report, so that an idle node does no work.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
@@ -14,7 +16,7 @@ use super::channel::Purpose;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::context::{Context, Timer};
-use crate::metadata::MetadataCause;
+use crate::metadata::{ConfigResource, MetadataCause};
 use crate::primitives::time::Mono;
 
 /// The delay before the next heartbeat while the broker is not caught up, or waits for permission to shut down.
@@ -34,6 +36,8 @@ pub(super) struct Heartbeats {
     condition: BrokerCondition,
     /// The condition in the last heartbeat. `None` if that has failed.
     reported_condition: Option<BrokerCondition>,
+    /// [`MAINTENANCE_BROKERS`] when the last heartbeat was sent.
+    maintenance: Option<String>,
 }
 
 impl Default for Heartbeats {
@@ -46,6 +50,7 @@ impl Default for Heartbeats {
             quorum_epoch: 0,
             condition: BrokerCondition::Up,
             reported_condition: Some(BrokerCondition::Up),
+            maintenance: None,
         }
     }
 }
@@ -84,7 +89,10 @@ impl Heartbeats {
             registered.log_dirs.iter().filter(|log_dir| !log_dirs.online().contains(log_dir)).copied().collect();
         // A new controller does not leave a partition to this broker alone until it has had a heartbeat.
         let is_controller_new = self.quorum_epoch < cx.image.epoch;
-        let is_due = !self.has_local_controller && (is_controller_new || self.due.is_none_or(|due| due <= cx.now.mono));
+        // Nor does the maintenance of another broker count on this one.
+        let maintenance = cx.image.configs.get(&ConfigResource::cluster()).get(MAINTENANCE_BROKERS);
+        let is_awaited = is_controller_new || maintenance != self.maintenance.as_ref();
+        let is_due = !self.has_local_controller && (is_awaited || self.due.is_none_or(|due| due <= cx.now.mono));
         // Like Apache Kafka's brokers, report the cordoned directories once the logs are open.
         let cordoned = if is_ready { log_dirs.cordoned(cx) } else { None };
         let known = registered.cordoned_log_dirs.as_deref().unwrap_or_default();
@@ -120,6 +128,7 @@ impl Heartbeats {
         };
         self.condition.add_to_heartbeat(&mut request);
         self.reported_condition = Some(self.condition);
+        self.maintenance = maintenance.cloned();
         self.quorum_epoch = cx.image.epoch;
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }

@@ -21,8 +21,8 @@ pub(crate) struct BalancerConfig {
     pub(crate) interval_ms: i64,
     /// How long a broker or a voter must be down before it is replaced.
     pub(crate) node_timeout_ms: i64,
-    /// `ottla.stall.timeout.ms`, in which the time is measured that a broker stays suspect.
-    pub(crate) stall_timeout_ms: i64,
+    /// How long a broker is suspect after its second crash.
+    pub(crate) crash_backoff_ms: i64,
     pub(crate) max_disk_percent: u8,
     pub(crate) throttle_bytes_per_second: u64,
     pub(crate) excluded_topics: Vec<String>,
@@ -45,7 +45,7 @@ impl BalancerConfig {
             mode,
             interval_ms: reader.integer("ottla.balancer.interval.ms"),
             node_timeout_ms: reader.integer("ottla.balancer.node.timeout.ms"),
-            stall_timeout_ms: reader.integer("ottla.stall.timeout.ms"),
+            crash_backoff_ms: reader.integer("ottla.crash.backoff.ms"),
             max_disk_percent: reader.integer("ottla.balancer.max.disk.percent").try_into().unwrap_or(100),
             throttle_bytes_per_second: reader.integer(THROTTLE).unsigned_abs(),
             excluded_topics: reader.list("ottla.balancer.excluded.topics"),

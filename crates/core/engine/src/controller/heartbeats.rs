@@ -48,10 +48,10 @@ impl Controller {
     }
 
     /// Renews the sender's session and takes its condition, if `body` is a heartbeat. This happens even while the
-    /// controller cannot append records. Returns whether the broker has become a better leader.
-    pub(super) fn record_heartbeat(&mut self, body: &RequestBody, operation: Operation) -> bool {
-        let RequestBody::BrokerHeartbeat(request) = body else { return false };
-        let Ok(node) = self.check_epoch(request.broker_id, request.broker_epoch) else { return false };
+    /// controller cannot append records. Returns the broker if it has become a better leader.
+    pub(super) fn record_heartbeat(&mut self, body: &RequestBody, operation: Operation) -> Option<NodeId> {
+        let RequestBody::BrokerHeartbeat(request) = body else { return None };
+        let node = self.check_epoch(request.broker_id, request.broker_epoch).ok()?;
         let previous_rank = self.status(node).leader_rank();
 
         if !operation.is_local {
@@ -59,7 +59,7 @@ impl Controller {
             self.sessions.update_metadata_offset(node, request.current_metadata_offset);
         }
         self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
-        self.status(node).leader_rank() < previous_rank
+        (self.status(node).leader_rank() < previous_rank).then_some(node)
     }
 
     pub(super) fn heartbeat(

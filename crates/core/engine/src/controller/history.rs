@@ -66,13 +66,13 @@ impl History {
         condition == BrokerCondition::Suspect && deadline <= self.outage_began
     }
 
-    /// Follows a change of the broker's registration. The hold-down is measured in `stall_timeout_ms`.
-    pub(super) fn set_active(&mut self, is_active: bool, now: Mono, stall_timeout_ms: i64) {
+    /// Follows a change of the broker's registration. `crash_backoff_ms` is the first hold-down time.
+    pub(super) fn set_active(&mut self, is_active: bool, now: Mono, crash_backoff_ms: i64) {
         let before = self.condition(now);
         self.is_active = is_active;
 
         if is_active && core::mem::take(&mut self.has_crashed) {
-            self.hold_down.recover(now, stall_timeout_ms);
+            self.hold_down.recover(now, crash_backoff_ms);
         }
         self.track_outage(before, now);
     }

@@ -127,7 +127,7 @@ impl Controller {
             is_local: matches!(request.from, Requester::Broker(_)),
         };
         self.now = now.mono;
-        let has_broker_recovered = self.record_heartbeat(&request.body, operation);
+        let recovered_broker = self.record_heartbeat(&request.body, operation);
         let body = ControllerBody::of(&request.body)?;
         if let ControllerBody::DescribeQuorum(body) = body {
             return Some(ControllerResponse { to: request.from, body: raft.describe(body, now).into() });
@@ -144,8 +144,8 @@ impl Controller {
         if self.settings.maintenance.difference(&maintenance).next().is_some() {
             self.confirmation_offset = operation.base_offset;
         }
-        if has_broker_recovered {
-            self.on_broker_recovered();
+        if let Some(node) = recovered_broker {
+            self.on_broker_recovered(node);
         }
 
         let is_for_quorum = self.voters_for_log.is_some();

@@ -68,7 +68,7 @@ impl Controller {
     fn update_history(&mut self, node: NodeId) {
         let is_active = self.image.is_active(node);
         let history = self.histories.entry(node).or_insert_with(|| History::new(is_active, self.now));
-        history.set_active(is_active, self.now, self.settings.stall_timeout_ms);
+        history.set_active(is_active, self.now, self.settings.crash_backoff_ms);
     }
 
     /// Records whether a broker's present absence is a failure. In maintenance, an operator may stop it in any way.
@@ -86,7 +86,8 @@ impl Controller {
     }
 
     /// Does what has waited for a broker whose heartbeat has made it a better leader.
-    pub(super) fn on_broker_recovered(&mut self) {
+    pub(super) fn on_broker_recovered(&mut self, recovered: NodeId) {
+        self.is_return_due |= self.returning.contains(&recovered);
         for node in self.settings.maintenance.clone() {
             self.reelect_leaders_on(node);
         }

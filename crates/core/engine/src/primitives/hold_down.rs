@@ -29,14 +29,14 @@ impl HoldDown {
     }
 
     /// Records the end of a fault that needed no hold-down while it lasted, such as a crash. The first one is forgiven,
-    /// and each further one doubles the time, even if the timer is still running.
-    pub(crate) fn recover(&mut self, now: Mono, timeout_ms: i64) {
-        if self.is_forgotten(now, timeout_ms) {
+    /// the second is held down for `first_hold_ms`, and each further one doubles the time, even while the timer runs.
+    pub(crate) fn recover(&mut self, now: Mono, first_hold_ms: i64) {
+        if self.is_forgotten(now, first_hold_ms / FIRST_HOLD_TIMEOUTS) {
             *self = Self { until: Some(now), doublings: 0 };
             return;
         }
 
-        self.until = Some(now.plus_ms((FIRST_HOLD_TIMEOUTS * timeout_ms) << self.doublings));
+        self.until = Some(now.plus_ms(first_hold_ms << self.doublings));
         self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
     }
 

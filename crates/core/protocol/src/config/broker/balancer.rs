@@ -29,8 +29,19 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(0),
         ClusterWide(Portable, Nothing),
         Supported,
-        "How long a broker or a voter must be down before self-healing replaces it. A new active controller starts \
-         this wait again.",
+        "How long a broker or a voter must be down before self-healing replaces it. A broker that is stalled or \
+         keeps crashing counts too. A new active controller starts this wait again.",
+    ),
+    key(
+        "ottla.crash.backoff.ms",
+        Int,
+        Some("10000"),
+        AtLeast(0),
+        ClusterWide(Portable, Nothing),
+        Supported,
+        "How long a broker is suspect after its second crash, and so leads only what no other broker can. The time \
+         doubles with each further crash, up to 64 times this value, and starts over after 60 times this value without \
+         one. With 0, crashes make no broker suspect.",
     ),
     key(
         "ottla.balancer.max.disk.percent",

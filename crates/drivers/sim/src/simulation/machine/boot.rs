@@ -204,6 +204,7 @@ impl Machine {
         // The bound of the liveness check is the one that is promised for the defaults.
         if !self.plan.checks_liveness {
             set("ottla.stall.timeout.ms", "800");
+            set("ottla.crash.backoff.ms", "1600");
         }
         if self.plan.is_cluster() && !self.plan.checks_liveness {
             set("broker.heartbeat.interval.ms", "300");
