@@ -15,6 +15,7 @@ SETTINGS = {
     "broker.session.timeout.ms": 6000,
     "replica.lag.time.max.ms": 6000,
     "leader.imbalance.check.interval.seconds": 1,
+    "ottla.crash.backoff.ms": 0,
     "transaction.state.log.num.partitions": 3,
 }
 SEGMENTS = {"segment.bytes": 1 << 20, "retention.ms": -1}
