@@ -58,12 +58,14 @@ class Node(brokers.Node):
         super().__init__(directory / f"{kind}-{number}", kind, number)
         self.network, self.host = network, network.host(number)
         self.binary = None  # replaces the Ottla binary under test
+        self.flags = []  # further arguments of `ottla start`
         self.is_up = False
 
     def command(self):
         if self.kind == "ottla":
             binary = self.binary or brokers.ottla_binary()
-            command = [binary, "start", "--config", self.config, "--http-port", str(self.http_port)]
+            flags = ["--config", self.config, "--http-port", self.http_port, *self.flags]
+            command = [binary, "start", *map(str, flags)]
         else:
             command = [*brokers.jvm_command("kafka.Kafka", heap="320m", level="INFO"), self.config]
         return self.network.wrap_command(self.number, command)

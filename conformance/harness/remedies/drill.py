@@ -58,15 +58,17 @@ class Drill:
         stack.enter_context(fault)
         return stack.close
 
-    def expect(self, kind, cause=None, saying="", **subject):
+    def expect(self, kind, cause=None, saying="", advising="", **subject):
         """Waits until all displays show a problem of `kind`, as an effect of the kind `cause` if one is given.
 
-        Its sentence must contain the pattern `saying`. Name the `group` or the `client` that has the problem, if any.
-        Returns the problem.
+        Its sentence must contain the pattern `saying`, and a step of its remedy the pattern `advising`. Name the
+        `group` or the `client` that has the problem, if any. Returns the problem.
         """
 
         def check():
             problem = self.displays.check_shown(kind, subject, saying)
+            steps = [step["text"] for step in problem["remedy"]]
+            require(any(re.search(advising, text) for text in steps), f"it advises only {steps}")
             if cause:
                 roots = [root["kind"] for root in self.displays.console("health")["problems"] if of_kind([root], kind)]
                 require(set(roots) == {cause}, f"it is shown under {roots}")

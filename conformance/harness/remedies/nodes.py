@@ -75,6 +75,11 @@ class DrillCluster(nodes.Cluster):
 
         wait_until(is_reached, find_problem)
 
+    def make_dynamic(self):
+        """Upgrades the quorum to kraft.version 1, once its leader has heard from every voter."""
+        upgrade = self.command("cluster", "features", "upgrade", "kraft.version=1", "--yes")
+        wait_until(lambda: subprocess.run(upgrade, env=self.environment).returncode == 0, "the quorum stays static")
+
     def restart(self, node, settings=()):
         """Restarts a node with `settings` added to its properties, and waits until it has caught up."""
         node.stop()

@@ -57,7 +57,9 @@ class Writer:
 
         def has_read_all():
             for message in consumer.consume(1000, 0.1):
-                missing.discard((message.partition(), message.offset(), message.value()))
+                # librdkafka reports no offset if only the success of a later batch has shown that a retry was written.
+                for offset in message.offset(), None:
+                    missing.discard((message.partition(), offset, message.value()))
             return not missing
 
         try:

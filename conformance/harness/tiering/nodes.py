@@ -34,11 +34,11 @@ def ottla(*args, statuses=(0,), stdin=""):
 class Node(nodes.Node):
     def __init__(self, *args):
         super().__init__(*args)
-        self.http_port, self.registry_port, self.sasl_port, self.flags = free_port(), free_port(), free_port(), []
+        self.http_port, self.registry_port, self.sasl_port = free_port(), free_port(), free_port()
 
     def command(self):
-        flags = ["--registry-port", self.registry_port, *self.flags] if self.kind == "ottla" else []
-        return [*super().command(), *map(str, flags)]
+        flags = ["--registry-port", str(self.registry_port)] if self.kind == "ottla" else []
+        return [*super().command(), *flags]
 
     def metric(self, name):
         """Returns the sum of the samples that start with `name`, or None if there are none."""

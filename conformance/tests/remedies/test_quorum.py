@@ -30,10 +30,10 @@ def test_majority_of_voters_has_crashed(drill):
     for node in cluster.nodes[1:]:
         node.kill()
 
-    quorum = drill.expect("no_controller")
+    quorum = drill.expect("no_controller", advising="lost their disks")
     broker = drill.expect("unresponsive_brokers", cause="no_controller", saying="Broker 3")
 
-    drill.follow(quorum, ("Start the voters that are down.* from nodes 2 and 3", cluster.nodes[1].start))
+    drill.follow(quorum, ("Start the voters that are down.* from nodes 2 and 3", cluster.nodes[1].start), ALTERNATIVE)
     drill.follow(broker, ("Start broker 3", cluster.nodes[2].start), ALTERNATIVE)
     drill.expect_cleared()
 
@@ -69,7 +69,8 @@ def test_voter_has_lost_its_metadata_log(drill):
 
     # Two of the three voters are running, but they are no majority.
     drill.expect_alert("recovering_voters")
-    drill.follow(drill.expect("no_controller"), ("Start the voters that are down", stopped.start))
+    problem = drill.expect("no_controller", advising="lost their disks")
+    drill.follow(problem, ("Start the voters that are down", stopped.start), ALTERNATIVE)
     drill.expect_cleared()
 
 
@@ -80,7 +81,7 @@ def test_dedicated_controller_has_stopped(drill):
     node = cluster.controllers[2]
     node.stop()
 
-    drill.follow(drill.expect("lagging_voters", saying="Voter 9"), ("Start node 9", node.start))
+    drill.follow(drill.expect("lagging_voters", saying="Voter 9"), ("Start node 9", node.start), ALTERNATIVE)
     drill.expect_cleared()
 
 

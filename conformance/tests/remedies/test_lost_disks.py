@@ -1,0 +1,180 @@
+"""The remedies for nodes that have lost their disks."""
+
+import json
+import re
+import subprocess
+
+import pytest
+
+from harness import brokers
+from harness.remedies.drill import ALTERNATIVE
+from harness.remedies.nodes import DrillCluster
+
+pytestmark = [pytest.mark.remedies, pytest.mark.soak]
+
+
+def lose_disks(nodes):
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        node.lose_disk()
+
+
+def start(nodes):
+    for node in nodes:
+        node.start()
+
+
+def rejoin(cluster, nodes):
+    """Starts nodes with their previous ids, and --join."""
+    for node in nodes:
+        node.flags = ["--join", cluster.brokers[0].bootstrap]
+    start(nodes)
+
+
+def start_dynamic(drill, size, controllers=0):
+    """Starts a dynamic quorum. Every acknowledged record is on the first node too, so none may be lost."""
+    cluster = drill.start(cluster=DrillCluster(drill.dir, size, {"min.insync.replicas": size}, controllers))
+    cluster.make_dynamic()
+    drill.writer.await_writes()
+    return cluster
+
+
+def voters(cluster):
+    (quorum,) = json.loads(cluster.ottla("cluster", "quorum", "-o", "json"))["items"]
+    return sorted(replica["node"] for replica in quorum["replicas"] if replica["role"] != "observer")
+
+
+def await_voters(cluster, nodes):
+    expected = sorted(node.number for node in nodes)
+    cluster.await_state(cluster.check_in_sync)
+    cluster.await_state(lambda: None if (found := voters(cluster)) == expected else f"the voters are {found}")
+
+
+def recover(node, *args):
+    """Returns the exit code and the output of the command."""
+    command = [brokers.ottla_binary(), "recover", "--data", node.data, *args]
+    result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+    return result.returncode, result.stdout + result.stderr
+
+
+def files(node):
+    return {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file()}
+
+
+@pytest.mark.provokes("no_controller")
+def test_two_of_three_disks_are_lost(drill):
+    cluster = start_dynamic(drill, 3)
+    survivor, *lost = cluster.nodes
+    code, output = recover(survivor, "--lost", "2,3", "--dry-run")
+    assert code == 1 and "the quorum is alive" in output
+
+    lose_disks(lost)
+    problem = drill.expect("no_controller", advising="is lost for good")
+    code, output = recover(survivor, "--lost", "2,3", "--dry-run")
+    assert code == 0 and "What may be lost" in output
+    code, output = recover(survivor, "--lost", "2,3", "--yes")
+    assert code == 1 and "Stop the node first" in output
+
+    def stop():
+        survivor.stop()
+        before = files(survivor)
+        assert recover(survivor, "--lost", "2,3", "--dry-run")[0] == 0
+        assert recover(survivor, "--lost", "2,3")[0] == 11
+        assert "--lost 2,3" in recover(survivor, "--lost", "2", "--yes")[1]
+        assert files(survivor) == before
+
+    def start_all():
+        assert "nothing to do" in recover(survivor, "--lost", "2,3", "--yes")[1]
+        survivor.start()
+        rejoin(cluster, lost)
+
+    restart = ("start node 1. Then start nodes 2 and 3 on empty data directories", start_all)
+    drill.follow(problem, ALTERNATIVE, ("stop node 1, and run this", stop), restart)
+    await_voters(cluster, cluster.nodes)
+    drill.expect_cleared()
+
+
+def test_voters_that_were_given_up_return_with_later_metadata(drill):
+    cluster = start_dynamic(drill, 3)
+    survivor, *lost = cluster.nodes
+    survivor.stop()
+    cluster.ottla("topic", "create", "undone", "--replication-factor", 2)
+    for node in lost:
+        node.kill()
+
+    assert recover(survivor, "--lost", "2,3", "--yes")[0] == 0
+    survivor.start()
+    cluster.await_state(lambda: None if re.search("Node is ready(.|\n)*Node is ready", survivor.log()) else "not ready")
+    cluster.ottla("topic", "create", "kept", "--replication-factor", 1)
+
+    start(lost)
+    await_voters(cluster, cluster.nodes)
+    for node in cluster.nodes:
+        topics = {name.rsplit("-", 1)[0] for name in cluster.metadata(node)[1]}
+        assert "kept" in topics and "undone" not in topics
+    assert all(list(node.data.glob("undone-*-stray")) for node in lost)
+    drill.writer.verify()
+
+
+@pytest.mark.provokes("no_controller")
+def test_two_of_three_dedicated_controllers_are_lost(drill):
+    cluster = start_dynamic(drill, 2, controllers=3)
+    survivor, *lost = cluster.controllers
+    lose_disks(lost)
+
+    def recover_and_start():
+        survivor.stop()
+        drill.run(f"ottla recover --config {survivor.config} --lost 8,9")
+        survivor.start()
+        rejoin(cluster, lost)
+
+    problem = drill.expect("no_controller", advising="for good")
+    drill.follow(problem, ALTERNATIVE, ("stop a surviving controller, and run `ottla recover`", recover_and_start))
+    await_voters(cluster, cluster.controllers)
+    drill.expect_cleared()
+
+
+@pytest.mark.provokes("no_controller")
+def test_two_of_three_static_voters_have_lost_their_disks(drill):
+    cluster = drill.start(3, {"min.insync.replicas": 3})
+    survivor, *lost = cluster.nodes
+    lose_disks(lost)
+
+    problem = drill.expect("no_controller", advising="lost their disks")
+    assert "the quorum is static" in recover(survivor, "--lost", "2,3", "--dry-run")[1]
+    drill.follow(problem, ALTERNATIVE, ("the same settings and addresses, and empty data", lambda: start(lost)))
+    drill.expect_cleared()
+
+
+@pytest.mark.parametrize("is_static", [True, False])
+@pytest.mark.provokes("lagging_voters")
+def test_dedicated_controller_has_lost_its_disk(drill, is_static):
+    cluster = drill.start(1, controllers=3) if is_static else start_dynamic(drill, 1, controllers=3)
+    node = cluster.controllers[0]
+    lose_disks([node])
+
+    replace = ("an empty data directory.$", node.start) if is_static else ("--join", lambda: rejoin(cluster, [node]))
+    drill.follow(drill.expect("lagging_voters", saying="Voter 7"), ALTERNATIVE, replace)
+    await_voters(cluster, cluster.controllers)
+    drill.expect_cleared()
+    assert cluster.ottla("broker", "list", "-o", "name").split() == ["1"]
+
+
+@pytest.mark.provokes("maintenance")
+def test_dedicated_controller_is_maintained_and_removed(drill):
+    cluster = start_dynamic(drill, 1, controllers=3)
+    *others, node = cluster.controllers
+
+    assert "Controller 9 is in maintenance. It is safe to stop" in cluster.ottla("broker", "maintenance", 9)
+    node.stop()
+    drill.follow(drill.expect("maintenance", saying="Controller 9"), ("When the work is done", node.start))
+    drill.expect_cleared()
+
+    node.is_up = False
+    cluster.ottla("broker", "remove", 9, "--yes")
+    assert node.process.wait(60) == 0
+    node.start()
+    node.is_up = False
+    assert node.process.wait(60) == 1 and "controller 9 has been removed" in node.log()
+    assert voters(cluster) == [other.number for other in others]
