@@ -63,8 +63,8 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// Reads the metadata log of the node with `config`. Unless `is_dry_run`, the node must be stopped, and cannot start
-    /// while this value exists.
+    /// Reads the metadata log of the node with `config`. Unless `is_dry_run`, the node must be stopped, and cannot
+    /// start while this value exists.
     ///
     /// # Errors
     /// [`RecoveryError`].
