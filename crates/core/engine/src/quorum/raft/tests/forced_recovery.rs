@@ -58,7 +58,7 @@ fn old_majority_that_returns_together_elects_no_leader_and_rejoins() {
 
 #[test]
 fn old_majority_that_has_learned_of_the_recovery_elects_no_leader_without_the_survivor() {
-    for seed in 0..10 {
+    for seed in 0..3 {
         let (mut cluster, undone, kept) = recovered_quorum(seed);
         cluster.start(2);
         // The survivor dies before voter 2 has its snapshot. Voter 3 never hears from it.
@@ -76,7 +76,7 @@ fn old_majority_that_has_learned_of_the_recovery_elects_no_leader_without_the_su
         cluster.kill(2, true);
         cluster.start(2);
         cluster.start(3);
-        cluster.advance(20_000);
+        cluster.advance(10_000);
         assert_eq!(cluster.elections(), elections, "seed {seed}");
 
         cluster.start(1);

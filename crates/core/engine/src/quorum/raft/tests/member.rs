@@ -52,7 +52,7 @@ impl Member {
             log: NodeConfig::default().metadata_log,
             log_dir: None,
             log_dir_path: "data".into(),
-            is_controller: false,
+            is_controller: voters.is_empty(),
             sole_voter: crate::config::SoleVoter::Allowed,
             auto_join: false,
             listener: "QUORUM".into(),
