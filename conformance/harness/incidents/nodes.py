@@ -31,7 +31,7 @@ SETTINGS = nodes.SETTINGS | {
     "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
     "transaction.state.log.num.partitions": 1,
     # A budget that a client has filled is free again soon after it stops.
-    "transactional.id.expiration.ms": 20_000,
+    "transactional.id.expiration.ms": 45_000,
     "transaction.remove.expired.transaction.cleanup.interval.ms": 2000,
 }
 

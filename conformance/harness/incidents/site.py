@@ -14,6 +14,7 @@ from .ledger import names
 
 PANICKED = 101  # Rust's exit code
 WRITE_TIMEOUT = 60  # seconds
+MIN_COMMAND_TIME = 2  # seconds, so that a command gets to change something before it is interrupted
 
 
 class Command:
@@ -99,6 +100,7 @@ class Site:
         return command
 
     def interrupt_commands(self):
+        self.watch(MIN_COMMAND_TIME, until=lambda: all(command.has_ended() for command in self.commands))
         while self.commands:
             self.log(self.commands.pop(0).interrupt())
 
