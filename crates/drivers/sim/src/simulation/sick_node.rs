@@ -10,6 +10,7 @@
 //!   its own, and a node whose disk hangs still follows the metadata.
 
 use ottla_engine::event::StallKind;
+use ottla_engine::metadata::ConfigResource;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
@@ -17,6 +18,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{CreateTopicsRequest, RequestBody, ResponseBody};
 
 use super::access::produce;
+use super::administration::config_request;
 use super::host::Host;
 use super::machine::{ADMIN, Calls, DiskStall, host};
 use super::network::Fault;
@@ -25,6 +27,7 @@ use super::{Anomaly, PlannedTopic, ScheduledEvent, Simulation};
 use crate::history::{FaultWindow, MachineFault};
 
 const TOPIC: &str = "liveness";
+const NODE_TIMEOUT: &str = "ottla.balancer.node.timeout.ms";
 const PARTITIONS_PER_BROKER: usize = 2;
 pub(super) const WRITE_INTERVAL_US: u64 = 400_000;
 /// The longest outage that one node may cause.
@@ -56,6 +59,15 @@ pub(super) enum Sickness {
 }
 
 impl Sickness {
+    const fn shows_without_replicas(self) -> bool {
+        matches!(
+            self,
+            Self::Paused
+                | Self::BlockedLinks { peer: None, .. }
+                | Self::Disk(DiskStall { calls: Calls::All, log_dir: None | Some(0), period_us: None, .. })
+        )
+    }
+
     pub(super) const fn is_slowness(self) -> bool {
         matches!(self, Self::Starved | Self::Disk(DiskStall { period_us: Some(_), .. }))
     }
@@ -77,6 +89,12 @@ impl Simulation {
     /// Runs the liveness phase with a random fault, and waits until the cluster has healed.
     pub(super) fn check_liveness(&mut self) {
         let (at, sickness) = self.random_sickness();
+        // A broker notices most faults only through its replicas. Once it has been replaced, it counts as healthy, gets
+        // replicas again, and needs time to notice the fault anew. The bounds are those for the first time.
+        if self.plan.heals && !sickness.shows_without_replicas() {
+            let request = config_request(&ConfigResource::cluster(), NODE_TIMEOUT, Some("900000"));
+            self.send_setup_request(1, request.into());
+        }
         self.endure(at, sickness);
     }
 
