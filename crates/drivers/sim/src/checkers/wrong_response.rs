@@ -3,7 +3,7 @@
 //! occurs without a disk fault; or the request gets an error code that it should never get. `NOT_COORDINATOR` can count
 //! as a storage error, because a coordinator returns it when it cannot write its log.
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
 use crate::history::{Circumstances, Excuse, FaultWindow, History, MachineFault, OpKind, Operation};
@@ -12,12 +12,11 @@ const NAME: &str = "wrong-response";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let transactional: OrdSet<u32> = history.transactions().map(|(op, _)| op.process).collect();
-    let mut found = Vec::new();
+    let mut found = spurious_storage_errors(history);
     for op in &history.operations {
         let errors = [
             (hides_existing_topic(history, op), "an existing topic is reported as unknown"),
             (is_spurious_corruption_error(history, op), "a corruption error has no cause"),
-            (is_spurious_storage_error(history, op), "a storage error has no cause"),
             (is_spurious_outage_error(history, op), "no node was down or isolated"),
             (is_unexpected_error(history, op, &transactional), "the error is not valid for the request"),
         ];
@@ -52,14 +51,46 @@ fn is_spurious_corruption_error(history: &History, op: &Operation) -> bool {
     history.is_unexcused(NAME, tp.is_some(), Excuse::DroppedFsync, |it| tp.is_some_and(|tp| it.has_loss(tp)))
 }
 
-fn is_spurious_storage_error(history: &History, op: &Operation) -> bool {
-    let is_storage_error = op.error == Some("KAFKA_STORAGE_ERROR");
-    let has_failed = is_storage_error || is_lost_coordinator(history, op);
-    history.is_unexcused(NAME, has_failed, Excuse::StorageFault, |it| {
-        it.fault_windows.iter().any(|window| explains(window, op, history, it))
-            || (is_storage_error && may_be_offline(op, history, it))
-            || (!is_storage_error && it.faults_during(op).any(|fault| fault == MachineFault::Down))
-    })
+fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
+    let mut found = Vec::new();
+    for mut failed in storage_errors_by_operation(history) {
+        if history.is_unexcused(NAME, !failed.is_empty(), Excuse::StorageFault, |it| {
+            failed.retain(|op| !has_storage_fault(op, history, it));
+            failed.is_empty()
+        }) {
+            found.push(Anomaly { name: NAME, detail: format!("a storage error has no cause: {}", failed[0]) });
+        }
+    }
+    found
+}
+
+/// Returns the attempts of each operation that have failed with a storage error. A client's retries belong to one
+/// operation, so that their rate does not decide how much the excuse counts.
+fn storage_errors_by_operation(history: &History) -> Vec<Vec<&Operation>> {
+    let mut operations = Vec::new();
+    let mut retrying: OrdMap<_, Vec<&Operation>> = OrdMap::new();
+    for op in &history.operations {
+        let key = (op.process, op.kind.tp());
+        if op.error == Some("KAFKA_STORAGE_ERROR") || is_lost_coordinator(history, op) {
+            retrying.entry(key).or_default().push(op);
+        } else {
+            operations.push(retrying.remove(&key).unwrap_or_default());
+        }
+    }
+    operations.extend(retrying.into_values());
+    operations
+}
+
+fn has_storage_fault(op: &Operation, history: &History, circumstances: &Circumstances) -> bool {
+    if circumstances.fault_windows.iter().any(|window| explains(window, op, history, circumstances)) {
+        return true;
+    }
+
+    if is_lost_coordinator(history, op) {
+        circumstances.faults_during(op).any(|fault| fault == MachineFault::Down)
+    } else {
+        may_be_offline(op, history, circumstances)
+    }
 }
 
 /// Returns whether a single node has stopped coordinating. That indicates a storage error, unless the request was

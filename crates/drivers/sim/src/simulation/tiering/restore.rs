@@ -55,15 +55,15 @@ impl Simulation {
                 return Some(self.wrong(&point, &format!("{log} loses {:?}", plan.losses)));
             }
 
-            let next = self.tiering.commit_times.range((log, plan.offsets.end)..).next();
-            let lacking = next.filter(|((other, _), at)| *other == log && **at < complete_at);
-            // A restore point shows the time of a broker's clock.
-            let is_exempt = self.history.exempts("wrong-restore", Excuse::WrongClock, |_| {
-                lacking.is_some_and(|(_, at)| *at >= requested_at.max(shown_at - self.max_clock_error_ms()))
-            });
-            if !is_exempt && let Some(((_, offset), at)) = lacking {
-                let why = format!("it is complete up to {complete_at}, but {log} lacks offset {offset} from {at}");
-                return Some(self.wrong(&point, &why));
+            let committed = self.tiering.commit_times.range((log, Offset::ZERO)..(log, Offset::new(i64::MAX)));
+            for ((_, offset), at) in committed.filter(|(_, at)| **at < complete_at) {
+                // A restore point shows the time of a broker's clock.
+                if self.history.is_unexcused("wrong-restore", *offset >= plan.offsets.end, Excuse::WrongClock, |_| {
+                    *at >= requested_at.max(shown_at - self.max_clock_error_ms())
+                }) {
+                    let why = format!("it is complete up to {complete_at}, but {log} lacks offset {offset} from {at}");
+                    return Some(self.wrong(&point, &why));
+                }
             }
         }
         None
