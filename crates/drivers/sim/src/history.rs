@@ -398,8 +398,8 @@ impl History {
             .chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
     }
 
-    /// Counts an operation that `check` examines, and returns whether `applies` finds an excuse for it. This is the only
-    /// way for a checker to read the [`Circumstances`].
+    /// Counts an operation that `check` examines, and returns whether `applies` finds an excuse for it. This is the
+    /// only way for a checker to read the [`Circumstances`].
     #[must_use]
     pub fn exempts(&self, check: &'static str, excuse: Excuse, applies: impl FnOnce(&Circumstances) -> bool) -> bool {
         self.excuses.exempts(check, excuse, applies)

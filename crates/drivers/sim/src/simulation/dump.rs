@@ -86,7 +86,8 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
 }
 
 /// Returns the offset of the first batch that the recovered log lacks, although it was flushed before the restart. With
-/// `loses_nothing`, the unflushed batches count too. Leading segments that retention was about to delete may be missing.
+/// `loses_nothing`, the unflushed batches count too. Leading segments that retention was about to delete may be
+/// missing.
 pub(super) fn find_lost_batch(
     before_restart: &LogBeforeRestart,
     log_start_offset: Offset,

@@ -1,5 +1,5 @@
-//! `ottla broker remove`: the operator empties a broker, which may be dead, and unregisters it. Its machine then gets an
-//! empty disk, and joins as a new broker.
+//! `ottla broker remove`: the operator empties a broker, which may be dead, and unregisters it. Its machine then gets
+//! an empty disk, and joins as a new broker.
 //!
 //! `wrong-removal`: a removed broker has no replicas, and does not register again with its log directories. Every
 //! partition keeps its replication factor.
