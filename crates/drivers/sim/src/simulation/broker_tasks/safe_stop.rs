@@ -48,8 +48,14 @@ impl Simulation {
             sickness.is_slowness() || matches!(sickness, Sickness::Disk(DiskStall { calls: Calls::Reads, .. }))
         });
 
-        // A log directory that gets no job has not begun to hang, as far as anyone can know.
-        let needs_writes = matches!(sick, Some((_, Sickness::Disk(DiskStall { log_dir: Some(1..), .. }))));
+        // With the shortened timeouts, a leader that cannot be reached shrinks its ISR before it can hand over. That is
+        // an outage even without a stop.
+        sick.take_if(|(_, sickness)| {
+            !self.plan.checks_liveness
+                && matches!(sickness, Sickness::UnreachableListener | Sickness::BlockedLinks { .. })
+        });
+
+        let needs_writes = sick.is_some_and(|(_, sickness)| !prevents_confirmation(sickness));
         let random = &mut self.broker_tasks.random;
         let busy_partitions = if needs_writes { usize::MAX } else { *random.pick(&[0, 1, usize::MAX]) };
         let min_delay_us = if needs_writes { self.noticed_within_us() } else { 0 };
@@ -89,7 +95,7 @@ impl Simulation {
         warned_about.is_some()
     }
 
-    /// Returns the time that a node needs to notice that its disk hangs, in µs.
+    /// Returns the time that a node needs to notice a fault that holds writes back, in µs.
     const fn noticed_within_us(&self) -> u64 {
         if self.plan.checks_liveness { MAX_OUTAGE_US } else { 3_000_000 }
     }
@@ -138,7 +144,7 @@ impl Simulation {
         Some(Anomaly { name: "unsafe-stop", detail })
     }
 
-    /// Returns the indexes of the partitions that have enough healthy replicas to accept a write.
+    /// Returns the indexes of the partitions that have enough healthy in-sync replicas to accept a write.
     fn writable_partitions(&self, drill: Drill) -> Vec<usize> {
         let sick = match drill.sick {
             Some((at, Sickness::BlockedLinks { peer: Some(peer), .. })) => vec![at, peer],
@@ -150,9 +156,8 @@ impl Simulation {
         let mut writable = Vec::new();
         for (index, log) in self.liveness_logs().into_iter().enumerate() {
             let partition = self.metadata.partition(log).expect("the log is the metadata's");
-            let complete = partition.replicas.iter().filter(|node| !partition.adding.contains(node));
             let (sick, healthy): (Vec<&NodeId>, Vec<&NodeId>) =
-                complete.partition(|node| sick.iter().any(|at| self.plan.node_id(*at) == **node));
+                partition.isr.iter().partition(|node| sick.iter().any(|at| self.plan.node_id(*at) == **node));
             // One end of a blocked link keeps working.
             if healthy.len() + sick.len().saturating_sub(1) >= needed {
                 writable.push(index);
@@ -160,4 +165,15 @@ impl Simulation {
         }
         writable
     }
+}
+
+/// Returns whether a node with this fault cannot confirm that it has applied the metadata, which a maintenance waits
+/// for. Any other fault is found only after a write has waited for it.
+const fn prevents_confirmation(sickness: Sickness) -> bool {
+    matches!(
+        sickness,
+        Sickness::Paused
+            | Sickness::BlockedLinks { peer: None, .. }
+            | Sickness::Disk(DiskStall { calls: Calls::All | Calls::WritesAndFlushes, log_dir: None | Some(0), .. })
+    )
 }
