@@ -44,7 +44,12 @@ impl Broker {
                 self.remote.deleted().keep(log, full_dir, replica.is_leader() && replica.is_online(), cx);
             }
             _ if is_needed => self.remote.deleted().on_never_created(log),
-            _ if may_exist => cx.effects.push(Effect::Disk(DiskJob::Delete(log))),
+            _ if may_exist => {
+                if let Some(replica) = replica {
+                    self.stalls.on_deletion_started(replica);
+                }
+                cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
+            }
             _ => {}
         }
     }

@@ -95,7 +95,7 @@ impl Broker {
             DiskReport::Repaired(_, result) => self.on_repaired(result, cx),
             DiskReport::Moved(log, result) => self.on_moved(log, &result, cx),
             DiskReport::Deleted(log, result) => {
-                self.stalls.on_log_deleted();
+                self.stalls.on_log_deleted(log);
                 self.remote.deleted().on_closed(log, result.is_ok());
                 if let Some(abandoned) = self.logs.on_deleted(log, &self.shared.replicas, cx) {
                     self.finish_opening(abandoned, cx);

@@ -91,6 +91,9 @@ pub(super) struct Disks {
     completed_at: OrdMap<(Uuid, JobClass), u64>,
     /// The last sample before a log was deleted. Deletions share their threads with opens.
     deleted_at: u64,
+    /// The deletions that have begun in a hung log directory, and have not completed. Once its replicas have moved
+    /// away, they are the only sign that it still hangs.
+    stuck_deletions: OrdMap<LogId, Uuid>,
     hangs: OrdMap<Uuid, Hang>,
     /// Whether the disks of the other nodes are saturated too.
     pub(super) is_saturated: bool,
@@ -131,7 +134,14 @@ impl Disks {
         }
     }
 
-    pub(super) const fn on_log_deleted(&mut self, next: u64) {
+    pub(super) fn on_deletion_started(&mut self, log: LogId, log_dir: Uuid) {
+        if self.is_hung(log_dir) {
+            self.stuck_deletions.insert(log, log_dir);
+        }
+    }
+
+    pub(super) fn on_log_deleted(&mut self, log: LogId, next: u64) {
+        self.stuck_deletions.remove(&log);
         self.deleted_at = next;
     }
 
@@ -192,6 +202,9 @@ impl Disks {
                     hung.entry(*log_dir).or_insert(read.job);
                 }
             }
+        }
+        for log_dir in self.stuck_deletions.values() {
+            hung.entry(*log_dir).or_insert(PendingJob::Write);
         }
         hung
     }

@@ -106,8 +106,15 @@ impl Stalls {
         self.disks.on_read_done(id, self.next);
     }
 
-    pub(super) const fn on_log_deleted(&mut self) {
-        self.disks.on_log_deleted(self.next);
+    /// Records that the log of a removed replica is being deleted.
+    pub(super) fn on_deletion_started(&mut self, replica: &Replica) {
+        if let Some(log_dir) = replica.log_dir() {
+            self.disks.on_deletion_started(replica.log, log_dir);
+        }
+    }
+
+    pub(super) fn on_log_deleted(&mut self, log: LogId) {
+        self.disks.on_log_deleted(log, self.next);
     }
 
     pub(super) fn on_follower_fetch(&mut self, from: NodeId) {

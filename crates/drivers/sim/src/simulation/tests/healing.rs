@@ -165,6 +165,24 @@ fn a_broker_that_returns_after_its_replacement_deletes_its_strays_and_is_filled_
 }
 
 #[test]
+fn a_broker_whose_second_disk_still_hangs_is_not_filled_again() {
+    let mut sim = Simulation::healing(4);
+    sim.configure(MODE, "on");
+    let until = sim.now + 30 * SECOND_US;
+    let on_second_disk =
+        |at: &usize| sim.machines[*at].files_of(sim.log()).is_some_and(|(_, dir)| dir.starts_with("/more"));
+    let at = (FIRST_BROKER..FIRST_BROKER + 3).find(on_second_disk).unwrap();
+    sim.machines[at].stall_disk(sim.now, DiskStall { calls: Calls::All, log_dir: Some(1), period_us: None, until });
+    sim.eventually("the broker is replaced", |sim| sim.replicas_on(at - FIRST_BROKER) == 0);
+
+    sim.assert_no_move();
+    assert!(sim.machines[at].node().unwrap().problems().count() > 0);
+
+    sim.run_for(until - sim.now);
+    sim.eventually("the broker is filled again", |sim| sim.replicas_on(at - FIRST_BROKER) > 0);
+}
+
+#[test]
 fn an_empty_broker_is_filled_and_then_nothing_moves() {
     let mut sim = Simulation::healing(4);
     sim.empty_fourth_broker();
