@@ -95,6 +95,25 @@ def test_two_of_three_disks_are_lost(drill):
     drill.expect_cleared()
 
 
+def test_all_replicas_of_a_partition_are_lost(drill):
+    cluster = start_dynamic(drill, 3)
+    survivor, *lost = cluster.nodes
+    cluster.ottla("topic", "create", "pair", "--partitions", 1, "--replication-factor", 2)
+    cluster.ottla("partition", "move", "pair", "--partition", 0, "--to", "2,3", "--yes")
+
+    lose_disks(lost)
+    survivor.stop()
+    assert recover(survivor, "--lost", "2,3", "--yes")[0] == 0
+    survivor.start()
+    rejoin(cluster, lost)
+    drill.expect("offline_replicas", saying="pair-0.*partition elect --unclean")
+
+    cluster.await_state(lambda: None if voters(cluster) == [1, 2, 3] else "a voter is missing")
+    cluster.ottla("partition", "elect", "pair", "--partition", 0, "--unclean", "--yes")
+    await_voters(cluster, cluster.nodes)
+    drill.expect_cleared()
+
+
 def test_voters_that_were_given_up_return_with_later_metadata(drill):
     cluster = start_dynamic(drill, 3)
     survivor, *lost = cluster.nodes

@@ -15,11 +15,39 @@ use ottla_protocol::messages::assign_replicas_to_dirs_response::{
 };
 
 use super::Controller;
-use super::leadership::{RESERVED_DIRECTORY_IDS, UNASSIGNED_DIRECTORY, is_online};
-use crate::metadata::{LOST_DIRECTORY, node_ids_to_wire};
+use super::leadership::{RESERVED_DIRECTORY_IDS, UNASSIGNED_DIRECTORY, can_lead, is_online};
+use crate::metadata::{LOST_DIRECTORY, Partition, node_ids_to_wire};
 use crate::primitives::time::Mono;
 
 impl Controller {
+    /// Lets a broker that has returned without a replica's disk create an empty log, if no replica of the leaderless
+    /// partition can lead otherwise. Returns the record that does so.
+    ///
+    /// This gives up the partition's records, so only an operator's unclean election of that partition may ask for it.
+    pub(super) fn give_up_lost_disk(&self, log: LogId, partition: &Partition) -> Option<PartitionChangeRecord> {
+        if partition.replicas.iter().any(|node| can_lead(&self.image, *node, partition)) {
+            return None;
+        }
+
+        // A log directory that has failed is still configured, and may be repaired. A withdrawn replica has a disk too.
+        let has_lost_disk = |node: &NodeId| {
+            self.image.is_active(*node)
+                && self.is_running(*node)
+                && !partition.is_lost(*node)
+                && self.histories.get(node).is_some_and(|history| !history.has_failed_log_dir)
+        };
+        let index = partition.replicas.iter().position(has_lost_disk)?;
+
+        let mut directories = partition.directories.clone();
+        *directories.get_mut(index)? = UNASSIGNED_DIRECTORY;
+        Some(PartitionChangeRecord {
+            partition_id: log.partition.get(),
+            topic_id: log.topic_id,
+            directories: Some(directories),
+            ..Default::default()
+        })
+    }
+
     pub(super) fn assign_replicas_to_dirs(
         &mut self,
         request: &AssignReplicasToDirsRequest,

@@ -130,8 +130,14 @@ impl Controller {
         let replica_election_results = match &request.topic_partitions {
             Some(topics) => {
                 let elected = |it: &TopicPartitions| {
-                    let results = it.partitions.iter().map(|id| outcome(*id, self.elect_leader(&it.topic, *id, kind)));
-                    result(it.topic.clone(), results.collect())
+                    let mut results = Vec::new();
+                    for &id in &it.partitions {
+                        if kind == ElectionType::Unclean {
+                            self.prepare_unclean_election(&it.topic, PartitionId::new(id));
+                        }
+                        results.push(outcome(id, self.elect_leader(&it.topic, id, kind)));
+                    }
+                    result(it.topic.clone(), results)
                 };
                 topics.iter().map(elected).collect()
             }
@@ -153,6 +159,16 @@ impl Controller {
             }
         };
         ElectLeadersResponse { replica_election_results, ..Default::default() }
+    }
+
+    /// Makes an empty replica available as the last resort, if the partition's other replicas are all unavailable.
+    fn prepare_unclean_election(&mut self, name: &str, id: PartitionId) {
+        let Some(topic) = self.image.topics.by_name(name) else { return };
+        let Some(partition) = topic.partition(id).filter(|partition| partition.leader.is_none()) else { return };
+
+        if let Some(change) = self.give_up_lost_disk(LogId { topic_id: topic.id, partition: id }, partition) {
+            self.emit(change);
+        }
     }
 
     fn elect_leader(&mut self, name: &str, index: i32, kind: ElectionType) -> Result<(), ApiError> {

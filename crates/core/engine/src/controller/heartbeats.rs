@@ -72,6 +72,9 @@ impl Controller {
             Err(code) => return BrokerHeartbeatResponse { error_code: code.code(), ..Default::default() },
         };
         let is_caught_up = request.current_metadata_offset >= request.broker_epoch;
+        if let Some(history) = self.histories.get_mut(&node) {
+            history.has_failed_log_dir = !request.offline_log_dirs.is_empty();
+        }
         let has_online_dirs = self.handle_failed_log_dirs(node, &request.offline_log_dirs);
         let can_proceed = has_online_dirs || request.want_shut_down;
         let next = if can_proceed { self.next_state(node, request, is_caught_up) } else { BrokerControlState::Fenced };

@@ -18,6 +18,8 @@ pub(super) struct History {
     reported: BrokerCondition,
     /// Whether it has crashed or lost its session since it was last active.
     pub(super) has_crashed: bool,
+    /// Whether its last heartbeat named a failed log directory.
+    pub(super) has_failed_log_dir: bool,
     /// Keeps it suspect after repeated crashes.
     hold_down: HoldDown,
     /// When the first outage of the latest series began.
@@ -33,6 +35,7 @@ impl History {
             is_active,
             reported: BrokerCondition::Up,
             has_crashed: false,
+            has_failed_log_dir: false,
             hold_down: HoldDown::default(),
             series_began: now,
             outage_began: now,

@@ -56,7 +56,8 @@ impl Replica {
     /// Takes the replica offline because the broker has restarted without its log directory.
     pub(crate) fn on_log_dir_missing(&mut self, error: &StorageError, events: &mut Events<'_>) {
         let otherwise = if self.replica_count() > 1 {
-            "the log will be replicated again once another replica becomes the leader"
+            "the log will be replicated again once another replica becomes the leader. If all of them are lost, `ottla \
+             partition elect --unclean` continues without their records"
         } else if self.is_tiered() {
             "move the partition and force an election, to continue after its remote records"
         } else {

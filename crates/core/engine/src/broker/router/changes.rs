@@ -104,7 +104,9 @@ impl Broker {
         if let Some(leader) = replica.evicting_leader(hosted) {
             self.stalls.on_evicted(log, leader);
         }
-        if hosted.leader.is_some_and(|leader| leader != cx.config.node_id) && self.logs.clear_log_dir_missing(log) {
+        // The controller unassigns a missing log directory when an operator gives up the partition's records.
+        let has_remote_leader = hosted.leader.is_some_and(|leader| leader != cx.config.node_id);
+        if (has_remote_leader || hosted.log_dir.is_none()) && self.logs.clear_log_dir_missing(log) {
             self.shared.replicas.remove(log);
             return self.open(slice::from_ref(hosted), cx);
         }

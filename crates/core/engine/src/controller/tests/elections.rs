@@ -4,10 +4,10 @@ use alloc::vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
-use ottla_protocol::messages::{ElectLeadersRequest, UnregisterBrokerRequest};
+use ottla_protocol::messages::{BrokerRegistrationRequest, ElectLeadersRequest, UnregisterBrokerRequest};
 
 use super::alter_partition::{proposal, propose};
-use super::cluster::Cluster;
+use super::cluster::{Cluster, log_dir};
 
 pub(crate) const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;
@@ -121,4 +121,26 @@ fn unregistered_broker_leaves_isr_but_keeps_its_assignments() {
     assert_eq!(unregister(1), ErrorCode::InvalidRequest.code(), "broker 1 runs on the controller's node");
     assert_eq!(cluster.state("talk", 0), (Some(5), vec![5], vec![]));
     assert_eq!(cluster.partition("talk", 0).replicas.len(), 2, "the replicas stay assigned");
+}
+
+#[test]
+fn unclean_election_gives_up_a_lost_disk_but_not_a_failed_one() {
+    for replicas in [&[4][..], &[4, 5]] {
+        let mut cluster = Cluster::new(&[4, 5]);
+        cluster.create("talk", &[replicas]);
+        cluster.node.advance_with_ticks(60_000);
+        let registration = BrokerRegistrationRequest { log_dirs: vec![log_dir(40)], ..Cluster::registration(4, 77) };
+        assert_eq!(cluster.register(registration).error_code, 0);
+
+        cluster.heartbeat(4, |request| request.offline_log_dirs = vec![log_dir(4)]);
+        assert_eq!(elect(&mut cluster, "talk", UNCLEAN), ErrorCode::EligibleLeadersNotAvailable.code());
+
+        cluster.send_heartbeat(4);
+        let everything = ElectLeadersRequest { election_type: UNCLEAN, topic_partitions: None, ..Default::default() };
+        cluster.node.call(2, everything);
+        assert_eq!(cluster.state("talk", 0).0, None, "the request must name the partition");
+
+        assert_eq!(elect(&mut cluster, "talk", UNCLEAN), 0);
+        assert_eq!(cluster.state("talk", 0).0, Some(4));
+    }
 }
