@@ -85,7 +85,7 @@ def test_no_broker_can_take_the_replicas(drill, repair):
     cluster.brokers[2].stop()
 
     actions = {"start": ("Start the broker", cluster.brokers[2].start), "add": ("or add one", cluster.join)}
-    drill.follow(drill.expect("healing_blocked", saying="broker 3"), actions[repair])
+    drill.follow(drill.expect("healing_blocked", "fenced_brokers", saying="broker 3"), actions[repair])
     drill.expect_cleared()
 
 
@@ -95,6 +95,6 @@ def test_too_many_brokers_are_down(drill):
     cluster = drill.start(2, PROMPT_HEALING | AUTOMATIC, controllers=1)
     cluster.brokers[1].stop()
 
-    problem = drill.expect("healing_paused", saying="down")
+    problem = drill.expect("healing_paused", "fenced_brokers", saying="down")
     drill.follow(problem, ("once that cause is gone", cluster.brokers[1].start))
     drill.expect_cleared()

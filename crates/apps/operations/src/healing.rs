@@ -1,10 +1,10 @@
 //! The plan of self-healing, computed by a client with the same planner as in the controller (ADR 0034).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{Metadata, Reassignment};
 use ottla_client::{Admin, TopicPartition};
-use ottla_planner::{Blocked, Disk, Goals, Obstacle};
+use ottla_planner::{Blocked, Disk, Goals, Obstacle, Pause};
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::reassign::{BalancerMode, BalancerStatus, Layout, Plan, VoterReplacement, read_moves};
@@ -19,12 +19,16 @@ pub struct Recommendation {
     pub mode: BalancerMode,
     /// Why nothing may move now.
     pub pause: Option<String>,
+    /// The brokers that cause the pause, if any do.
+    pub awaited_brokers: Vec<i32>,
     /// The moves, each with its reason.
     pub plan: Plan,
     /// The voter to replace.
     pub voter: Option<VoterReplacement>,
     /// What cannot be healed, as one sentence per broker and cause.
     pub obstacles: Vec<String>,
+    /// The brokers that those obstacles concern.
+    pub blocked_brokers: BTreeSet<i32>,
     /// The rate at which the controller would move the replicas.
     pub throttle_bytes_per_second: u64,
 }
@@ -52,9 +56,11 @@ impl Recommendation {
         let mut recommendation = Self {
             mode: status.mode,
             pause: status.pause.clone(),
+            awaited_brokers: Vec::new(),
             plan: Plan::default(),
             voter: None,
             obstacles: Vec::new(),
+            blocked_brokers: BTreeSet::new(),
             throttle_bytes_per_second: status.throttle_bytes_per_second,
         };
         if recommendation.pause.is_some() {
@@ -67,7 +73,10 @@ impl Recommendation {
         let goals = match ottla_planner::prepare_healing(&mut layout.inner, &status) {
             Ok(goals) if goals == Goals::default() => return recommendation,
             Ok(goals) => goals,
-            Err(pause) => return Self { pause: Some(pause.to_string()), ..recommendation },
+            Err(pause) => {
+                let awaited_brokers = awaited_brokers(&layout.inner, &pause);
+                return Self { pause: Some(pause.to_string()), awaited_brokers, ..recommendation };
+            }
         };
         layout.inner.brokers.values_mut().for_each(|it| it.disks.clear());
         layout.add_details(admin, None).await;
@@ -82,10 +91,11 @@ impl Recommendation {
         }
         let loses_replica = |id: &i32| plan.moves.iter().any(|it| it.from.contains(id) && !it.to.contains(id));
         full.retain(|id| running.is_empty() && !loses_replica(id));
+        let blocked_brokers = blocked.iter().map(|it| it.broker).chain(full.iter().copied()).collect();
         let mut obstacles = describe_obstacles(&blocked);
         let describe = |id| format!("a disk of broker {id} is more than {percent}% full, and no replica can leave it");
         obstacles.extend(full.into_iter().map(describe));
-        Self { plan, obstacles, ..recommendation }
+        Self { plan, obstacles, blocked_brokers, ..recommendation }
     }
 
     /// Returns whether there is something to apply.
@@ -123,6 +133,16 @@ impl Recommendation {
             voters::add(admin, spare, None).await?;
         }
         voters::remove(admin, dead).await
+    }
+}
+
+fn awaited_brokers(layout: &ottla_planner::Layout, pause: &Pause) -> Vec<i32> {
+    match *pause {
+        Pause::Silent(broker) => vec![broker],
+        Pause::TooManyDown { .. } => {
+            let failed = layout.brokers.iter().filter(|(_, broker)| broker.status.condition.is_outage());
+            failed.map(|(id, _)| *id).collect()
+        }
     }
 }
 

@@ -145,7 +145,9 @@ impl Facts {
                 is_automatic: plan.mode == BalancerMode::On,
                 changes: plan.summary(),
                 obstacles: plan.obstacles,
+                blocked_brokers: plan.blocked_brokers.into_iter().map(NodeId::new).collect(),
                 pause: plan.pause,
+                awaited_brokers: plan.awaited_brokers.into_iter().map(NodeId::new).collect(),
             };
         }
     }

@@ -134,8 +134,12 @@ pub struct Healing {
     pub changes: Vec<String>,
     /// What cannot be healed, and why.
     pub obstacles: Vec<String>,
+    /// The brokers that those obstacles concern.
+    pub blocked_brokers: Vec<NodeId>,
     /// Why nothing may move now.
     pub pause: Option<String>,
+    /// The brokers that cause the pause, if any do.
+    pub awaited_brokers: Vec<NodeId>,
 }
 
 impl Snapshot {

@@ -3,6 +3,7 @@
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 
+use crate::component::Component;
 use crate::finding::Finding;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
@@ -88,6 +89,7 @@ impl Finding for HealingPlanned {
 
 pub(crate) struct HealingBlocked {
     pub(crate) obstacles: Vec<String>,
+    pub(crate) brokers: Vec<NodeId>,
 }
 
 impl Finding for HealingBlocked {
@@ -110,10 +112,15 @@ impl Finding for HealingBlocked {
              be moved by hand, with `ottla partition move`.",
         )
     }
+
+    fn explained_by(&self) -> Vec<Component> {
+        self.brokers.iter().copied().map(Component::Node).collect()
+    }
 }
 
 pub(crate) struct HealingPaused {
     pub(crate) reason: String,
+    pub(crate) brokers: Vec<NodeId>,
 }
 
 impl Finding for HealingPaused {
@@ -131,5 +138,9 @@ impl Finding for HealingPaused {
 
     fn remedy(&self) -> Remedy {
         Remedy::advise("It continues by itself once that cause is gone.")
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        self.brokers.iter().copied().map(Component::Node).collect()
     }
 }

@@ -133,14 +133,15 @@ fn check_operations(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     }
     problems.extend(snapshot.removals.iter().map(|&node| Problem::new(Removals { node })));
 
-    let Healing { is_automatic, changes, obstacles, pause } = snapshot.healing.clone();
+    let Healing { is_automatic, changes, obstacles, blocked_brokers, pause, awaited_brokers } =
+        snapshot.healing.clone();
     if !changes.is_empty() {
         problems.push(Problem::new(HealingPlanned { changes, is_automatic }));
     }
     if !obstacles.is_empty() {
-        problems.push(Problem::new(HealingBlocked { obstacles }));
+        problems.push(Problem::new(HealingBlocked { obstacles, brokers: blocked_brokers }));
     }
     if is_automatic && let Some(reason) = pause {
-        problems.push(Problem::new(HealingPaused { reason }));
+        problems.push(Problem::new(HealingPaused { reason, brokers: awaited_brokers }));
     }
 }
