@@ -181,6 +181,22 @@ def test_dedicated_controller_has_lost_its_disk(drill, is_static):
 
 
 @pytest.mark.provokes("maintenance")
+def test_maintenance_does_not_count_on_a_controller_that_has_just_died(drill):
+    cluster = start_dynamic(drill, 1, controllers=3)
+    (quorum,) = json.loads(cluster.ottla("cluster", "quorum", "-o", "json"))["items"]
+    dead, node = (controller for controller in cluster.controllers if controller.number != quorum["leader"])
+
+    dead.kill()
+    command = cluster.command("broker", "maintenance", node.number)
+    with subprocess.Popen(list(map(str, command)), env=cluster.environment, stderr=subprocess.PIPE, text=True) as run:
+        try:
+            assert f"these voters are down or behind: {dead.number}" in run.stderr.readline()
+            dead.start()
+            assert run.wait(60) == 0
+        finally:
+            run.kill()
+
+
 def test_dedicated_controller_is_maintained_and_removed(drill):
     cluster = start_dynamic(drill, 1, controllers=3)
     *others, node = cluster.controllers

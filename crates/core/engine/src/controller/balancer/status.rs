@@ -62,6 +62,13 @@ impl Controller {
                 balancer.unconfirmed.push(node.get());
             }
         }
+
+        // A dedicated controller sends no heartbeats, so its fetches have to show that it works.
+        for voter in raft.voters_lacking(self.confirmation_offset) {
+            if !balancer.unconfirmed.contains(&voter.get()) {
+                balancer.unconfirmed.push(voter.get());
+            }
+        }
         balancer
     }
 

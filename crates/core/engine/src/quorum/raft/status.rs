@@ -1,9 +1,12 @@
 //! A member's view of the quorum, for metrics and for `ottla recover`.
 
+use alloc::vec::Vec;
+
 use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::{NodeId, Offset};
 
-use super::Raft;
+use super::peers::ReplicaKey;
+use super::{Raft, Role};
 
 /// The state of the quorum as one member knows it. It is stale while the member cannot reach the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -41,6 +44,17 @@ impl Raft {
             can_vote: self.is_in_voter_set() && end_offset > Offset::ZERO && is_trusted,
             has_leader: self.is_leader() || self.has_leader_contact(),
         }
+    }
+
+    /// Returns the other voters that have not reported the record at `offset` as written. Only the leader knows them.
+    pub(crate) fn voters_lacking(&self, offset: Offset) -> Vec<NodeId> {
+        let Role::Leader(leader) = &self.role else { return Vec::new() };
+        let has_record = |voter: ReplicaKey| {
+            leader.replicas.iter().any(|(key, progress)| voter.matches(*key) && progress.end_offset > Some(offset))
+        };
+
+        let others = self.voters.current().iter().map(|voter| voter.key).filter(|key| key.id != self.setup.node);
+        others.filter(|key| !has_record(*key)).map(|key| key.id).collect()
     }
 
     /// Returns this member's view of the quorum.
