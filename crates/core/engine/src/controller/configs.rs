@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
@@ -53,6 +54,15 @@ struct ResourceUpdate<'a> {
     changes: Result<Vec<(String, Change)>, ApiError>,
     /// Whether keys missing from the request are deleted, as in AlterConfigs.
     replaces_all: bool,
+}
+
+impl ResourceUpdate<'_> {
+    /// Returns whether the update puts a node into maintenance, even if it already is.
+    fn requests_maintenance(&self) -> bool {
+        let mut changes = self.changes.iter().flatten();
+        changes
+            .any(|(name, change)| name == MAINTENANCE_BROKERS && matches!(change, Change::Set(_) | Change::Append(_)))
+    }
 }
 
 type Outcome = Result<(), ApiError>;
@@ -191,6 +201,7 @@ impl Controller {
         cause: &MetadataCause,
     ) -> Outcome {
         let resource = self.check_resource(update.resource_type, update.resource_name)?;
+        let requests_maintenance = update.requests_maintenance();
         let current = self.image.configs.get(&resource);
         let mut result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
         self.check_combination(&resource, &result)?;
@@ -223,6 +234,9 @@ impl Controller {
             }
             if maintenance != self.settings.maintenance {
                 self.apply_maintenance(&maintenance);
+            }
+            if requests_maintenance {
+                self.request_confirmation();
             }
             if affects_elections {
                 self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));

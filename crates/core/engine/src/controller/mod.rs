@@ -109,8 +109,10 @@ pub(crate) struct Controller {
     now: Mono,
     /// One entry per registered broker.
     histories: OrdMap<NodeId, History>,
-    /// The offset of the record that last put a broker into maintenance, or of this controller's first one.
+    /// The offset of the record of the last request for maintenance, or of this controller's first record.
     confirmation_offset: Offset,
+    /// Whether the current operation moves `confirmation_offset`.
+    needs_confirmation: bool,
     recoveries: Recoveries,
     voter_changes: VoterChanges,
     /// How much of the mutation quota each client has used. A new controller starts from zero.
@@ -140,6 +142,7 @@ impl Controller {
             now: Mono::default(),
             histories: OrdMap::new(),
             confirmation_offset: Offset::ZERO,
+            needs_confirmation: false,
             recoveries: Recoveries::new(epoch),
             mutations: Throttler::new(config.security.controller_quota_burst_seconds.into()),
             budgets: Budgets::default(),

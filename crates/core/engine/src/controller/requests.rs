@@ -139,9 +139,8 @@ impl Controller {
             return request.error_response(&to_api_error(error));
         }
 
-        let maintenance = self.settings.maintenance.clone();
         let response = self.dispatch(&request, body, operation, raft);
-        if self.settings.maintenance.difference(&maintenance).next().is_some() {
+        if core::mem::take(&mut self.needs_confirmation) {
             self.confirmation_offset = operation.base_offset;
         }
         if let Some(node) = recovered_broker {

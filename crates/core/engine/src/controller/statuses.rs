@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::extension::status::{BrokerCondition, BrokerStatus};
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::MetadataRecord;
+use ottla_protocol::messages::{MetadataRecord, NoOpRecord};
 
 use super::Controller;
 use super::history::History;
@@ -34,6 +34,15 @@ impl Controller {
         let lifecycle = &self.config.lifecycle;
         let max_silence_ms = (lifecycle.session_timeout_ms / 2).max(2 * lifecycle.heartbeat_interval_ms);
         node != self.node() && self.sessions.is_silent(node, self.now, max_silence_ms)
+    }
+
+    /// Makes every node unconfirmed until it has received a record of the current operation.
+    pub(super) fn request_confirmation(&mut self) {
+        // A repeated request changes nothing, but its answer must not rest on old reports.
+        if self.records.is_empty() {
+            self.emit(NoOpRecord::default());
+        }
+        self.needs_confirmation = true;
     }
 
     /// Returns whether an active broker has yet to report that it has applied the metadata up to

@@ -41,8 +41,8 @@ pub struct BalancerStatus {
     /// The registered brokers that are not up, with their conditions.
     #[serde(default)]
     pub conditions: Vec<(i32, BrokerCondition)>,
-    /// The unfenced brokers and the voters that have not reported back since maintenance last began, or since this
-    /// controller became active. Their conditions may be outdated.
+    /// The unfenced brokers and the voters that have not reported back since maintenance was last requested, or since
+    /// this controller became active. Their conditions may be outdated.
     #[serde(default)]
     pub unconfirmed: Vec<i32>,
     /// The brokers that have been down, stalled or crashing for so long that their replicas are replaced.

@@ -165,6 +165,17 @@ fn every_broker_has_to_report_back_after_maintenance_begins() {
 }
 
 #[test]
+fn every_broker_has_to_report_back_again_if_maintenance_is_requested_again() {
+    let mut fixture = Fixture::new();
+    fixture.begin_maintenance("4");
+    fixture.advance(0);
+    assert_eq!(fixture.balancer().unconfirmed, [0; 0]);
+
+    fixture.begin_maintenance("4");
+    assert_eq!(fixture.balancer().unconfirmed, BROKERS);
+}
+
+#[test]
 fn a_new_topic_avoids_a_broker_that_is_not_up_unless_it_needs_it() {
     for condition in [Suspect, Full, Stalled] {
         let mut fixture = Fixture::new();
