@@ -103,7 +103,7 @@ impl Finding for BlockedWrites {
 
     fn remedy(&self) -> Remedy {
         Remedy::run(
-            "The producer is not at fault. This shows the cause, and its remedy:",
+            "The producer is not at fault. This shows the cause and its remedy, unless the cause has just ended:",
             Command::new("cluster health"),
         )
     }
