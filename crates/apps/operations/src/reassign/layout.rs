@@ -118,7 +118,7 @@ impl Layout {
         }
         for &broker in replicas.iter().filter(|broker| self.status(**broker).condition.is_outage()) {
             let hosted = partitions.iter().filter(|placement| placement.replicas.contains(&broker)).count();
-            if hosted == 0 && !self.status(broker).is_running() {
+            if hosted == 0 && !self.inner.brokers.contains_key(&broker) {
                 return Err(PlanError::UnknownBroker(broker));
             }
             if hosted < partitions.len() {

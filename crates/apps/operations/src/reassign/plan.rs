@@ -60,11 +60,11 @@ pub struct BrokerLoad {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PlanError {
-    /// The broker is not live, and has no replicas.
+    /// The broker is not registered, and has no replicas.
     #[error("broker {0} is not in the cluster")]
     UnknownBroker(i32),
-    /// The broker has replicas, but is not live.
-    #[error("broker {0} has replicas, but is not running")]
+    /// The broker is registered or has replicas, but is not live.
+    #[error("broker {0} is not running")]
     BrokerDown(i32),
     /// The plan needs a broker that is running, but takes no replicas now.
     #[error("broker {broker} is needed for this, but is {status}")]
