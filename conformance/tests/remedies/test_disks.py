@@ -106,6 +106,17 @@ def test_replicas_leave_a_full_disk(drill):
 
 @pytest.mark.soak
 @pytest.mark.needs("linux", "root")
+def test_maintenance_does_not_count_on_a_disk_that_is_full_before_a_write_fails(drill):
+    volume = start_on_volume(drill, 3)
+    volume.fill(free_bytes=MIB - 4096)
+    assert "broker 3 does not count, because it is full" in drill.cluster.ottla("broker", "maintenance", 1, "--dry-run")
+
+    volume.enlarge()
+    assert "It is safe to stop" in drill.cluster.ottla("broker", "maintenance", 1)
+
+
+@pytest.mark.soak
+@pytest.mark.needs("linux", "root")
 @pytest.mark.parametrize("advice", [ENLARGE, DELETE_FILES])
 @pytest.mark.provokes("low_disk_space")
 def test_other_program_has_nearly_filled_the_disk(drill, advice):

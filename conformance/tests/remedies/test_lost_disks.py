@@ -11,6 +11,7 @@ from harness.remedies.drill import ALTERNATIVE
 from harness.remedies.nodes import DrillCluster
 
 pytestmark = [pytest.mark.remedies, pytest.mark.soak]
+EXIT_NOT_FOUND = 3
 
 
 def lose_disks(nodes):
@@ -188,7 +189,7 @@ def test_maintenance_does_not_count_on_a_controller_that_has_just_died(drill):
 
     dead.kill()
     command = cluster.command("broker", "maintenance", node.number)
-    with subprocess.Popen(list(map(str, command)), env=cluster.environment, stderr=subprocess.PIPE, text=True) as run:
+    with subprocess.Popen(command, env=cluster.environment, stderr=subprocess.PIPE, text=True) as run:
         try:
             assert f"these voters are down or behind: {dead.number}" in run.stderr.readline()
             dead.start()
@@ -209,6 +210,10 @@ def test_dedicated_controller_is_maintained_and_removed(drill):
     node.is_up = False
     cluster.ottla("broker", "remove", 9, "--yes")
     assert node.process.wait(60) == 0
+    for words in (("maintenance", 9), ("remove", 9, "--cancel")):
+        refused = subprocess.run(cluster.command("broker", *words), env=cluster.environment, timeout=60, check=False)
+        assert refused.returncode == EXIT_NOT_FOUND
+
     node.start()
     node.is_up = False
     assert node.process.wait(60) == 1 and "controller 9 has been removed" in node.log()

@@ -15,6 +15,8 @@ use crate::reassign::balancer_status;
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
 const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
+/// A log directory with less free space may fail the next batch of the default maximum size.
+const MIN_FREE_BYTES: u64 = 1 << 20;
 
 /// A broker that is registered or has replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -109,6 +111,18 @@ pub async fn survey(
     Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings }
 }
 
+/// Returns the brokers that have a full log directory, as far as they respond. The controller learns of one only after
+/// a write has failed.
+pub(crate) async fn list_full(admin: &Admin) -> Vec<i32> {
+    let described = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&[])).await.unwrap_or_default();
+    let full = described.iter().filter(|(_, dirs)| dirs.as_ref().is_ok_and(|dirs| is_full(dirs)));
+    full.map(|(broker, _)| broker.get()).collect()
+}
+
+fn is_full(dirs: &[LogDir]) -> bool {
+    dirs.iter().filter_map(|dir| dir.usable_bytes).any(|free_bytes| free_bytes < MIN_FREE_BYTES)
+}
+
 /// Stands for the responses of brokers whose log directories are unknown.
 fn unmeasured(admin: &Admin, metadata: &Metadata) -> Results<NodeId, Vec<LogDir>> {
     let rejected = metadata.brokers.iter().map(|it| (it.id, Err(ErrorCode::ClusterAuthorizationFailed.into())));
@@ -148,7 +162,7 @@ fn summarize(
                 let is_closed =
                     dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online);
                 broker.restriction = is_closed.then_some(Restriction::Cordoned);
-                BrokerCondition::Up
+                if is_full(dirs) { BrokerCondition::Full } else { BrokerCondition::Up }
             }
             // A rejection is still a response, so the broker is up.
             Some(Err(Error::Broker { .. })) => BrokerCondition::Up,

@@ -8,6 +8,7 @@ use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::brokers::{self, BrokerCondition};
 use crate::failure::{Error, Failure, Rejection};
 use crate::reassign::{BalancerStatus, partition_state, read_moves};
 use crate::text::{abbreviate, plural};
@@ -22,6 +23,9 @@ pub struct Maintenance {
     /// Whether the node is a dedicated controller instead.
     #[serde(skip)]
     pub is_controller: bool,
+    /// Whether the cluster knows the node. An id can remain in maintenance after its node is gone.
+    #[serde(skip)]
+    pub is_known: bool,
     /// Whether the broker is in maintenance.
     pub is_active: bool,
     /// Whether the broker is running and unfenced.
@@ -44,20 +48,30 @@ impl Maintenance {
     /// # Errors
     /// Fails if there is no such broker, or if the active controller runs Apache Kafka.
     pub async fn read(admin: &Admin, broker: i32) -> Result<Self, Error> {
+        // This can take seconds, so it comes before everything that has to be current.
+        let full = brokers::list_full(admin).await;
+
         let ((running, status), quorum, fenced) =
             try_join3(read_moves(admin), admin.describe_quorum(), admin.list_fenced_brokers()).await?;
-        let status = status.ok_or_else(|| {
+        let mut status = status.ok_or_else(|| {
             Rejection::new(Failure::Unsupported, "only a controller that runs Ottla has maintenance")
                 .hint("stop the broker with SIGTERM, which hands its partitions over")
         })?;
+        for id in full {
+            if status.broker(id).is_dependable() {
+                status.conditions.push((id, BrokerCondition::Full));
+            }
+        }
+
         let metadata = admin.metadata().await?;
         let node = NodeId::new(broker);
         let is_broker = metadata.brokers.iter().chain(&fenced).any(|it| it.id == node);
-        let is_controller = !is_broker && voters::is_member(&quorum, broker);
+        let is_controller = !is_broker && voters::is_member(admin, &quorum, broker).await?;
         let is_up =
             metadata.brokers.iter().any(|it| it.id == node) || (is_controller && voters::is_following(&quorum, broker));
         let is_active = status.maintenance.contains(&broker);
-        if !is_broker && !is_controller && !is_active {
+        let is_known = is_broker || is_controller;
+        if !is_known && !is_active {
             let rejection = Rejection::new(Failure::NotFound, format!("broker {broker} is not in the cluster"));
             return Err(rejection.hint("`ottla broker list` shows the brokers").into());
         }
@@ -79,6 +93,7 @@ impl Maintenance {
         Ok(Self {
             broker,
             is_controller,
+            is_known,
             is_active,
             is_up,
             leaders: stop.leaders,

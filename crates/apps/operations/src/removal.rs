@@ -118,12 +118,21 @@ impl Removal {
 /// Ends a removal that has not finished. The moves that have started continue.
 ///
 /// # Errors
-/// Fails without ALTER_CONFIGS on the cluster.
+/// Fails if the broker is not registered, or without ALTER_CONFIGS on the cluster.
 pub async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
-    if balancer_status(admin).await?.is_some() {
+    let is_running = admin.brokers().await?.iter().any(|it| it.id.get() == broker);
+
+    if let Some(status) = balancer_status(admin).await? {
+        let is_fenced = status.conditions.iter().any(|(id, _)| *id == broker);
+        if !is_running && !is_fenced && !status.decommissioning.contains(&broker) {
+            let rejection = Rejection::new(Failure::NotFound, format!("no removal of broker {broker} can be undone"))
+                .why("it is not a registered broker")
+                .hint("to add a removed node again, start it with --join and an empty data directory");
+            return Err(rejection.into());
+        }
         admin.edit_config_list(&ConfigResource::Cluster, DECOMMISSIONING_BROKERS, &broker.to_string(), false).await?;
     }
-    if admin.brokers().await?.iter().any(|it| it.id.get() == broker) {
+    if is_running {
         cordon(admin, broker, ALL_LOG_DIRS, false).await?;
     }
     Ok(())

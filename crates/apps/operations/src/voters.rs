@@ -104,9 +104,9 @@ pub(crate) fn removal_warning(quorum: &Quorum, node: i32) -> Option<String> {
     })
 }
 
-/// Returns whether `node` is a voter or an observer, and so belongs to the cluster even if it is no broker.
-pub(crate) fn is_member(quorum: &Quorum, node: i32) -> bool {
-    find(&quorum.voters, node).or_else(|| find_observer(quorum, node)).is_some()
+/// Returns whether `node`, which is no broker, is a voter, or an observer that has not been removed.
+pub(crate) async fn is_member(admin: &Admin, quorum: &Quorum, node: i32) -> Result<bool, Error> {
+    Ok(find(&quorum.voters, node).is_some() || controller_directory(admin, quorum, node).await?.is_some())
 }
 
 /// Returns whether `node` is running, and has caught up with the metadata log.

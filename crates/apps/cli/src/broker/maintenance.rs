@@ -85,7 +85,7 @@ async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: 
     let id = args.broker;
     if !args.no_wait {
         let pending = |it: &Maintenance| match it.replicas_behind {
-            _ if !it.is_up => Some("it is not running".to_owned()),
+            _ if it.is_known && !it.is_up => Some("it is not running".to_owned()),
             0 => None,
             count => Some(format!("it is catching up on {}", plural(count, "partition"))),
         };
