@@ -1,21 +1,28 @@
 //! Tracks which log directories have failed or are full. Emits one event when a directory fills up and one when it
 //! becomes writable again, however many appends fail in between.
+//!
+//! A successful append shows that a directory is writable again. But a full broker gets no new replicas, and so may
+//! have nothing to append. Therefore the free space of a full directory is also measured.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
+use ottla_protocol::log::{DiskJob, DiskReport, LogDirUsage, LogId, StorageError, StorageErrorKind, Ticket};
 
 use crate::config::{NodeConfig, cordoned};
-use crate::context::Context;
+use crate::context::{Context, Timer};
+use crate::interface::effect::Effect;
 use crate::interface::event::{Cause, EventKind};
 use crate::replica::{DiskFull, Replicas};
 
 /// The space that a failed write of unknown size is assumed to need: one file system block. A smaller append may fit
 /// into a partly used block, so it does not prove that space was freed.
 const BLOCK_BYTES: u64 = 4096;
+/// The upper limit of the headroom that [`has_room`] requires.
+const MAX_HEADROOM_BYTES: u64 = 64 << 20;
+const MEASUREMENT_INTERVAL_MS: i64 = 5_000;
 
 #[derive(Debug, Default)]
 pub(super) struct LogDirs {
@@ -27,11 +34,35 @@ pub(super) struct LogDirs {
     online: OrdSet<Uuid>,
     /// The directories that have failed since the last call to `take_failed`.
     failed: Vec<Uuid>,
-    /// The full directories, each with the size in bytes of its largest failed write since the last retention check.
-    /// Only a successful append of at least that size marks the directory as writable again. A smaller append can fit
-    /// even if no space was freed.
-    full: OrdMap<Uuid, u64>,
+    full: OrdMap<Uuid, FullDir>,
     has_filled: bool,
+    measurement: Measurement,
+}
+
+#[derive(Debug)]
+struct FullDir {
+    /// The size of the largest failed write since the last retention check. Only a successful append of at least that
+    /// size marks the directory as writable again. A smaller append can fit even if no space was freed.
+    needed_bytes: u64,
+    /// Whether a write has failed since the last measurement. A volume with free space can lack inodes or quota.
+    has_failed_recently: bool,
+}
+
+/// The state of the periodic measurement of the full directories.
+#[derive(Debug, Default, PartialEq, Eq)]
+enum Measurement {
+    #[default]
+    Idle,
+    Scheduled,
+    Running(Ticket),
+}
+
+/// Returns whether a directory has space for `needed_bytes`, and a headroom of 1% of its volume, without which it would
+/// soon be full again. If its space cannot be measured, the next write has to test it.
+pub(super) fn has_room(directories: &[LogDirUsage], log_dir: Option<Uuid>, needed_bytes: u64) -> bool {
+    let usage = directories.iter().find(|directory| Some(directory.id) == log_dir);
+    let space = usage.and_then(|usage| usage.total_bytes.zip(usage.usable_bytes));
+    space.is_none_or(|(total, usable)| usable >= needed_bytes + MAX_HEADROOM_BYTES.min(total / 100))
 }
 
 impl LogDirs {
@@ -113,18 +144,22 @@ impl LogDirs {
     /// could stay marked as full after retention has freed space, because the large append that failed may never be
     /// retried.
     pub(super) fn reset_needed_bytes(&mut self) {
-        self.full.values_mut().for_each(|needed_bytes| *needed_bytes = 0);
+        self.full.values_mut().for_each(|full| full.needed_bytes = 0);
     }
 
     /// Handles a write that failed because the disk is full.
     pub(super) fn on_disk_full(&mut self, error: &StorageError, failed: DiskFull, cx: &mut Context<'_>) {
         let Some(log_dir) = error.log_dir else { return };
-        if let Some(needed_bytes) = self.full.get_mut(&log_dir) {
-            *needed_bytes = failed.size_bytes.max(*needed_bytes);
+        if let Some(full) = self.full.get_mut(&log_dir) {
+            full.needed_bytes = failed.size_bytes.max(full.needed_bytes);
+            full.has_failed_recently = true;
             return;
         }
-        self.full.insert(log_dir, failed.size_bytes);
+
+        self.full.insert(log_dir, FullDir { needed_bytes: failed.size_bytes, has_failed_recently: true });
         self.has_filled = true;
+        self.schedule_measurement(cx);
+
         let node = cx.config.node_id;
         cx.events.report(failed.cause, || EventKind::LogDirFull {
             node,
@@ -151,12 +186,55 @@ impl LogDirs {
 
     fn on_log_dir_written(&mut self, log_dir: Option<Uuid>, size_bytes: u64, cause: Cause, cx: &mut Context<'_>) {
         let Some(log_dir) = log_dir else { return };
-        if self.full.get(&log_dir).is_none_or(|needed_bytes| size_bytes < *needed_bytes) {
-            return;
+        if self.full.get(&log_dir).is_some_and(|full| size_bytes >= full.needed_bytes) {
+            self.mark_writable(log_dir, cause, cx);
         }
+    }
+
+    fn mark_writable(&mut self, log_dir: Uuid, cause: Cause, cx: &mut Context<'_>) {
         self.full.remove(&log_dir);
         let node = cx.config.node_id;
         cx.events.report(cause, || EventKind::LogDirWritable { node, directory_id: log_dir });
+    }
+
+    fn schedule_measurement(&mut self, cx: &mut Context<'_>) {
+        if self.has_full() && self.measurement == Measurement::Idle {
+            self.measurement = Measurement::Scheduled;
+            cx.timers.set(cx.now.mono.plus_ms(MEASUREMENT_INTERVAL_MS), Timer::FreeSpace);
+        }
+    }
+
+    /// Starts the scheduled measurement, if a directory is still full.
+    pub(super) fn measure(&mut self, cx: &mut Context<'_>) {
+        self.measurement = Measurement::Idle;
+        if self.has_full() {
+            let ticket = cx.tickets.next();
+            self.measurement = Measurement::Running(ticket);
+            cx.effects.push(Effect::Disk(DiskJob::DescribeLogDirs(ticket)));
+        }
+    }
+
+    pub(super) fn requested(&self, ticket: Ticket) -> bool {
+        self.measurement == Measurement::Running(ticket)
+    }
+
+    /// Marks the full directories as writable that have room, and in which no write has failed for a whole interval.
+    pub(super) fn on_measured(&mut self, directories: &[LogDirUsage], cx: &mut Context<'_>) {
+        let mut writable = Vec::new();
+        for (id, full) in self.full.iter_mut() {
+            let has_failed = core::mem::take(&mut full.has_failed_recently);
+            // A directory that has only the metadata log is not measured.
+            let is_measured = directories.iter().any(|directory| directory.id == *id);
+            if !has_failed && is_measured && has_room(directories, Some(*id), full.needed_bytes) {
+                writable.push(*id);
+            }
+        }
+        for log_dir in writable {
+            self.mark_writable(log_dir, Cause::Storage, cx);
+        }
+
+        self.measurement = Measurement::Idle;
+        self.schedule_measurement(cx);
     }
 
     /// Marks the metadata log's directory as full or as writable again, based on a disk report for that log.

@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     ControlledShutdown,
     /// Remove lagging followers from the ISR.
     IsrCheck,
+    /// Measure the free space of the full log directories.
+    FreeSpace,
     /// Check whether replicas that withdrew from the ISR because of a full disk or a corrupt log can be restored.
     Withdrawals,
     /// Sample the progress of disk jobs and followers.

@@ -217,6 +217,7 @@ impl Broker {
                 Timer::ControlledShutdown if self.is_stop_deferred => self.resume_stop(cx),
                 Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
                 Timer::IsrCheck => self.maybe_shrink_isr(cx),
+                Timer::FreeSpace => self.log_dirs.measure(cx),
                 Timer::Withdrawals => self.withdrawals().check(cx),
                 Timer::Stalls => self.check_stalls(cx),
                 Timer::DirAssignmentRetry => {

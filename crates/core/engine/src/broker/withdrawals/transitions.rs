@@ -9,6 +9,7 @@ use super::{Reason, State, Withdrawals};
 use crate::broker::channel::Purpose;
 use crate::broker::dir_assignments::DirAssignments;
 use crate::broker::fetchers::Fetchers;
+use crate::broker::log_dirs::has_room;
 use crate::broker::logs::Logs;
 use crate::broker::moves::Moves;
 use crate::broker::repairs::Repairs;
@@ -21,9 +22,6 @@ use crate::replica::Replica;
 
 /// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
 const CHECK_INTERVAL_MS: i64 = 5_000;
-/// A replica is restored once the disk has space for the failed write plus some headroom. The headroom is 1% of the
-/// volume's size, but at most this many bytes. Without headroom, the replica would soon have to withdraw again.
-const MAX_HEADROOM_BYTES: u64 = 64 << 20;
 
 /// The withdrawals, together with the components that a transition uses.
 pub(in crate::broker) struct WithdrawalHandle<'a> {
@@ -188,11 +186,7 @@ impl WithdrawalHandle<'_> {
         let has_space = |(log, state): (&LogId, &State)| {
             let State::AwaitingSpace { needed_bytes } = *state else { return None };
             let id = self.shared.replicas.get(*log)?.log_dir();
-            let usage = directories.iter().find(|directory| Some(directory.id) == id);
-            // If free space cannot be measured, restore the replica and let the next write test it.
-            let space = usage.and_then(|usage| usage.total_bytes.zip(usage.usable_bytes));
-            let is_enough = |(total, usable): (u64, u64)| usable >= needed_bytes + MAX_HEADROOM_BYTES.min(total / 100);
-            space.is_none_or(is_enough).then_some(*log)
+            has_room(directories, id, needed_bytes).then_some(*log)
         };
         let logs: Vec<LogId> = self.withdrawals.states.iter().filter_map(has_space).collect();
         for log in logs {

@@ -122,6 +122,23 @@ fn small_append_does_not_clear_disk_full_state() {
 }
 
 #[test]
+fn free_space_clears_disk_full_state_without_an_append() {
+    let mut m = TestNode::new();
+    m.create_topic("orders", 1, &[]);
+    m.disk.is_full = true;
+    m.request(9, produce(1, "orders", vec![(0, batch(&["a"], None))]));
+
+    for _ in 0..6 {
+        m.advance(5_000);
+    }
+    assert!(matches!(Vec::from_iter(m.node.problems())[..], [NodeProblem::LogDirFull(_)]));
+
+    m.disk.is_full = false;
+    m.advance(5_000);
+    assert_eq!(m.node.problems().next(), None);
+}
+
+#[test]
 fn checkpoint_failure_on_full_disk_is_reported_once() {
     let mut m = TestNode::new();
     m.create_topic("orders", 1, &[]);

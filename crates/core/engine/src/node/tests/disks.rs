@@ -143,7 +143,7 @@ impl Disks {
             path: "/data".into(),
             is_online: true,
             total_bytes: Some(1000),
-            usable_bytes: None,
+            usable_bytes: self.is_full.then_some(0),
             logs: sizes.map(|(log, l)| (*log, l.log.iter().map(|b| b.len() as u64).sum())).collect(),
         }
     }
