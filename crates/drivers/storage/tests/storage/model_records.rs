@@ -213,7 +213,10 @@ impl Model {
                         self.unless_full::<()>(Err(error))?;
                     }
                 }
-                prop_assert!(self.is_full || !self.manager().needs_housekeeping());
+
+                // A power loss can leave a new log without its topic id. Housekeeping then watches that stray.
+                let has_strays = self.manager().stray_usage().iter().any(|usage| usage.count > 0);
+                prop_assert!(self.is_full || has_strays || !self.manager().needs_housekeeping());
             }
             Op::Fill(spare_bytes) => {
                 self.free();
