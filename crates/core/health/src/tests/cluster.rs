@@ -238,7 +238,7 @@ fn the_remedy_for_a_slow_move_raises_the_throttle_that_applies_to_it() {
     };
 
     assert_eq!(remedy(false), "ottla partition throttle 6MiB");
-    assert_eq!(remedy(true), "ottla config set --cluster ottla.balancer.throttle.bytes.per.second=6291456");
+    assert_eq!(remedy(true), "ottla config set ottla.balancer.throttle.bytes.per.second=6291456 --cluster");
 }
 
 #[test]
