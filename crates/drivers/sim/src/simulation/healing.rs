@@ -6,14 +6,12 @@
 use ottla_engine::metadata::{ConfigResource, Partition};
 use ottla_protocol::balancer::MOVING_PARTITIONS;
 
+use super::plan::HEALING_INTERVAL_MS;
 use super::{Anomaly, Machine, Simulation};
 use crate::history::Excuse;
 
-pub(super) const INTERVAL_MS: u64 = 300;
-/// How long a fenced node may be down before it is replaced, in ms.
-pub(super) const NODE_TIMEOUT_MS: u64 = 600;
 /// The cluster counts as balanced after this time without a move, in µs.
-const QUIET_US: u64 = 8 * INTERVAL_MS * 1000;
+const QUIET_US: u64 = 8 * HEALING_INTERVAL_MS * 1000;
 
 impl Simulation {
     /// May keep a node down for longer than self-healing waits. Returns whether a fault was injected.

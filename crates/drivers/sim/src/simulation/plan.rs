@@ -13,6 +13,11 @@ use super::planned_tiering::PlannedTiering;
 use crate::planned_topic::PlannedTopic;
 use crate::random::Random;
 
+/// The time between two rounds of self-healing, in ms.
+pub(super) const HEALING_INTERVAL_MS: u64 = 300;
+/// How long a fenced node may be down before self-healing replaces it, in ms.
+pub(super) const NODE_TIMEOUT_MS: u64 = 600;
+
 /// The share group's dead-letter topic. Its name does not contain `topic-`, so its fsyncs are never dropped.
 pub(super) const DEAD_LETTER_TOPIC: &str = "dlq.queue";
 

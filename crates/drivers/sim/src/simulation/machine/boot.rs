@@ -14,7 +14,8 @@ use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{Flushes, LogQueues};
 use ottla_storage::{LogManager, LogManagerConfig, StartError};
 
-use super::super::{InjectedBug, healing};
+use super::super::InjectedBug;
+use super::super::plan::{HEALING_INTERVAL_MS, NODE_TIMEOUT_MS};
 use super::listeners::{ADMIN, CLIENTS, CONTROLLER, Listener, host};
 use super::{HOUSEKEEPING_US, Machine, NodeProcess, Registry, Task, VERIFY_METADATA_MS};
 use crate::checkers::Anomaly;
@@ -184,8 +185,8 @@ impl Machine {
         }
         if self.plan.heals {
             set("ottla.balancer.mode", "on");
-            set("ottla.balancer.interval.ms", &healing::INTERVAL_MS.to_string());
-            set("ottla.balancer.node.timeout.ms", &healing::NODE_TIMEOUT_MS.to_string());
+            set("ottla.balancer.interval.ms", &HEALING_INTERVAL_MS.to_string());
+            set("ottla.balancer.node.timeout.ms", &NODE_TIMEOUT_MS.to_string());
             if self.seed.is_multiple_of(2) {
                 set("ottla.balancer.throttle.bytes.per.second", "1000000");
             }
