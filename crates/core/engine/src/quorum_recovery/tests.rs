@@ -30,15 +30,13 @@ fn key(id: i32) -> ReplicaKey {
 }
 
 fn partition(partition_id: i32, isr: &[i32]) -> MetadataRecord {
-    let (replicas, directories) = (vec![1, 2, 3], vec![Uuid::ZERO; 3]);
-    let (topic_id, leader, isr) = (ORDERS, isr[0], isr.to_vec());
     PartitionRecord {
-        topic_id,
+        topic_id: ORDERS,
         partition_id,
-        replicas,
-        directories,
-        leader,
-        isr,
+        replicas: vec![1, 2, 3],
+        directories: vec![Uuid::ZERO; 3],
+        leader: isr[0],
+        isr: isr.to_vec(),
         leader_epoch: 5,
         ..Default::default()
     }

@@ -47,7 +47,7 @@ fn hides_existing_topic(history: &History, op: &Operation) -> bool {
 }
 
 fn is_spurious_corruption_error(history: &History, op: &Operation) -> bool {
-    let tp = op.kind.tp().filter(|_| op.error == Some("CORRUPT_MESSAGE"));
+    let tp = if op.error == Some("CORRUPT_MESSAGE") { op.kind.tp() } else { None };
     history.is_unexcused(NAME, tp.is_some(), Excuse::DroppedFsync, |it| tp.is_some_and(|tp| it.has_loss(tp)))
 }
 

@@ -63,7 +63,9 @@ impl History {
                 }
             }
 
-            if let Some(tp) = op.kind.tp().filter(|_| op.outcome == Outcome::Ok) {
+            if op.outcome == Outcome::Ok
+                && let Some(tp) = op.kind.tp()
+            {
                 let tally = Tally { examined: 1, exempted: tp.id.is_none().into() };
                 self.excuses.exemptions().add("every check", Excuse::AmbiguousTopic, tally);
             }

@@ -133,7 +133,7 @@ impl Simulation {
         let machine = &self.machines[at];
         let is_recreated =
             machine.deleted_replicas.iter().any(|(_, other, time)| *other == log && self.now < time + AGE_US);
-        let end = machine.end_of(log).filter(|_| !is_recreated).unwrap_or_default();
+        let end = if is_recreated { Offset::ZERO } else { machine.end_of(log).unwrap_or_default() };
         self.damage
             .committed
             .iter()

@@ -145,7 +145,7 @@ impl Simulation {
         let tiered = if config.is_some_and(PlannedTopic::is_tiered) { machine.start_of(log) } else { None };
         let around_damage = self.deleted_around_damage(leader, log);
         let is_exempt = self.history.exempts("lost-write", Excuse::Damage, |_| around_damage.is_some());
-        let deleted = tiered.into_iter().chain(around_damage.filter(|_| is_exempt));
+        let deleted = tiered.into_iter().chain(if is_exempt { around_damage } else { None });
         let start = start.chain(deleted.map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
         let setting = |key: &str| config.and_then(|topic| topic.setting(key));

@@ -78,7 +78,7 @@ impl Simulation {
             .history
             .exempts("replicas-behind", Excuse::DroppedFsync, |_| lag.is_some() && leader.has_fsync_loss(log));
         if lag.is_some() {
-            return lag.filter(|_| !is_exempt);
+            return if is_exempt { None } else { lag };
         }
 
         // A follower does not read its log, so it may never notice that a dropped fsync corrupted the middle of it.
@@ -86,7 +86,7 @@ impl Simulation {
         let is_exempt = self.history.exempts("divergence", Excuse::DroppedFsync, |_| {
             divergence.is_some() && self.replica_machines(partition).any(|machine| machine.has_fsync_loss(log))
         });
-        divergence.filter(|_| !is_exempt)
+        if is_exempt { None } else { divergence }
     }
 
     fn replica_machines(&self, partition: &Partition) -> impl Iterator<Item = &Machine> {

@@ -56,8 +56,15 @@ impl StoppedMetadata {
         }
 
         let quorum_state = read_file(disk, &dir.join(QUORUM_STATE), MAX_QUORUM_STATE_BYTES)?;
-        let (node_id, cluster_id) = (owner.node_id, owner.cluster_id);
-        Ok(Self { node_id, cluster_id, directory_id, stored, quorum_state, dir, _logs: logs })
+        Ok(Self {
+            node_id: owner.node_id,
+            cluster_id: owner.cluster_id,
+            directory_id,
+            stored,
+            quorum_state,
+            dir,
+            _logs: logs,
+        })
     }
 
     /// Atomically and durably writes the snapshot identified by `end_offset` (exclusive) and `epoch`.

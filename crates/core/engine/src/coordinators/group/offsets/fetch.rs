@@ -51,7 +51,10 @@ pub fn fetch_response<'a>(
             if let Some(offsets) = offsets.filter(|offsets| require_stable && offsets.has_open_transaction()) {
                 topics.iter_mut().for_each(|topic| withhold_unstable(topic, image, offsets));
             }
-            if let Some(offsets) = offsets.filter(|_| lists_uncommitted && group.topics.is_none()) {
+            if lists_uncommitted
+                && group.topics.is_none()
+                && let Some(offsets) = offsets
+            {
                 topics.extend(uncommitted_topics(image, offsets));
             }
             OffsetFetchResponseGroup { group_id: group.group_id.clone(), topics, ..Default::default() }
