@@ -11,6 +11,7 @@ use ottla_protocol::messages::{MetadataRecord, NoOpRecord};
 
 use super::Controller;
 use super::history::History;
+use crate::quorum::raft::Raft;
 
 impl Controller {
     /// Returns the status of a broker at the time of the current operation.
@@ -45,10 +46,16 @@ impl Controller {
         self.needs_confirmation = true;
     }
 
-    /// Returns whether an active broker has yet to report that it has applied the metadata up to
+    /// Returns whether an active broker has yet to report that it has applied and written the metadata up to
     /// [`Self::confirmation_offset`]. One whose process or metadata log hangs cannot, long before that is detected.
-    pub(super) fn is_unconfirmed(&self, node: NodeId) -> bool {
-        node != self.node() && self.image.is_active(node) && !self.sessions.has_applied(node, self.confirmation_offset)
+    pub(super) fn is_unconfirmed(&self, node: NodeId, raft: &Raft) -> bool {
+        if node == self.node() || !self.image.is_active(node) {
+            return false;
+        }
+
+        // A broker applies a committed record without waiting for its own write. Only its next fetch waits.
+        let offset = self.confirmation_offset;
+        !self.sessions.has_applied(node, offset) || raft.is_fetching_without(node, offset)
     }
 
     /// Brings the histories in line with a new image.

@@ -58,7 +58,7 @@ impl Controller {
             if status.is_gone {
                 balancer.gone.push(node.get());
             }
-            if self.is_unconfirmed(node) {
+            if self.is_unconfirmed(node, raft) {
                 balancer.unconfirmed.push(node.get());
             }
         }

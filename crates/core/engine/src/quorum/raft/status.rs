@@ -57,6 +57,16 @@ impl Raft {
         others.filter(|key| !has_record(*key)).map(|key| key.id).collect()
     }
 
+    /// Returns whether `node` has fetched from this leader, but has not reported the record at `offset` as written.
+    pub(crate) fn is_fetching_without(&self, node: NodeId, offset: Offset) -> bool {
+        let Role::Leader(leader) = &self.role else { return false };
+
+        // A node whose disk was replaced has two entries.
+        let entries = leader.replicas.iter().filter(|(key, _)| key.id == node);
+        let end_offset = entries.filter_map(|(_, progress)| progress.end_offset).max();
+        end_offset.is_some_and(|end_offset| end_offset <= offset)
+    }
+
     /// Returns this member's view of the quorum.
     #[must_use]
     pub fn status(&self) -> QuorumStatus {

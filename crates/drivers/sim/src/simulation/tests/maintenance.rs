@@ -19,11 +19,15 @@ const DRILL: Drill = Drill {
 
 /// Runs a drill on three brokers. Returns whether the broker was stopped, and the anomalies.
 fn run(drill: Drill, bug: InjectedBug) -> (bool, Vec<&'static str>) {
-    let mut plan = Plan { bug, work_us: 0, ..Plan::new(0, &Features::only(Some(3), &[Feature::Maintenance])) };
+    run_seed(0, &[Feature::Maintenance], drill, bug)
+}
+
+fn run_seed(seed: u64, features: &[Feature], drill: Drill, bug: InjectedBug) -> (bool, Vec<&'static str>) {
+    let mut plan = Plan { bug, work_us: 0, ..Plan::new(seed, &Features::only(Some(3), features)) };
     for topic in &mut plan.topics {
         topic.configs.clear();
     }
-    let mut sim = Simulation::new(0, plan);
+    let mut sim = Simulation::new(seed, plan);
     sim.run_until("the clients have finished", |sim| sim.is_draining && sim.is_done());
 
     let was_stopped = sim.run_drill(drill);
@@ -40,6 +44,16 @@ fn a_broker_may_stop_if_the_others_are_healthy() {
 fn a_broker_may_not_stop_while_a_replica_of_a_quiet_partition_hangs() {
     for delay_us in [0, 4_000_000] {
         assert_eq!(run(Drill { sick: Some((1, HUNG_DISK)), delay_us, ..DRILL }, InjectedBug::None), (false, vec![]));
+    }
+}
+
+#[test]
+fn a_broker_does_not_count_for_having_applied_a_record_that_it_cannot_write() {
+    // A broker applies a record at once if it is already committed when it arrives, which depends on the timing.
+    let features = [Feature::Maintenance, Feature::BatchedSteps];
+    let drill = Drill { sick: Some((1, HUNG_DISK)), delay_us: 0, ..DRILL };
+    for seed in 0..2 {
+        assert_eq!(run_seed(seed, &features, drill, InjectedBug::None), (false, vec![]), "seed {seed}");
     }
 }
 
