@@ -146,7 +146,9 @@ impl Simulation {
         // A re-created topic would lose its changes.
         if self.plan.recreates_topics || random.chance(1, 3) {
             let broker = ConfigResource::broker(self.plan.node_id(machine));
-            let resource = if random.chance(1, 2) { broker } else { ConfigResource::cluster() };
+            // So would a removed broker.
+            let resource =
+                if random.chance(1, 2) && !self.plan.removes_brokers { broker } else { ConfigResource::cluster() };
             return (resource, *random.pick(BROKER_CONFIGS));
         }
         let topic = random.pick(&self.plan.topics);

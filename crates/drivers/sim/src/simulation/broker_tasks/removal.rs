@@ -99,6 +99,8 @@ impl Simulation {
         if self.machines[at].is_running() {
             self.crash_for(at, CLOSED_WITHIN_US);
         }
+        // A copy of the removed broker's disk would not be allowed to start.
+        self.machines[at].discard_old_disk();
         self.empty_disk(at);
         self.broker_tasks.advance(at, RemovalStep::Replacing);
     }

@@ -91,6 +91,11 @@ impl Machine {
         }
     }
 
+    /// Discards the image that [`Self::restore_old_disk`] would use.
+    pub(crate) fn discard_old_disk(&mut self) {
+        self.metadata_faults.old_disk = None;
+    }
+
     /// Exempts a damaged metadata log from the comparison with its content before the restart.
     pub(super) fn forget_damaged_metadata(&mut self) {
         if std::mem::take(&mut self.metadata_faults.is_damaged) {
