@@ -181,7 +181,6 @@ def test_dedicated_controller_has_lost_its_disk(drill, is_static):
     assert cluster.ottla("broker", "list", "-o", "name").split() == ["1"]
 
 
-@pytest.mark.provokes("maintenance")
 def test_maintenance_does_not_count_on_a_controller_that_has_just_died(drill):
     cluster = start_dynamic(drill, 1, controllers=3)
     (quorum,) = json.loads(cluster.ottla("cluster", "quorum", "-o", "json"))["items"]
@@ -198,6 +197,7 @@ def test_maintenance_does_not_count_on_a_controller_that_has_just_died(drill):
             run.kill()
 
 
+@pytest.mark.provokes("maintenance")
 def test_dedicated_controller_is_maintained_and_removed(drill):
     cluster = start_dynamic(drill, 1, controllers=3)
     *others, node = cluster.controllers
