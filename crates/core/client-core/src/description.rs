@@ -7,6 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::list_groups_response::ListedGroup;
@@ -21,9 +22,6 @@ use crate::admin::VersionedRequest;
 use crate::consumer::{decode_assignment, decode_subscribed_topics};
 use crate::requests::flatten;
 use crate::topic::TopicPartition;
-
-/// The protocol type of consumers. Other clients, such as Kafka Connect's workers, have their own assignment formats.
-const CONSUMER_PROTOCOL_TYPE: &str = "consumer";
 
 /// The type of a group, which determines the API that describes it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -261,7 +259,8 @@ fn partitions(topics: impl Iterator<Item = (String, Vec<i32>)>) -> Vec<TopicPart
 }
 
 fn classic_member(member: describe_groups_response::DescribedGroupMember, protocol_type: &str) -> MemberDescription {
-    let of_consumer = |bytes| (protocol_type == CONSUMER_PROTOCOL_TYPE).then_some(bytes);
+    // Other clients, such as Kafka Connect's workers, have their own formats.
+    let of_consumer = |bytes| (protocol_type == PROTOCOL_TYPE).then_some(bytes);
     MemberDescription {
         id: member.member_id,
         instance_id: member.group_instance_id,

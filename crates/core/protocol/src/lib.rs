@@ -9,6 +9,7 @@ pub mod activity;
 pub mod api;
 pub mod balancer;
 pub mod config;
+pub mod consumer;
 pub mod coverage;
 mod downgrade;
 pub mod error_code;

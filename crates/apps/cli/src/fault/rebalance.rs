@@ -5,12 +5,13 @@
 use bytes::Bytes;
 use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{Admin, AdminConfig, ErrorCode, Target};
+use ottla_protocol::consumer;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerProtocolSubscription, DescribeGroupsRequest,
     HeartbeatRequest, JoinGroupRequest, SyncGroupRequest,
 };
-use ottla_protocol::wire::{Message as _, Reader, Writer};
+use ottla_protocol::wire::Reader;
 use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
@@ -266,9 +267,6 @@ impl Member {
 
 /// Encodes the subscription of a member without partitions, in the same version as `other`.
 fn new_subscription(topics: Vec<String>, other: Bytes) -> Option<Bytes> {
-    let version = Reader::new(other).i16().ok()?.min(*ConsumerProtocolSubscription::VERSIONS.end());
-    let mut writer = Writer::new();
-    writer.i16(version);
-    ConsumerProtocolSubscription { topics, ..Default::default() }.encode(&mut writer, version).ok()?;
-    Some(writer.into_bytes())
+    let version = Reader::new(other).i16().ok()?;
+    consumer::encode(&ConsumerProtocolSubscription { topics, ..Default::default() }, version).ok()
 }

@@ -1,12 +1,13 @@
 //! The records of the coordinators' topics as JSON, with the field names of Kafka's definitions in snake case.
 
 use bytes::Bytes;
+use ottla_protocol::consumer;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::{self as m, ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use ottla_protocol::share_state::ShareStateRecord;
 use ottla_protocol::transaction::{self, TransactionState};
-use ottla_protocol::wire::{Message, Reader};
+use ottla_protocol::wire::Message;
 use ottla_schema::json::Json;
 
 use super::format::hex;
@@ -263,11 +264,8 @@ fn transaction_status(value: &m::TransactionLogValue) -> Json {
 /// Only a group of consumers has a known encoding for its members' subscriptions and assignments.
 fn members(group: &m::GroupMetadataValue) -> Json {
     fn embedded<M: Message + ToJson>(group: &m::GroupMetadataValue, bytes: &Bytes) -> Json {
-        let mut reader = Reader::new(bytes.clone());
-        // A later version only appends fields.
-        let message = reader.i16().and_then(|version| M::decode(&mut reader, version.min(*M::VERSIONS.end())));
-        match message {
-            Ok(message) if group.protocol_type == "consumer" => message.json(),
+        match consumer::decode::<M>(bytes.clone()) {
+            Ok((_, message)) if group.protocol_type == consumer::PROTOCOL_TYPE => message.json(),
             _ => bytes.json(),
         }
     }

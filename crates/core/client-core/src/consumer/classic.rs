@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::error_code::check;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::join_group_response::JoinGroupResponseMember;
@@ -26,7 +27,6 @@ use crate::config::Value;
 use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, Peer};
 
-const PROTOCOL_TYPE: &str = "consumer";
 /// Added to the JoinGroup request timeout, because the coordinator may hold the request for the whole rebalance
 /// timeout.
 const JOIN_GRACE_MS: u32 = 5_000;

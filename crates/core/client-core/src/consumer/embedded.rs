@@ -1,16 +1,16 @@
-//! The subscriptions and assignments that members of a classic group embed in JoinGroup and SyncGroup. Each is a
-//! version number followed by a message.
+//! The subscriptions and assignments that members of a classic group embed in JoinGroup and SyncGroup.
 
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_protocol::consumer;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition as Assigned;
 use ottla_protocol::messages::consumer_protocol_subscription::TopicPartition as Owned;
 use ottla_protocol::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
-use ottla_protocol::wire::{DecodeError, EncodeError, Message, Reader, Writer};
+use ottla_protocol::wire::{DecodeError, EncodeError, Message as _, Reader, Writer};
 
 use super::assignor::{Assignment, Assignor, Subscription};
 use crate::topic::{TopicPartition, by_topic};
@@ -33,11 +33,11 @@ pub(super) fn encode_subscription(
             message.user_data = Some(Bytes::copy_from_slice(&generation_id.to_be_bytes()));
         }
     }
-    encode(&message)
+    consumer::encode(&message, *ConsumerProtocolSubscription::VERSIONS.end())
 }
 
 pub(super) fn decode_subscription(bytes: Bytes, assignor: Assignor) -> Result<Subscription, DecodeError> {
-    let message: ConsumerProtocolSubscription = decode(bytes)?;
+    let (_, message) = consumer::decode::<ConsumerProtocolSubscription>(bytes)?;
     let mut user_data = Reader::new(message.user_data.unwrap_or_default());
     let owned = if assignor == Assignor::Sticky {
         // A new member sends no user data. Decoding errors are ignored, because at worst the member does not keep its
@@ -53,16 +53,17 @@ pub(super) fn decode_subscription(bytes: Bytes, assignor: Assignor) -> Result<Su
 pub(super) fn encode_assignment(assignment: &Assignment) -> Result<Bytes, EncodeError> {
     let assigned_partitions =
         nest(assignment, |topic, partitions| Assigned { topic, partitions, ..Default::default() });
-    encode(&ConsumerProtocolAssignment { assigned_partitions, ..Default::default() })
+    let message = ConsumerProtocolAssignment { assigned_partitions, ..Default::default() };
+    consumer::encode(&message, *ConsumerProtocolAssignment::VERSIONS.end())
 }
 
 pub(crate) fn decode_subscribed_topics(bytes: Bytes) -> Option<Vec<Arc<str>>> {
-    Some(decode::<ConsumerProtocolSubscription>(bytes).ok()?.topics.into_iter().map(Arc::from).collect())
+    Some(consumer::subscribed_topics(bytes).ok()?.into_iter().map(Arc::from).collect())
 }
 
 pub(crate) fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError> {
     // The coordinator sends an empty payload to a member that the leader omitted.
-    let message = if bytes.is_empty() { ConsumerProtocolAssignment::default() } else { decode(bytes)? };
+    let message = if bytes.is_empty() { ConsumerProtocolAssignment::default() } else { consumer::decode(bytes)?.1 };
     Ok(flatten(message.assigned_partitions.into_iter().map(|it| (it.topic, it.partitions))))
 }
 
@@ -78,21 +79,6 @@ fn encode_sticky(owned: &[Owned], generation: i32) -> Result<Bytes, EncodeError>
     })?;
     w.i32(generation);
     Ok(w.into_bytes())
-}
-
-fn encode<M: Message>(message: &M) -> Result<Bytes, EncodeError> {
-    let mut w = Writer::new();
-    let version = *M::VERSIONS.end();
-    w.i16(version);
-    message.encode(&mut w, version).map(|()| w.into_bytes())
-}
-
-/// Decodes a version number and a message. An unknown newer version is decoded as the highest known version, which
-/// works because new versions only append fields.
-fn decode<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
-    let mut r = Reader::new(bytes);
-    let version = r.i16()?.min(*M::VERSIONS.end());
-    M::decode(&mut r, version)
 }
 
 fn nest<T>(partitions: &Assignment, topic: impl Fn(String, Vec<i32>) -> T) -> Vec<T> {

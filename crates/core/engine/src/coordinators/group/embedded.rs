@@ -4,22 +4,19 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_protocol::consumer;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, consumer_protocol_assignment,
     consumer_protocol_subscription,
 };
-use ottla_protocol::wire::{Message, Reader, Writer};
 
 use super::assign::Partitions;
 use crate::metadata::image::Topics;
 
-/// The protocol type of consumers.
-pub(super) const CONSUMER: &str = "consumer";
-
 /// Decodes a member's subscription, and returns it with its version.
 pub(super) fn subscription(metadata: &Bytes) -> Option<(i16, ConsumerProtocolSubscription)> {
-    decode(metadata)
+    consumer::decode(metadata.clone()).ok()
 }
 
 /// Why a classic member cannot be converted, in Kafka's words.
@@ -36,7 +33,7 @@ pub(super) fn assignment(bytes: &Bytes, topics: &Topics) -> Result<Partitions, &
     if bytes.is_empty() {
         return Ok(Partitions::new());
     }
-    let (_, assignment) = decode::<ConsumerProtocolAssignment>(bytes).ok_or(MALFORMED)?;
+    let (_, assignment) = consumer::decode::<ConsumerProtocolAssignment>(bytes.clone()).map_err(|_| MALFORMED)?;
     if assignment.user_data.is_some_and(|data| !data.is_empty()) {
         return Err(CUSTOM_ASSIGNOR);
     }
@@ -62,22 +59,7 @@ pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, versio
     });
     let message =
         ConsumerProtocolAssignment { assigned_partitions: assigned.collect(), user_data: None, ..Default::default() };
-    let version = version.min(*ConsumerProtocolAssignment::VERSIONS.end());
-    let mut w = Writer::new();
-    w.i16(version);
-    message.encode(&mut w, version).ok()?;
-    Some(w.into_bytes())
-}
-
-/// Decodes a classic member's subscription or assignment, and returns it with its version. The version is capped at the
-/// latest supported version. Returns `None` if the bytes are malformed.
-#[must_use]
-pub fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
-    let mut reader = Reader::new(bytes.clone());
-    let version = reader.i16().ok().filter(|version| *version >= 0)?;
-    // Decode a newer version as the latest known version. This is safe because newer versions only append fields.
-    let version = version.min(*M::VERSIONS.end());
-    Some((version, M::decode(&mut reader, version).ok()?))
+    consumer::encode(&message, version).ok()
 }
 
 /// Resolves topic names to ids, skipping topics that do not exist.

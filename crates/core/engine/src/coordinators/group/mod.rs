@@ -4,7 +4,7 @@ pub mod assign;
 pub mod classic;
 mod consumer;
 pub(crate) mod coordinator;
-pub mod embedded;
+mod embedded;
 mod group_type;
 mod history;
 mod modern;

@@ -3,17 +3,17 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_protocol::consumer;
 use ottla_protocol::messages::ConsumerProtocolAssignment;
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
 
 use super::{ClassicGroup, State};
-use crate::coordinators::group::embedded;
 
 impl ClassicGroup {
     /// Returns each member's id and partitions, if the group is stable and its protocol type is `consumer`. The
     /// assignments of other protocol types are opaque to the broker.
     pub fn assigned(&self) -> Option<impl Iterator<Item = (&str, Vec<TopicPartition>)>> {
-        if self.state != State::Stable || self.protocol_type() != Some("consumer") {
+        if self.state != State::Stable || self.protocol_type() != Some(consumer::PROTOCOL_TYPE) {
             return None;
         }
         Some(self.members.iter().filter_map(|member| Some((member.id.as_str(), partitions(&member.assignment)?))))
@@ -27,5 +27,6 @@ impl ClassicGroup {
 }
 
 fn partitions(assignment: &Bytes) -> Option<Vec<TopicPartition>> {
-    Some(embedded::decode::<ConsumerProtocolAssignment>(assignment)?.1.assigned_partitions)
+    let (_, assignment) = consumer::decode::<ConsumerProtocolAssignment>(assignment.clone()).ok()?;
+    Some(assignment.assigned_partitions)
 }

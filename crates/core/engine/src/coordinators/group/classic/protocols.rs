@@ -3,14 +3,10 @@
 use alloc::string::String;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::messages::{ConsumerProtocolSubscription, JoinGroupRequest};
-use ottla_protocol::wire::{Message, Reader};
+use ottla_protocol::consumer;
+use ottla_protocol::messages::JoinGroupRequest;
 
 use super::ClassicGroup;
-use super::member::Member;
-
-/// The protocol type of consumers. The broker parses member metadata only for this type.
-const CONSUMER: &str = "consumer";
 
 impl ClassicGroup {
     /// Returns whether the joining member has the group's protocol type and a protocol that all members support.
@@ -44,21 +40,14 @@ impl ClassicGroup {
     /// include any topic.
     #[must_use]
     pub fn subscribed_topics(&self) -> Option<OrdSet<String>> {
-        if self.protocol_type.as_deref() != Some(CONSUMER) {
+        if self.protocol_type.as_deref() != Some(consumer::PROTOCOL_TYPE) {
             return None;
         }
         let mut topics = OrdSet::new();
         for member in self.members.iter() {
-            topics.extend(subscription(member, self.protocol.as_deref()?)?.topics);
+            let subscription = member.metadata(self.protocol.as_deref()?)?;
+            topics.extend(consumer::subscribed_topics(subscription.clone()).ok()?);
         }
         Some(topics)
     }
-}
-
-fn subscription(member: &Member, protocol: &str) -> Option<ConsumerProtocolSubscription> {
-    let mut reader = Reader::new(member.metadata(protocol)?.clone());
-    let version = reader.i16().ok().filter(|version| *version >= 0)?;
-    // Decode a newer version as the latest known version. This is safe because newer versions only append fields.
-    let version = version.min(*ConsumerProtocolSubscription::VERSIONS.end());
-    ConsumerProtocolSubscription::decode(&mut reader, version).ok()
 }

@@ -564,6 +564,9 @@ fn subscribed_topics_are_parsed_from_member_metadata() {
     let subscription = "\0\u{9}\0\0\0\u{1}\0\u{1}t\0\0\0\0\0\0\0\0\0\0\0\0\0\0more";
     harness.join_with(3, &join_request("", None, &[("range", subscription)]));
     assert_eq!(harness.group.subscribed_topics(), Some([String::from("t")].into()));
+    // A version 1 subscription that has only the fields of version 0.
+    harness.join_with(3, &join_request("", None, &[("range", "\0\u{1}\0\0\0\u{1}\0\u{1}u\0\0\0\0")]));
+    assert_eq!(harness.group.subscribed_topics(), Some(["t", "u"].map(String::from).into()));
     harness.join_with(3, &join_request("", None, &[("range", "\0")]));
     assert_eq!(harness.group.subscribed_topics(), None);
 }

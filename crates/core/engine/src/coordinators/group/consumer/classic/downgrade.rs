@@ -4,13 +4,13 @@ use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::group_metadata_value::MemberMetadata;
 use ottla_protocol::messages::{GroupMetadataKey, GroupMetadataValue};
 
 use super::super::{AnyGroup as _, ConsumerGroup, Context, Member, Outcome};
 use crate::coordinators::group::embedded;
-use crate::coordinators::group::embedded::CONSUMER;
 use crate::coordinators::group::modern::partitions;
 
 impl ConsumerGroup {
@@ -86,7 +86,7 @@ impl ConsumerGroup {
         // make their offset commits fail the generation check.
         let generation = self.durable.members.values().map(|member| member.current.epoch).max()?;
         Some(GroupMetadataValue {
-            protocol_type: CONSUMER.to_string(),
+            protocol_type: PROTOCOL_TYPE.to_string(),
             generation,
             protocol: Some(protocol.clone()),
             leader: None,

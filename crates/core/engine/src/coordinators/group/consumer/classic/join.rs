@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::consumer_group_member_metadata_value::{ClassicMemberMetadata, ClassicProtocol};
 use ottla_protocol::messages::{
@@ -15,7 +16,6 @@ use super::super::validate::protocols_fit_record;
 use super::super::{Caller, ConsumerGroup, Context, Migration, Outcome};
 use crate::api::join_error_response;
 use crate::coordinators::group::embedded;
-use crate::coordinators::group::embedded::CONSUMER;
 use crate::coordinators::group::modern::{Header, Sender, Timer};
 
 /// The error code and member id of a JoinGroup error response.
@@ -74,7 +74,7 @@ impl ConsumerGroup {
         let generation_id = self.durable.members.get(&member_id).map_or(-1, |member| member.current.epoch);
         Ok(JoinGroupResponse {
             generation_id,
-            protocol_type: (caller.version >= 7).then(|| CONSUMER.to_string()),
+            protocol_type: (caller.version >= 7).then(|| PROTOCOL_TYPE.to_string()),
             protocol_name: request.protocols.first().map(|protocol| protocol.name.clone()),
             member_id: member_id.to_string(),
             ..JoinGroupResponse::default()
@@ -108,7 +108,9 @@ impl ConsumerGroup {
             self.durable.protocol.classic_protocols.get(name).copied().unwrap_or(0)
                 == self.durable.protocol.classic_members
         };
-        if request.protocol_type != CONSUMER || !request.protocols.iter().any(|protocol| all_support(&protocol.name)) {
+        if request.protocol_type != PROTOCOL_TYPE
+            || !request.protocols.iter().any(|protocol| all_support(&protocol.name))
+        {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
         Ok(())

@@ -4,11 +4,11 @@ use alloc::string::ToString;
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::messages::{HeartbeatRequest, HeartbeatResponse, SyncGroupRequest, SyncGroupResponse};
 
 use super::super::{Caller, ConsumerGroup, Context, Outcome};
 use crate::coordinators::group::embedded;
-use crate::coordinators::group::embedded::CONSUMER;
 use crate::coordinators::group::modern::{MemberState, Timer, partitions};
 
 impl ConsumerGroup {
@@ -54,7 +54,7 @@ impl ConsumerGroup {
         let member = self.durable.members.get(&member_id).ok_or(ErrorCode::UnknownMemberId)?;
         let first = member.metadata.classic_member_metadata.as_ref().and_then(|m| m.supported_protocols.first());
         let first = first.ok_or(ErrorCode::InconsistentGroupProtocol)?;
-        if request.protocol_type.as_ref().is_some_and(|name| name != CONSUMER)
+        if request.protocol_type.as_ref().is_some_and(|name| name != PROTOCOL_TYPE)
             || request.protocol_name.as_ref().is_some_and(|name| *name != first.name)
         {
             return Err(ErrorCode::InconsistentGroupProtocol);
@@ -70,7 +70,7 @@ impl ConsumerGroup {
         let version = embedded::subscription(&first.metadata).map_or(0, |(version, _)| version);
         let assignment = embedded::encode_assignment(&partitions(&member.current.assigned), cx.topics, version);
         let response = SyncGroupResponse {
-            protocol_type: (caller.version >= 5).then(|| CONSUMER.to_string()),
+            protocol_type: (caller.version >= 5).then(|| PROTOCOL_TYPE.to_string()),
             protocol_name: (caller.version >= 5).then(|| first.name.clone()),
             assignment: assignment.ok_or(ErrorCode::UnknownServerError)?,
             ..SyncGroupResponse::default()

@@ -5,6 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::messages::consumer_group_member_metadata_value::{ClassicMemberMetadata, ClassicProtocol};
 use ottla_protocol::messages::group_metadata_value::MemberMetadata;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupMemberMetadataValue, GroupMetadataValue};
@@ -16,7 +17,6 @@ use crate::coordinators::group::GroupType;
 use crate::coordinators::group::assign::Partitions;
 use crate::coordinators::group::classic::{ClassicGroup, State as ClassicState};
 use crate::coordinators::group::embedded;
-use crate::coordinators::group::embedded::CONSUMER;
 use crate::coordinators::group::modern::{AssignmentWithEpochs, MemberState, Protocol as _, Update};
 
 /// A member of the classic group, converted for the consumer group.
@@ -96,7 +96,7 @@ fn ineligible(id: &str, why: &str) -> ApiError {
 
 fn convert_members(id: &str, record: &GroupMetadataValue, cx: &Context<'_>) -> Result<Vec<ConvertedMember>, ApiError> {
     let reject = |why: &str| Err(ineligible(id, why));
-    if record.protocol_type != CONSUMER {
+    if record.protocol_type != PROTOCOL_TYPE {
         return reject("the group does not use the consumer embedded protocol");
     }
     if record.members.len() > cx.settings.common.max_size {
