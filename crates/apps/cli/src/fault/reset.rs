@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ottla_client::admin::{ConfigResource, ConfigSource, Metadata, OffsetSpec, TopicDescription};
+use ottla_client::admin::{ConfigResource, ConfigSource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Offset, Timestamp, TopicPartition};
 use ottla_operations::contents::{Contents, is_reserved};
 use ottla_protocol::ids::TopicId;
@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::action::within_timeout;
 use super::partitions::{POLL_INTERVAL, all, list_offsets};
 use super::rebalance::TemporaryMembers;
-use crate::error::{Error, Result};
+use crate::error::{Error, Exit, Result};
 use crate::own_cluster::OwnCluster;
 
 /// How long an open transaction may take to end by itself.
@@ -41,17 +41,38 @@ pub async fn remove_records(
 ) -> Result<(), String> {
     within_timeout(async {
         let admin = &cluster.admin().await?;
-        let metadata = wait_for_replicas(admin).await?;
+        wait_for_replicas(admin).await?;
         members.dismiss().await;
-        let topics = metadata.topics.iter().filter(|it| contents.declares(&it.name) || !holds_state(it));
-        let topics = BTreeMap::from_iter(topics.map(|it| (&*it.name, it)));
-        empty(admin, &topics, skip_to).await?;
+
+        despite_deletions(|| empty(admin, contents, skip_to)).await?;
         remove_rules();
-        end_transactions(admin).await?;
-        empty(admin, &topics, skip_to).await?;
-        rewind_groups(admin, &topics).await
+        despite_deletions(|| end_transactions(admin)).await?;
+        despite_deletions(|| empty(admin, contents, skip_to)).await?;
+        despite_deletions(|| rewind_groups(admin, contents)).await
     })
     .await
+}
+
+/// Repeats a step if something that it has listed no longer exists. Tests often delete their topics and groups without
+/// waiting for the result.
+async fn despite_deletions<F: Future<Output = Result<()>>>(step: impl Fn() -> F) -> Result<()> {
+    loop {
+        match step().await {
+            Err(error) if error.exit() == Exit::NotFound => sleep(POLL_INTERVAL).await,
+            result => return result,
+        }
+    }
+}
+
+/// Returns the topics whose records a reset removes, by name.
+async fn application_topics(admin: &Admin, contents: &Contents) -> Result<BTreeMap<String, TopicDescription>> {
+    let mut topics = BTreeMap::new();
+    for topic in admin.metadata().await?.topics {
+        if contents.declares(&topic.name) || !holds_state(&topic) {
+            topics.insert(topic.name.to_string(), topic);
+        }
+    }
+    Ok(topics)
 }
 
 /// Returns whether a topic backs state that outlives a reset, such as the schemas or a store of Kafka Streams.
@@ -60,11 +81,11 @@ fn holds_state(topic: &TopicDescription) -> bool {
 }
 
 /// Waits until the nodes that have been started again are in sync, so that the next test can stop another.
-async fn wait_for_replicas(admin: &Admin) -> Result<Metadata> {
+async fn wait_for_replicas(admin: &Admin) -> Result<()> {
     loop {
         let metadata = admin.metadata().await?;
         if metadata.partitions().all(|(_, it)| it.leader.is_some() && it.isr.len() == it.replicas.len()) {
-            return Ok(metadata);
+            return Ok(());
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -97,7 +118,8 @@ async fn open_transactions(admin: &Admin) -> Result<Vec<(String, Option<Timestam
     admin.describe_transactions(ids).await.into_iter().map(|(id, it)| Ok((id, it?.start_time))).collect()
 }
 
-async fn empty(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>, skip_to: SkipTo<'_>) -> Result<()> {
+async fn empty(admin: &Admin, contents: &Contents, skip_to: SkipTo<'_>) -> Result<()> {
+    let topics = application_topics(admin, contents).await?;
     let partitions = Vec::from_iter(topics.values().flat_map(|it| it.topic_partitions()));
     let starts = list_offsets(admin, &partitions, OffsetSpec::Earliest).await?;
     let mut ends = list_offsets(admin, &partitions, OffsetSpec::Latest).await?;
@@ -110,7 +132,7 @@ async fn empty(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>, skip_t
 
 /// Moves the offsets that a truncation has left beyond the end of a log back to it, in the groups without members.
 /// Their next consumer would otherwise skip the records up to that offset.
-async fn rewind_groups(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>) -> Result<()> {
+async fn rewind_groups(admin: &Admin, contents: &Contents) -> Result<()> {
     let mut ids = Vec::new();
     for listed in admin.list_groups().await?.into_values() {
         for group in listed? {
@@ -121,6 +143,7 @@ async fn rewind_groups(admin: &Admin, topics: &BTreeMap<&str, &TopicDescription>
     }
     // Read the offsets first, so that a commit in between cannot seem to be beyond the end.
     let committed = admin.list_group_offsets(ids).await;
+    let topics = application_topics(admin, contents).await?;
     let partitions = Vec::from_iter(topics.values().flat_map(|it| it.topic_partitions()));
     let ends = list_offsets(admin, &partitions, OffsetSpec::Latest).await?;
     for (id, offsets) in committed {
@@ -147,6 +170,10 @@ async fn delete(admin: &Admin, ends: BTreeMap<TopicPartition, Offset>) -> Result
             Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => {
                 let end = ends[&partition];
                 compacted.entry(partition.topic.to_string()).or_default().push((partition, end));
+            }
+            // An open client can create a deleted topic again at once, with a shorter log.
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+                return Err(Error::from(error).with_exit(Exit::NotFound));
             }
             Err(error) => return Err(Error::from(error).context(format!("cannot delete from {partition}"))),
         }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::TcpStream;
 
+use ottla_client::admin::NewTopic;
 use ottla_client::{
     Admin, AutoOffsetReset, Consumer, GroupProtocol, IsolationLevel, Offset, Producer, Record, TopicPartition,
 };
@@ -239,6 +240,29 @@ fn a_reset_fails_if_a_topic_is_recreated_under_an_open_consumer() {
         commands.iter().for_each(|line| run(&cluster, line));
         assert_ne!(cluster.try_fault("reset").0, exit::SUCCESS);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reset_succeeds_while_topics_and_groups_are_deleted() {
+    let cluster = TestCluster::start("", &[]);
+    let admin = Admin::builder(cluster.field("bootstrap_servers")).connect().await.unwrap();
+    let cleanups = tokio::spawn(async move {
+        for test in 0..50 {
+            let name = format!("test-{test}");
+            admin.create_topic(NewTopic::new(&name)).await.unwrap();
+            // An offset beyond the end of the log makes the reset write to the group.
+            let offset = (TopicPartition::new(name.as_str(), 0), Offset::new(1));
+            admin.alter_group_offsets(&name, [offset]).await;
+            admin.delete_groups([name.clone()]).await;
+            admin.delete_topic(&name).await.unwrap();
+        }
+    });
+
+    while !cleanups.is_finished() {
+        let (status, body) = cluster.http("POST /reset", &["Content-Type: application/json"], "{}");
+        assert!(matches!(status, 200 | 204), "{status}: {body}");
+    }
+    cleanups.await.unwrap();
 }
 
 #[test]
