@@ -217,6 +217,14 @@ def test_spring_boot(directory):
     shutil.rmtree(project.dir / "target")
     project.mvn("test")
 
+    # The oldest supported version has no EmbeddedKafkaBroker bean, which some of the other tests autowire.
+    # Its starter for tests does not include Awaitility.
+    awaitility = "<dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId></dependency>"
+    text = pom.read_text().replace("3.5.16", "3.0.13")
+    pom.write_text(text.replace("</dependencies>", f"{awaitility}</dependencies>"))
+    shutil.rmtree(project.dir / "target")
+    project.mvn("test", "-Dtest=BillingTest,FaultTest,PackageEmbeddedKafkaTest*,PackageLifecycleTest*")
+
 
 @pytest.mark.parametrize("guide", ["fixtures.md", "spring.md"])
 def test_guide(guide):

@@ -22,6 +22,7 @@ public final class Cluster implements AutoCloseable {
     private final OttlaProcess process;
     private final Json ready;
     private final FaultApi api;
+    private volatile boolean isClosed;
 
     /** The addresses of one node. */
     public record Node(int nodeId, String kafka, String httpUrl) {
@@ -40,6 +41,12 @@ public final class Cluster implements AutoCloseable {
         /** Sets the number of nodes. The default is 1. */
         public Builder nodes(int nodes) {
             args.add("--nodes=" + nodes);
+            return this;
+        }
+
+        /** Sets the Kafka port of the first node. The others use the next ports. The default is a free port each. */
+        public Builder port(int port) {
+            args.add("--port=" + port);
             return this;
         }
 
@@ -156,9 +163,14 @@ public final class Cluster implements AutoCloseable {
     /** Stops the process, which removes its data. An attached cluster keeps running. */
     @Override
     public void close() {
+        isClosed = true;
         if (process != null) {
             process.stop();
         }
+    }
+
+    boolean isClosed() {
+        return isClosed;
     }
 
     /**

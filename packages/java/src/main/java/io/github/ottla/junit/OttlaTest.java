@@ -15,7 +15,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  *
  * <p>In a Spring test, it replaces {@code @EmbeddedKafka}, whose attribute names and defaults it has. The cluster is
  * then a bean that lives as long as its application context, and the context's properties point at it. {@link #topics},
- * {@link #brokerProperties}, {@link #init} and {@link #env} can contain Spring's placeholders.
+ * {@link #brokerProperties}, {@link #brokerPropertiesLocation}, {@link #init} and {@link #env} can contain Spring's
+ * placeholders.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
@@ -26,6 +27,12 @@ public @interface OttlaTest {
     /** The number of nodes. */
     int count() default 1;
 
+    /** Another name for {@link #count}. */
+    int value() default 1;
+
+    /** The Kafka port of each node. They must be consecutive, or 0 for free ports. */
+    int[] ports() default {0};
+
     /** Topics to create, each with a replica on every node. */
     String[] topics() default {};
 
@@ -34,6 +41,12 @@ public @interface OttlaTest {
 
     /** Broker properties, each as a line of a properties file: {@code key=value}. */
     String[] brokerProperties() default {};
+
+    /**
+     * A properties file, as a Spring resource such as {@code classpath:broker.properties}. {@link #brokerProperties}
+     * override it. Needs {@code spring-core}.
+     */
+    String brokerPropertiesLocation() default "";
 
     /** A Spring property that receives the bootstrap servers. The default one always does. */
     String bootstrapServersProperty() default "spring.kafka.bootstrap-servers";
@@ -49,6 +62,24 @@ public @interface OttlaTest {
 
     /** What to remove after each test. */
     Reset reset() default Reset.DEFAULT;
+
+    /** Has no effect. The nodes stop together, and {@link Cluster#stopNode} always shuts one down gracefully. */
+    boolean controlledShutdown() default false;
+
+    /** Has no effect. Ottla always uses KRaft. */
+    boolean kraft() default false;
+
+    /** Has no effect. The start waits until the topics exist. */
+    int adminTimeout() default 10;
+
+    /** Has no effect, because there is no ZooKeeper. */
+    int zookeeperPort() default 0;
+
+    /** Has no effect, because there is no ZooKeeper. */
+    int zkConnectionTimeout() default 18_000;
+
+    /** Has no effect, because there is no ZooKeeper. */
+    int zkSessionTimeout() default 18_000;
 
     /** What to remove after each test. */
     enum Reset {

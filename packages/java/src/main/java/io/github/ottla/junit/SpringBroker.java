@@ -151,9 +151,10 @@ final class SpringBroker implements EmbeddedKafkaBroker {
     @Override
     public void afterPropertiesSet() {}
 
+    /** Stops the cluster, which frees its ports. {@link SpringResetListener} then discards the context. */
     @Override
     public void destroy() {
-        throw new OttlaException("the cluster stops with its application context; for an outage, use Cluster.stopNode");
+        cluster.close();
     }
 
     private NewTopic[] newTopics(String... names) {

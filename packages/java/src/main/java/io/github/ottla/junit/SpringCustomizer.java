@@ -22,6 +22,7 @@ import org.springframework.util.ObjectUtils;
  */
 record SpringCustomizer(OttlaTest annotation) implements ContextCustomizer {
     private static final String BEAN_NAME = "ottlaCluster";
+    private static final String BROKER_TYPE = "org.springframework.kafka.test.EmbeddedKafkaBroker";
     private static final String CLIENT_PREFIX = "spring.kafka.properties.";
     private static final String REGISTRY_URL = CLIENT_PREFIX + "schema.registry.url";
 
@@ -53,10 +54,17 @@ record SpringCustomizer(OttlaTest annotation) implements ContextCustomizer {
         beans.registerSingleton(BEAN_NAME, cluster);
         // Spring destroys beans in reverse order, so the cluster outlives every client.
         beans.registerDisposableBean(BEAN_NAME, cluster::close);
-        if (ClassUtils.isPresent("org.springframework.kafka.test.EmbeddedKafkaBroker", getClass().getClassLoader())) {
+        if (hasBrokerInterface()) {
             beans.registerSingleton(SpringBroker.BEAN_NAME, new SpringBroker(cluster, options));
         }
         return cluster;
+    }
+
+    /** {@code spring-kafka-test} is optional. Before its version 3.1, the type is a class that runs Kafka itself. */
+    private static boolean hasBrokerInterface() {
+        ClassLoader loader = SpringCustomizer.class.getClassLoader();
+        return ClassUtils.isPresent(BROKER_TYPE, loader)
+                && ClassUtils.resolveClassName(BROKER_TYPE, loader).isInterface();
     }
 
     private Map<String, Object> properties(Cluster cluster, Environment environment) {

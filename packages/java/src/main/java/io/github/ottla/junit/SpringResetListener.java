@@ -17,15 +17,37 @@ final class SpringResetListener extends AbstractTestExecutionListener {
 
     @Override
     public void afterTestMethod(TestContext test) {
-        OttlaTest annotation = TestContextAnnotationUtils.findMergedAnnotation(test.getTestClass(), OttlaTest.class);
+        OttlaTest annotation = annotation(test);
         if (annotation == null || annotation.reset() == OttlaTest.Reset.OFF || !test.hasApplicationContext()) {
             return;
         }
-        SpringCustomizer.cluster(test.getApplicationContext()).reset();
-        if (annotation.reset() == OttlaTest.Reset.FULL) {
-            // The context's open clients would not survive Cluster.resetFully, so replace them with the cluster.
-            test.markApplicationContextDirty(HierarchyMode.EXHAUSTIVE);
-            test.setAttribute(DependencyInjectionTestExecutionListener.REINJECT_DEPENDENCIES_ATTRIBUTE, true);
+
+        Cluster cluster = SpringCustomizer.cluster(test.getApplicationContext());
+        if (!cluster.isClosed()) {
+            cluster.reset();
         }
+        // The context's open clients would not survive Cluster.resetFully, so replace them with the cluster.
+        if (cluster.isClosed() || annotation.reset() == OttlaTest.Reset.FULL) {
+            discardContext(test);
+        }
+    }
+
+    /** Keeps the next class from getting a cached context whose cluster an {@code @AfterAll} method has stopped. */
+    @Override
+    public void afterTestClass(TestContext test) {
+        if (annotation(test) != null
+                && test.hasApplicationContext()
+                && SpringCustomizer.cluster(test.getApplicationContext()).isClosed()) {
+            discardContext(test);
+        }
+    }
+
+    private static OttlaTest annotation(TestContext test) {
+        return TestContextAnnotationUtils.findMergedAnnotation(test.getTestClass(), OttlaTest.class);
+    }
+
+    private static void discardContext(TestContext test) {
+        test.markApplicationContextDirty(HierarchyMode.EXHAUSTIVE);
+        test.setAttribute(DependencyInjectionTestExecutionListener.REINJECT_DEPENDENCIES_ATTRIBUTE, true);
     }
 }
