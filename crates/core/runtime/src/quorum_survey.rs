@@ -42,10 +42,12 @@ pub fn read_state(response: &ResponseBody, cluster_id: &str) -> Result<PeerState
 }
 
 fn controller_state(response: &FetchResponse) -> Result<PeerState, ErrorCode> {
-    match ErrorCode::from_code(response.error_code).unwrap_or(ErrorCode::UnknownServerError) {
-        ErrorCode::None => {}
-        ErrorCode::InconsistentClusterId => return Ok(PeerState::Silent),
-        code => return Err(code),
+    let code = ErrorCode::from_code(response.error_code).unwrap_or(ErrorCode::UnknownServerError);
+    if code == ErrorCode::InconsistentClusterId {
+        return Ok(PeerState::Silent);
+    }
+    if code != ErrorCode::None {
+        return Err(code);
     }
 
     let field = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MEMBER_STATUS_TAG);

@@ -159,10 +159,13 @@ impl BrokerStatus {
 /// Completes the phrase "broker 3 is ...".
 impl fmt::Display for BrokerStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.condition {
-            BrokerCondition::Up if self.is_being_removed => f.write_str("being removed"),
-            BrokerCondition::Up if self.is_in_maintenance => f.write_str("in maintenance"),
-            condition => condition.fmt(f),
+        let is_up = self.condition == BrokerCondition::Up;
+        if is_up && self.is_being_removed {
+            f.write_str("being removed")
+        } else if is_up && self.is_in_maintenance {
+            f.write_str("in maintenance")
+        } else {
+            self.condition.fmt(f)
         }
     }
 }
