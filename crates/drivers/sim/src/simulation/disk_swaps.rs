@@ -110,7 +110,8 @@ impl Simulation {
             let is_missing = |(log, _, it): (_, _, &Partition)| {
                 it.replicas.contains(&machine.node_id()) && machine.end_of(log).is_none()
             };
-            if machine.is_serving() && !self.metadata.partitions().any(is_missing) {
+            // A replica that has been deleted or moved away stays offline until the node learns of that.
+            if machine.is_serving() && self.metadata.is_up_to_date(at) && !self.metadata.partitions().any(is_missing) {
                 // The new disk may have failed in the meantime, which lasts until the next restart.
                 if !machine.has_failed_disk() {
                     self.close_fault_windows(at, MachineFault::DiskFailed, self.now + REPORTED_WITHIN_US);

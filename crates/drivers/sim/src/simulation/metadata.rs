@@ -68,6 +68,11 @@ impl MetadataTracker {
         self.applied.get(at).is_some_and(|(_, has_moved)| *has_moved)
     }
 
+    /// Returns whether a machine has applied the newest metadata.
+    pub(super) fn is_up_to_date(&self, at: usize) -> bool {
+        self.applied.get(at).is_some_and(|(end, _)| *end == self.end)
+    }
+
     /// Returns whether the partition has had an unclean election, which may have lost committed records.
     pub(super) fn was_unclean(&self, log: LogId) -> bool {
         self.unclean.contains(&log)
