@@ -20,10 +20,19 @@ pub(super) struct LogBeforeRestart {
     pub(super) batches: Vec<StoredBatch>,
     /// All offsets below this one were flushed.
     pub(super) flushed: Offset,
-    /// Whether unflushed batches must survive too.
-    pub(super) loses_nothing: bool,
+    pub(super) unflushed: Unflushed,
     /// The first offset lost to a dropped fsync, if any.
     pub(super) first_lost: Option<Offset>,
+}
+
+/// What has become of the batches that were not flushed when a node exited.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unflushed {
+    /// The shutdown has flushed them.
+    Durable,
+    /// They are in the page cache, and survive as long as the machine has power.
+    Cached,
+    MayBeLost,
 }
 
 /// Maximum bytes per read.
@@ -85,15 +94,14 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
     (headers, found)
 }
 
-/// Returns the offset of the first batch that the recovered log lacks, although it was flushed before the restart. With
-/// `loses_nothing`, the unflushed batches count too. Leading segments that retention was about to delete may be
-/// missing.
+/// Returns the offset of the first batch that the recovered log lacks, although it had to survive the restart. Leading
+/// segments that retention was about to delete may be missing.
 pub(super) fn find_lost_batch(
     before_restart: &LogBeforeRestart,
     log_start_offset: Offset,
     after: &[BatchHeader],
 ) -> Option<Offset> {
-    let LogBeforeRestart { batches, flushed, loses_nothing, .. } = before_restart;
+    let LogBeforeRestart { batches, flushed, unflushed, .. } = before_restart;
     // The recovered log may start later than before, because retention has run. It may also start earlier, because a
     // deleted segment reappears if its rename was not durable.
     let start = after.first().map_or(Offset::ZERO, |first| first.base_offset);
@@ -102,7 +110,7 @@ pub(super) fn find_lost_batch(
     let is_required = |header: &&BatchHeader| header.base_offset >= start && header.next_offset() > log_start_offset;
     let mut before = batches.iter().map(|stored| &stored.header).filter(is_required);
     let lost = before.find(|header| recovered.get(&header.base_offset) != Some(header))?;
-    let is_guaranteed = *loses_nothing || lost.next_offset() <= *flushed;
+    let is_guaranteed = *unflushed != Unflushed::MayBeLost || lost.next_offset() <= *flushed;
     is_guaranteed.then_some(lost.base_offset)
 }
 

@@ -56,6 +56,7 @@ use self::sessions::Session;
 pub(super) use self::slow_disk::{Calls, DiskStall};
 pub(super) use self::steps::Dispute;
 use self::uncommitted::UncommittedBatches;
+use super::dump::Unflushed;
 use super::plan::Plan;
 use super::{InjectedBug, Observation, dump};
 use crate::checkers::Anomaly;
@@ -317,7 +318,10 @@ impl Machine {
     }
 
     fn terminate(&mut self, kind: CrashKind) {
-        self.snapshot_logs(kind == CrashKind::Process);
+        self.snapshot_logs(Unflushed::Cached);
+        if kind != CrashKind::Process {
+            self.log_history.lose_page_cache();
+        }
         self.process = None;
         self.incarnation += 1;
         self.disk = self.disk.crash(kind);
@@ -517,7 +521,8 @@ impl Machine {
             }
             Effect::Stopped { broker_epoch } => {
                 let _ = process.manager.stop(broker_epoch);
-                self.snapshot_logs(true);
+                // A shutdown does not flush a log directory that has failed.
+                self.snapshot_logs(if self.has_failed_disk() { Unflushed::Cached } else { Unflushed::Durable });
                 self.process = None;
                 self.incarnation += 1;
                 self.became_stopped = true;

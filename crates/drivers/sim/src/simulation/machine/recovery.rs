@@ -11,7 +11,7 @@ use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::log::{LogId, LogState, StorageError, StorageErrorKind};
 use ottla_storage::LogManager;
 
-use super::super::dump::{self, LogBeforeRestart};
+use super::super::dump::{self, LogBeforeRestart, Unflushed};
 use super::super::raw;
 use super::Machine;
 use crate::checkers::Anomaly;
@@ -69,6 +69,15 @@ impl LogHistory {
         let before_restart = self.before_restart.remove(&log);
         self.record_loss(log, before_restart.and_then(|before_restart| before_restart.first_lost), Offset::ZERO);
         self.flushed.remove(&log);
+    }
+
+    /// Records a power loss. It also affects the logs that the node has not opened since an earlier exit.
+    pub(super) fn lose_page_cache(&mut self) {
+        for before_restart in self.before_restart.values_mut() {
+            if before_restart.unflushed == Unflushed::Cached {
+                before_restart.unflushed = Unflushed::MayBeLost;
+            }
+        }
     }
 
     /// Drops what is known about a log whose files were deleted, or damaged on purpose.
@@ -136,9 +145,8 @@ impl LogHistory {
 }
 
 impl Machine {
-    /// Saves the contents of every open log for the recovery check. With `loses_nothing`, unflushed batches must
-    /// survive too.
-    pub(super) fn snapshot_logs(&mut self, loses_nothing: bool) {
+    /// Saves the contents of every open log for the recovery check.
+    pub(super) fn snapshot_logs(&mut self, unflushed: Unflushed) {
         // Read from a copy of the disk, which has no faults.
         let disk = self.disk.copy();
         // Starting a log manager replays the journals into the segment files.
@@ -151,7 +159,7 @@ impl Machine {
             let batches = raw::stored(&disk, &opened.path);
             self.log_history
                 .before_restart
-                .insert(*log, LogBeforeRestart { segments, batches, flushed, loses_nothing, first_lost: None });
+                .insert(*log, LogBeforeRestart { segments, batches, flushed, unflushed, first_lost: None });
         }
     }
 
