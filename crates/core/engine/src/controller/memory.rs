@@ -10,15 +10,32 @@ use ottla_protocol::messages::MetadataRecord;
 use super::Controller;
 use crate::api::ApiError;
 use crate::budget::{Budgets, Growth, PartitionFootprint, config_usage};
+use crate::config::ConfigMap;
 use crate::interface::memory::Usage;
-use crate::metadata::{InternalTopic, MetadataCause};
+use crate::metadata::{ConfigResource, InternalTopic, MetadataCause};
 
 impl Controller {
     pub(crate) const fn budgets(&self) -> &Budgets {
         &self.budgets
     }
 
-    /// Admits a client's new partitions of `topic`, given the replicas of each. Internal topics always fit.
+    /// Admits a client's new topic, with its partitions and its configs. Internal topics always fit.
+    pub(super) fn admit_topic(
+        &mut self,
+        topic: &str,
+        assignment: &[Vec<NodeId>],
+        overrides: &ConfigMap,
+        cause: &MetadataCause,
+    ) -> Result<(), ApiError> {
+        if InternalTopic::by_name(topic, &self.config).is_some() {
+            return Ok(());
+        }
+
+        self.admit_partitions(topic, assignment, cause)?;
+        self.admit_configs(ConfigResource::topic(topic).bytes_with(overrides), cause)
+    }
+
+    /// Admits a client's new partitions of `topic`, given the replicas of each.
     ///
     /// Every node holds their metadata, and each broker holds its replicas. The node that would be fullest decides.
     pub(super) fn admit_partitions(
@@ -27,9 +44,6 @@ impl Controller {
         assignment: &[Vec<NodeId>],
         cause: &MetadataCause,
     ) -> Result<(), ApiError> {
-        if InternalTopic::by_name(topic, &self.config).is_some() {
-            return Ok(());
-        }
         let mut new_replicas = OrdMap::<NodeId, usize>::new();
         for node in assignment.iter().flatten() {
             *new_replicas.entry(*node).or_default() += 1;

@@ -101,7 +101,7 @@ impl Controller {
         let needed = 1 + assignment.len() + overrides.len();
         let remaining = budget.checked_sub(needed).ok_or_else(too_many_partitions)?;
         self.charge(quota, &topic.name, assignment.len())?;
-        self.admit_partitions(&topic.name, &assignment, cause)?;
+        self.admit_topic(&topic.name, &assignment, &overrides, cause)?;
         *budget = remaining;
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
         Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides, leader_epoch })

@@ -13,7 +13,7 @@ use ottla_protocol::messages::alter_user_scram_credentials_request::{
 };
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use ottla_protocol::messages::create_topics_request::CreatableTopic;
+use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use ottla_protocol::messages::share_fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::{
@@ -283,6 +283,34 @@ fn floods_of_configs_acls_users_and_quotas_spare_existing_entries_and_other_clie
         m.delete_topic("orders");
         assert_eq!(used_bytes(m, kind), before);
     }
+}
+
+#[test]
+fn a_flood_of_topics_with_configs_leaves_room_for_an_acl() {
+    let kind = StateKind::Configs;
+    let m = &mut test_node(kind);
+    let create = |m: &mut TestNode, name: &str, configs| {
+        let topic = CreatableTopic {
+            name: name.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            configs,
+            ..Default::default()
+        };
+        first_error(&m.request(7, CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() }))
+    };
+    let config = CreatableTopicConfig {
+        name: "leader.replication.throttled.replicas".into(),
+        value: Some(["0:1"; 5000].join(",")),
+        ..Default::default()
+    };
+
+    flood(m, kind, |m, number| create(m, &format!("t{number}"), vec![config.clone()]) == ErrorCode::PolicyViolation);
+    assert_eq!(create(m, "plain", vec![]), ErrorCode::None);
+
+    m.client_id = "admin";
+    let (version, body) = acl("orders", false);
+    assert_eq!(first_error(&m.request(version, body)), ErrorCode::None);
 }
 
 #[test]
