@@ -130,12 +130,16 @@ impl Simulation {
             return Some(Anomaly { name: "resurrected", detail });
         }
         let start = replicas().filter_map(|replica| replica.local_start_of(log)).max()?;
+        let log_start = leader.start_of(log)?;
         let end = leader.end_of(log)?;
         let own = leader.dump(log.topic_id, log.partition.get());
         replicas().find_map(|follower| {
             let contents = follower.dump(log.topic_id, log.partition.get());
-            let difference =
-                if is_compacted { compare_latest(&own, &contents) } else { compare_bytes(&own, &contents, start..end) };
+            let difference = if is_compacted {
+                compare_latest(&own, &contents, log_start)
+            } else {
+                compare_bytes(&own, &contents, start..end)
+            };
             let one = leader.node_id();
             let other = follower.node_id();
             let detail = format!("{log}: the logs of {one} and {other} differ {}", difference?);
@@ -171,10 +175,11 @@ fn compare_bytes(one: &Bytes, other: &Bytes, range: Range<Offset>) -> Option<Str
 
 /// Describes a key whose latest record differs between two logs. Tombstones are ignored, because one replica may
 /// already have removed them.
-fn compare_latest(one: &Bytes, other: &Bytes) -> Option<String> {
+fn compare_latest(one: &Bytes, other: &Bytes, log_start: Offset) -> Option<String> {
     let newest = |bytes| {
         let mut newest = compaction::latest_by_key(bytes);
-        newest.retain(|_, (_, value)| value.is_some());
+        // Deleted records stay in a replica's first segment, whose base offset depends on when the replica was created.
+        newest.retain(|_, (offset, value)| value.is_some() && *offset >= log_start);
         newest
     };
     let one = newest(one);
