@@ -81,10 +81,11 @@ impl Simulation {
         }
         self.liveness.busy_partitions = drill.busy_partitions;
         self.keep_writing(drill.delay_us);
+        let failing = self.failing_partitions(drill);
 
         let warned_about = self.await_stop(drill.maintained);
         if let Some(unreplicated) = &warned_about {
-            let found = self.find_failed_partition(drill, unreplicated);
+            let found = self.find_failed_partition(drill, &failing, unreplicated);
             self.anomalies.extend(found);
             self.broker_tasks.advance(drill.maintained, MaintenanceStep::CatchingUp);
         }
@@ -98,6 +99,18 @@ impl Simulation {
     /// Returns the time that a node needs to notice a fault that holds writes back, in µs.
     const fn noticed_within_us(&self) -> u64 {
         if self.plan.checks_liveness { MAX_OUTAGE_US } else { 3_000_000 }
+    }
+
+    /// Returns the indexes of the partitions that the fault alone has stopped, although there was time to notice it. For
+    /// example, an unreachable leader with a single follower cannot tell which of them is at fault.
+    fn failing_partitions(&self, drill: Drill) -> Vec<usize> {
+        if drill.delay_us < self.noticed_within_us() {
+            return Vec::new();
+        }
+
+        let fault_began_at = self.now - drill.delay_us;
+        let busy = self.liveness.acknowledged_at.iter().enumerate().take(drill.busy_partitions);
+        busy.filter(|(_, at)| **at <= fault_began_at).map(|(index, _)| index).collect()
     }
 
     /// Begins the maintenance. If the operator stops the broker, keeps it down, and returns the partitions that the
@@ -118,8 +131,14 @@ impl Simulation {
     }
 
     /// Waits until the broker has exited, and then until each partition that was writable has accepted a write.
-    fn find_failed_partition(&mut self, drill: Drill, unreplicated: &[(Arc<str>, i32)]) -> Option<Anomaly> {
+    fn find_failed_partition(
+        &mut self,
+        drill: Drill,
+        failing: &[usize],
+        unreplicated: &[(Arc<str>, i32)],
+    ) -> Option<Anomaly> {
         let mut required = self.writable_partitions(drill);
+        required.retain(|index| !failing.contains(index));
         required.retain(|index| {
             !unreplicated.iter().any(|(topic, it)| &**topic == TOPIC && usize::try_from(*it) == Ok(*index))
         });
