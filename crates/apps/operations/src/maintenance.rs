@@ -155,7 +155,11 @@ fn describe_waits(stop: &Stop<'_>, cluster: &BalancerStatus) -> Vec<String> {
         let mut sentence = format!("too few other replicas are in sync for {}", name_partitions(&stop.waiting));
         for &broker in &stop.doubtful {
             let status = cluster.broker(broker);
-            let doubt = if status.is_dependable() { "has not reported back".into() } else { format!("is {status}") };
+            let doubt = if status.is_dependable() {
+                "has not reported back, or a follower has not reached it".into()
+            } else {
+                format!("is {status}")
+            };
             sentence += &format!("; broker {broker} does not count, because it {doubt}");
         }
         waits.push(sentence);

@@ -7,20 +7,27 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+use ottla_collections::OrdSet;
 use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::extension::status::BrokerCondition;
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::extension::tags::AWAITS_FOLLOWERS_TAG;
+use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
 use super::channel::Purpose;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
+use crate::config::BalancerConfig;
 use crate::context::{Context, Timer};
-use crate::metadata::{ConfigResource, MetadataCause};
+use crate::metadata::{ConfigResource, MetadataCause, layers};
 use crate::primitives::time::Mono;
+use crate::replica::Replica;
 
 /// The delay before the next heartbeat while the broker is not caught up, or waits for permission to shut down.
 const FAST_HEARTBEAT_INTERVAL_MS: i64 = 20;
+/// The longest delay before the next heartbeat while a maintenance waits for this broker's followers.
+const FOLLOWER_CHECK_INTERVAL_MS: i64 = 100;
 
 /// The heartbeat schedule: when the next periodic heartbeat is due, and any backoff.
 #[derive(Debug)]
@@ -38,6 +45,10 @@ pub(super) struct Heartbeats {
     reported_condition: Option<BrokerCondition>,
     /// [`MAINTENANCE_BROKERS`] when the last heartbeat was sent.
     maintenance: Option<String>,
+    /// The followers that have sent a Fetch request since `maintenance` last changed.
+    followers_seen: OrdSet<NodeId>,
+    /// Whether the last heartbeat had the [`AWAITS_FOLLOWERS_TAG`].
+    awaits_followers: bool,
 }
 
 impl Default for Heartbeats {
@@ -51,6 +62,8 @@ impl Default for Heartbeats {
             condition: BrokerCondition::Up,
             reported_condition: Some(BrokerCondition::Up),
             maintenance: None,
+            followers_seen: OrdSet::new(),
+            awaits_followers: false,
         }
     }
 }
@@ -72,6 +85,10 @@ impl Heartbeats {
         self.has_local_controller
     }
 
+    pub(super) fn on_follower_fetch(&mut self, from: NodeId) {
+        self.followers_seen.insert(from);
+    }
+
     /// Sets the condition that heartbeats report. Returns whether it has changed.
     pub(super) fn set_condition(&mut self, condition: BrokerCondition) -> bool {
         core::mem::replace(&mut self.condition, condition) != condition
@@ -89,10 +106,10 @@ impl Heartbeats {
             registered.log_dirs.iter().filter(|log_dir| !log_dirs.online().contains(log_dir)).copied().collect();
         // A new controller does not leave a partition to this broker alone until it has had a heartbeat.
         let is_controller_new = self.quorum_epoch < cx.image.epoch;
+        let is_due = !self.has_local_controller && (is_controller_new || self.due.is_none_or(|due| due <= cx.now.mono));
         // Nor does the maintenance of another broker count on this one.
         let maintenance = cx.image.configs.get(&ConfigResource::cluster()).get(MAINTENANCE_BROKERS);
-        let is_awaited = is_controller_new || maintenance != self.maintenance.as_ref();
-        let is_due = !self.has_local_controller && (is_awaited || self.due.is_none_or(|due| due <= cx.now.mono));
+        let is_maintenance_new = maintenance != self.maintenance.as_ref();
         // Like Apache Kafka's brokers, report the cordoned directories once the logs are open.
         let cordoned = if is_ready { log_dirs.cordoned(cx) } else { None };
         let known = registered.cordoned_log_dirs.as_deref().unwrap_or_default();
@@ -105,7 +122,9 @@ impl Heartbeats {
             || !offline_log_dirs.is_empty()
             || want_shut_down
             || is_cordoning_new
-            || is_condition_new;
+            || is_condition_new
+            || is_maintenance_new
+            || self.awaits_followers;
         let is_backing_off = self.backoff_until.is_some_and(|until| cx.now.mono < until);
         // A node without any online log directory sends no heartbeat, because it is about to exit.
         if !(has_update || is_due)
@@ -128,9 +147,32 @@ impl Heartbeats {
         };
         self.condition.add_to_heartbeat(&mut request);
         self.reported_condition = Some(self.condition);
-        self.maintenance = maintenance.cloned();
         self.quorum_epoch = cx.image.epoch;
+
+        if is_maintenance_new {
+            self.maintenance = maintenance.cloned();
+            self.followers_seen.clear();
+        }
+        self.awaits_followers = maintenance.is_some() && self.has_unseen_follower(shared, cx);
+        if self.awaits_followers {
+            request.unknown_tagged_fields.push(AWAITS_FOLLOWERS_TAG, Bytes::new());
+        }
+
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
+    }
+
+    /// Returns whether an in-sync follower has yet to show that it can reach this broker. Without a write that waits
+    /// for it, nothing else would reveal a broken link before the broker in maintenance has stopped.
+    fn has_unseen_follower(&self, shared: &Shared, cx: &Context<'_>) -> bool {
+        let maintenance = BalancerConfig::read(layers(cx.image, cx.config)).maintenance;
+        if maintenance.is_empty() {
+            return false;
+        }
+
+        // A fault of a broker in maintenance must not keep it from stopping.
+        let is_needed = |node: &NodeId| !maintenance.contains(node);
+        let mut leaders = shared.replicas.iter().filter_map(Replica::replication_progress);
+        leaders.any(|progress| progress.in_sync().filter(is_needed).any(|node| !self.followers_seen.contains(&node)))
     }
 
     /// Schedules the next heartbeat. Returns `true` instead if the controller allows a controlled shutdown to finish.
@@ -158,6 +200,8 @@ impl Heartbeats {
         }
         if !response.is_caught_up || shared.state == BrokerState::ControlledShutdown {
             self.delay(FAST_HEARTBEAT_INTERVAL_MS, cx);
+        } else if self.awaits_followers {
+            self.delay(FOLLOWER_CHECK_INTERVAL_MS.min(interval_ms), cx);
         }
         false
     }

@@ -18,6 +18,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::extension::status::BrokerCondition;
+use ottla_protocol::extension::tags::AWAITS_FOLLOWERS_TAG;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord, RequestBody,
@@ -59,6 +60,9 @@ impl Controller {
             self.sessions.update_metadata_offset(node, request.current_metadata_offset);
         }
         self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
+        if let Some(history) = self.histories.get_mut(&node) {
+            history.awaits_followers = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == AWAITS_FOLLOWERS_TAG);
+        }
         (self.status(node).leader_rank() < previous_rank).then_some(node)
     }
 

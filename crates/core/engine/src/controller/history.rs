@@ -20,6 +20,8 @@ pub(super) struct History {
     pub(super) has_crashed: bool,
     /// Whether its last heartbeat named a failed log directory.
     pub(super) has_failed_log_dir: bool,
+    /// Whether its last heartbeat said that a follower has yet to reach it.
+    pub(super) awaits_followers: bool,
     /// Keeps it suspect after repeated crashes.
     hold_down: HoldDown,
     /// When the first outage of the latest series began.
@@ -36,6 +38,7 @@ impl History {
             reported: BrokerCondition::Up,
             has_crashed: false,
             has_failed_log_dir: false,
+            awaits_followers: false,
             hold_down: HoldDown::default(),
             series_began: now,
             outage_began: now,

@@ -47,9 +47,16 @@ impl Controller {
     }
 
     /// Returns whether an active broker has yet to report that it has applied and written the metadata up to
-    /// [`Self::confirmation_offset`]. One whose process or metadata log hangs cannot, long before that is detected.
+    /// [`Self::confirmation_offset`]. One whose process or metadata log hangs cannot, long before that is detected. A
+    /// leader is also unconfirmed until its followers have reached it.
     pub(super) fn is_unconfirmed(&self, node: NodeId, raft: &Raft) -> bool {
-        if node == self.node() || !self.image.is_active(node) {
+        if !self.image.is_active(node) {
+            return false;
+        }
+        if self.histories.get(&node).is_some_and(|history| history.awaits_followers) {
+            return true;
+        }
+        if node == self.node() {
             return false;
         }
 

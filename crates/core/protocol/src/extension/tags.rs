@@ -65,6 +65,9 @@ tags! {
     BALANCER_STATUS_TAG = 20_300 in ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
     /// The broker's own condition, unless it is `up`: `suspect`, `full` or `stalled`, in UTF-8 (ADR 0040).
     CONDITION_TAG = 20_300 in BrokerHeartbeatRequest;
+    /// Empty. Sent while an in-sync follower has not fetched from this broker since the maintenance of another one
+    /// began (ADR 0040).
+    AWAITS_FOLLOWERS_TAG = 20_301 in BrokerHeartbeatRequest;
     /// Empty in the request. In a partition of the response, the bytes per second that producers have recently written
     /// to the replica, as a `uint64` (ADR 0034).
     WRITE_RATE_TAG = 20_300 in DescribeLogDirsRequest, describe_log_dirs_response::DescribeLogDirsPartition;

@@ -145,6 +145,7 @@ impl Broker {
         if let Some((id, follower)) = self.fetches.begin(request, body, cx) {
             if let Some(follower) = follower {
                 self.stalls.on_follower_fetch(follower);
+                self.heartbeats.on_follower_fetch(follower);
             }
             self.serve_fetch(id, cx);
         }

@@ -58,6 +58,15 @@ fn a_broker_does_not_count_for_having_applied_a_record_that_it_cannot_write() {
 }
 
 #[test]
+fn a_broker_may_not_stop_until_the_followers_have_reached_its_successors() {
+    // The sick broker fetches and sends heartbeats, and has no write that would show the fault.
+    for sick in [0, 1] {
+        let drill = Drill { sick: Some((sick, Sickness::UnreachableListener)), delay_us: 0, ..DRILL };
+        assert_eq!(run(drill, InjectedBug::None), (false, vec![]), "machine {sick}");
+    }
+}
+
+#[test]
 fn a_stop_that_ignores_the_minimum_isr_is_detected() {
     let drill = Drill { sick: Some((1, Sickness::Paused)), ..DRILL };
     assert_eq!(run(drill, InjectedBug::StopIgnoresMinIsr), (true, vec!["unsafe-stop"]));
