@@ -143,7 +143,10 @@ impl Broker {
     fn fetch(&mut self, request: &Request, body: FetchRequest, cx: &mut Context<'_>) {
         self.propagate_replica_changes();
         if let Some((id, follower)) = self.fetches.begin(request, body, cx) {
-            if let Some(follower) = follower {
+            // Without an authorizer, any client can claim any replica id.
+            if let Some(follower) = follower
+                && cx.image.brokers.contains_key(&follower)
+            {
                 self.stalls.on_follower_fetch(follower);
                 self.heartbeats.on_follower_fetch(follower);
             }
