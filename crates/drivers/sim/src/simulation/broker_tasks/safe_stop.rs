@@ -101,8 +101,8 @@ impl Simulation {
         if self.plan.checks_liveness { MAX_OUTAGE_US } else { 3_000_000 }
     }
 
-    /// Returns the indexes of the partitions that the fault alone has stopped, although there was time to notice it. For
-    /// example, an unreachable leader with a single follower cannot tell which of them is at fault.
+    /// Returns the indexes of the partitions that the fault alone has stopped, although there was time to notice it.
+    /// For example, an unreachable leader with a single follower cannot tell which of them is at fault.
     fn failing_partitions(&self, drill: Drill) -> Vec<usize> {
         if drill.delay_us < self.noticed_within_us() {
             return Vec::new();
