@@ -33,7 +33,7 @@ impl<'a> Decompressor<'a> {
         let inner = match codec {
             Compression::None => Inner::None(body),
             Compression::Gzip => Inner::Gzip(Box::new(flate2::bufread::MultiGzDecoder::new(body))),
-            Compression::Snappy => Inner::Snappy(snappy::Reader::new(body)),
+            Compression::Snappy => Inner::Snappy(snappy::Reader::new(body, max_bytes)),
             Compression::Lz4 => {
                 lz4::check_frame(body).map_err(|what| malformed(what.to_owned()))?;
                 Inner::Lz4(::lz4::Decoder::new(body).map_err(|error| malformed(error.to_string()))?)
@@ -58,7 +58,7 @@ impl<'a> Decompressor<'a> {
             Inner::Lz4(decoder) => decoder.read(out),
             Inner::Zstd(decoder) => decoder.read(out),
         };
-        let count = read.map_err(|error| self.malformed(&error))?;
+        let count = read.map_err(|error| self.explain(&error))?;
         let count_u64 = u64::try_from(count).unwrap_or(u64::MAX);
         match self.left_bytes.checked_sub(count_u64) {
             Some(left) => self.left_bytes = left,
@@ -67,7 +67,10 @@ impl<'a> Decompressor<'a> {
         Ok(count)
     }
 
-    fn malformed(&self, error: &io::Error) -> DecompressError {
+    fn explain(&self, error: &io::Error) -> DecompressError {
+        if error.kind() == io::ErrorKind::FileTooLarge {
+            return DecompressError::TooLarge { max_bytes: self.max_bytes };
+        }
         DecompressError::Malformed { codec: self.codec, detail: error.to_string() }
     }
 }
@@ -75,5 +78,19 @@ impl<'a> Decompressor<'a> {
 impl fmt::Debug for Decompressor<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Decompressor({:?}, {} bytes left)", self.codec, self.left_bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_raw_snappy_block_above_the_limit_is_not_decompressed() {
+        let body = snap::raw::Encoder::new().compress_vec(&[0; 1000]).unwrap();
+        let first_byte = |max_bytes| Decompressor::new(Compression::Snappy, &body, max_bytes).unwrap().read(&mut [0]);
+
+        assert!(matches!(first_byte(1000), Ok(1)));
+        assert!(matches!(first_byte(999), Err(DecompressError::TooLarge { max_bytes: 999 })));
     }
 }

@@ -68,16 +68,24 @@ pub(super) struct Reader<'a> {
     is_framed: bool,
     block: Vec<u8>,
     block_at: usize,
+    max_block_bytes: u64,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(body: &'a [u8]) -> Self {
+    /// A block above `max_block_bytes` fails with [`io::ErrorKind::FileTooLarge`], before it takes any memory.
+    pub(super) fn new(body: &'a [u8], max_block_bytes: u64) -> Self {
         // Reject framing versions below 1, as the Java library does. Such a body is treated as a raw block, which then
         // fails to decompress.
         let is_readable =
             |rest: &&[u8]| rest.first_chunk().is_some_and(|version| i32::from_be_bytes(*version) >= VERSION);
         let framed = body.strip_prefix(&MAGIC).filter(is_readable).and_then(|rest| rest.get(8..));
-        Self { rest: framed.unwrap_or(body), is_framed: framed.is_some(), block: Vec::new(), block_at: 0 }
+        Self {
+            rest: framed.unwrap_or(body),
+            is_framed: framed.is_some(),
+            block: Vec::new(),
+            block_at: 0,
+            max_block_bytes,
+        }
     }
 
     fn next_block(&mut self) -> io::Result<()> {
@@ -93,6 +101,9 @@ impl<'a> Reader<'a> {
         let claimed = snap::raw::decompress_len(compressed)?;
         if claimed > compressed.len().saturating_mul(MAX_EXPANSION) {
             return Err(invalid("the block's declared size exceeds snappy's maximum expansion"));
+        }
+        if claimed as u64 > self.max_block_bytes {
+            return Err(io::ErrorKind::FileTooLarge.into());
         }
         self.block.resize(claimed, 0);
         self.block_at = 0;
