@@ -118,6 +118,8 @@ class Session:
         text = re.sub(r"(TopicId|topicId|directories?)([^A-Za-z0-9]+)[A-Za-z0-9_-]{22}", r"\1\2ID", text)
         text = re.sub(r"\[\d{4}-\d\d-\d\d [\d:,]+\] ", "", text)
         text = re.sub(r"(org\.apache\.kafka\.common\.errors\.\w+: |executing topic command : ).*", r"\1TEXT", text)
+        # On a machine with less than 8 GiB, Ottla shows its lower limit instead of this default.
+        text = re.sub(r"( max\.decompressed\.message\.bytes=)\d+( \S+ synonyms=\{DEF)", r"\g<1>2147483639\2", text)
         # Remove stack frames with `split`: a regex that starts with `.*` is quadratic on long lines.
         return "\n".join(row.split("\tat ")[0] for row in text.splitlines() if not re.search(r"\.java:\d", row))
 

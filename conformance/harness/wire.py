@@ -29,6 +29,7 @@ MASKED_FIELDS = {
 UUID = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"  # the suffix of a member ID
 COORDINATOR_LOAD_IN_PROGRESS = 14  # InitProducerId returns this until the broker has a producer ID block
 INVALID_RECORD = 87
+DEFAULT_CONFIG = 5  # the source of a config that is not set
 CHANGES_METADATA = {
     "CREATE_TOPICS",
     "DELETE_TOPICS",
@@ -94,6 +95,8 @@ class Session:
             value = {name: self.normalize(item, name) for name, item in value.items()}
             if value.get("name") == MIN_ISR_CONFIG:
                 value = {key: item for key, item in value.items() if key not in ("configSource", "synonyms")}
+            if value.get("name") == "max.decompressed.message.bytes" and value.get("configSource") == DEFAULT_CONFIG:
+                value["value"] = "2147483639"  # on a machine with less than 8 GiB, Ottla shows its lower limit
             if value.get("errorCode") and "errorMessage" in value:
                 value["errorMessage"] = "TEXT"  # only the code is compared, because the messages differ
             if value.get("errorCode") == INVALID_RECORD:

@@ -85,7 +85,7 @@ def add_options(parser):
 
 def run(options):
     clusters.Ottla.prepare()
-    with clusters.Ottla({"ottla.offsets.memory.max.bytes": 8 * GIB}) as cluster:
+    with clusters.Ottla({"ottla.state.memory.max.bytes": 16 * GIB}) as cluster:
         cluster.wait().create_topic("latency")
         create_groups(cluster, options.groups)
         expected_bytes = 0.99 * stored_bytes(cluster)

@@ -12,7 +12,7 @@ from ..connection import Connection, string
 from .ledger import SINGLE
 
 FIND_COORDINATOR, INIT_PRODUCER_ID = 10, 22
-MAX_FLOOD_IDS, FLOOD_ID_BYTES = 300, 30_000
+MAX_FLOOD_IDS, FLOOD_ID_BYTES = 1000, 30_000
 FLOOD_TIMEOUT = 10  # seconds
 
 
@@ -64,7 +64,7 @@ def isolate(site, node, _):
 
 
 def fill_memory(site, _node, rng):
-    """Creates transactional ids until their budget is full. They expire by themselves."""
+    """Creates transactional ids until the memory pool is full. They expire by themselves."""
     prefix = f"{rng.getrandbits(32)}-".ljust(FLOOD_ID_BYTES, "x")
     created = []
 
@@ -72,7 +72,7 @@ def fill_memory(site, _node, rng):
         with contextlib.suppress(OSError, struct.error), Connection(node.port, node.host, 2, "careless") as connection:
             connection.call(FIND_COORDINATOR, 1, string("careless") + b"\x01")
             while len(created) < MAX_FLOOD_IDS:
-                request = string(f"{prefix}{len(created)}") + struct.pack(">i", 60_000)
+                request = string(f"{len(created)}-{prefix}") + struct.pack(">i", 60_000)
                 response = connection.exchange(INIT_PRODUCER_ID, 0, request)
                 response.skip(4)
                 if response.read("h"):

@@ -15,7 +15,7 @@ from harness.security import certificates
 pytestmark = pytest.mark.remedies
 
 METADATA, FIND_COORDINATOR, INIT_PRODUCER_ID = 3, 10, 22
-MIN_BUDGET = 1 << 20
+POOL = "ottla.state.memory.max.bytes"
 MAX_CONNECTIONS = 400
 
 
@@ -38,12 +38,12 @@ def fill_budget_of_transactional_ids(node):
             return response.read("h") == 0
 
         wait_until(lambda: create(0), "the coordinator is not available")
-        assert not all(create(number) for number in range(1, 1000)), "the budget does not fill"
+        assert not all(create(number) for number in range(1, 2000)), "the budget does not fill"
 
 
 @pytest.mark.provokes("memory_budgets")
 def test_budget_with_a_dynamic_config(drill):
-    cluster = drill.start(1, {"ottla.transaction.memory.max.bytes": MIN_BUDGET})
+    cluster = drill.start(1, {POOL: 4 << 20})
     fill_budget_of_transactional_ids(cluster.nodes[0])
 
     drill.follow(drill.expect("memory_budgets", saying="careless"), ALTERNATIVE, RUN)
@@ -53,20 +53,41 @@ def test_budget_with_a_dynamic_config(drill):
 @pytest.mark.soak
 @pytest.mark.provokes("memory_budgets")
 def test_budget_that_needs_a_restart(drill):
-    cluster = drill.start(1, {"ottla.partition.memory.max.bytes": MIN_BUDGET})
-    cluster.ottla("topic", "create", "wide", "--partitions", 88)
+    cluster = drill.start(1, {"ottla.memory.max.bytes": 64 << 20})
+    fill_budget_of_transactional_ids(cluster.nodes[0])
 
-    def restart(name, value):
-        cluster.restart(cluster.nodes[0], {name: value})
+    def restart(name):
+        cluster.restart(cluster.nodes[0], {name: 128 << 20})
 
-    drill.follow(drill.expect("memory_budgets"), ALTERNATIVE, (r"restart them with ([\w.]+)=(\d+)", restart))
+    drill.follow(drill.expect("memory_budgets"), ALTERNATIVE, (r"with more memory, and raise ([\w.]+) ", restart))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("memory_budgets")
+def test_budget_of_segments(drill):
+    limit = "ottla.segment.memory.max.bytes"
+    cluster = drill.start(1, {limit: 1 << 20})
+    cluster.ottla("topic", "create", "tiny", "--set", "segment.ms=1")
+
+    def has_many_segments():
+        cluster.ottla("produce", "tiny", "x")
+        return len(list(cluster.nodes[0].data.glob("tiny-0/*.log"))) > 240
+
+    wait_until(has_many_segments, "the segments do not roll", 120, 0)
+
+    def restart():
+        del cluster.nodes[0].properties[limit]
+        cluster.restart(cluster.nodes[0])
+
+    drill.follow(drill.expect("memory_budgets", saying="tiny/0"), ALTERNATIVE, (f"nodes without {limit}", restart))
     drill.expect_cleared()
 
 
 @pytest.mark.soak
 @pytest.mark.provokes("memory_budgets")
 def test_budget_that_a_client_frees(drill):
-    cluster = drill.start(1, {"ottla.connection.memory.max.bytes": MIN_BUDGET})
+    cluster = drill.start(1, {POOL: 4 << 20})
     close = drill.inject(leaked_connections(cluster.nodes[0], 86))
 
     drill.follow(drill.expect("memory_budgets"), ("make it reuse what it has", close), ALTERNATIVE)

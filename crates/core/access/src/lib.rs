@@ -58,11 +58,13 @@ macro_rules! coded_enum {
 }
 
 pub mod acl;
+mod owner;
 mod principal;
 pub mod quota;
 pub mod scram;
 mod security_protocol;
 
+pub use owner::Owner;
 pub use principal::Principal;
 pub use security_protocol::SecurityProtocol;
 

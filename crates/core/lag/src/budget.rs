@@ -8,6 +8,10 @@ use crate::group::GroupLag;
 const GROUP_BYTES: u64 = 24 * 1024;
 const PARTITION_BYTES: u64 = 2 * 1024;
 const MEMBER_BYTES: u64 = 1024;
+/// The copies of a group id for each partition while metrics are served, which repeat it in several series.
+const ID_COPIES: u64 = 32;
+/// The length of an id that `PARTITION_BYTES` includes.
+const USUAL_ID_BYTES: usize = 64;
 
 /// The order in which groups are kept, lowest first.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +47,9 @@ pub(crate) fn remove_excess(
     excess
 }
 
-fn estimated_bytes(lag: &GroupLag) -> u64 {
-    GROUP_BYTES + PARTITION_BYTES * lag.partitions.len() as u64 + MEMBER_BYTES * lag.group.members.len() as u64
+/// Returns the memory that a node needs to monitor a group, in bytes.
+#[must_use]
+pub fn estimated_bytes(lag: &GroupLag) -> u64 {
+    let partition_bytes = PARTITION_BYTES + ID_COPIES * lag.group.id.len().saturating_sub(USUAL_ID_BYTES) as u64;
+    GROUP_BYTES + partition_bytes * lag.partitions.len() as u64 + MEMBER_BYTES * lag.group.members.len() as u64
 }

@@ -103,10 +103,9 @@ impl Collector {
         }
     }
 
-    /// Limits the estimated memory of the measured groups. Those that do not fit count as unmonitored.
-    #[must_use]
-    pub fn limited_to(self, max_bytes: u64) -> Self {
-        Self { max_bytes, ..self }
+    /// Limits the estimated memory of the groups in later measurements. Those that do not fit count as unmonitored.
+    pub const fn set_max_bytes(&mut self, max_bytes: u64) {
+        self.max_bytes = max_bytes;
     }
 
     /// Starts a periodic measurement, leaving out the time lag.

@@ -26,6 +26,7 @@ mod topic;
 mod tracker;
 mod verdict;
 
+pub use budget::estimated_bytes;
 pub use cluster::Cluster;
 pub use collector::{Collection, Collector, Progress};
 pub use commits::{Advance, Trend};

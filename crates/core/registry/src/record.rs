@@ -21,8 +21,9 @@ const TENANT: &str = "default";
 const ENTRY_BYTES: usize = 2048;
 
 /// Estimates the memory that a record adds to the state, in bytes. The subject in the key is stored in several maps.
+/// The value is stored once, but while schemas are registered, it pins the pages that their parser has used around it.
 pub(crate) fn held_bytes(key: &[u8], value: Option<&[u8]>) -> usize {
-    value.map_or(0, |value| ENTRY_BYTES + 4 * key.len() + value.len())
+    value.map_or(0, |value| ENTRY_BYTES + 4 * key.len() + 3 * value.len())
 }
 
 /// A record to append to the topic.

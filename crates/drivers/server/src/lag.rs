@@ -22,6 +22,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::activity::{Fetching, LAG_CLIENT_ID};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
+use ottla_protocol::memory::{StateKind, Usage};
 use tokio::sync::watch;
 use tokio::task::block_in_place;
 use tokio::time::MissedTickBehavior;
@@ -73,7 +74,7 @@ impl LagMonitor {
     /// Starts measuring periodically until the node stops. This runs on every node with an HTTP port, because
     /// any of them may receive a request, and verdicts depend on earlier measurements.
     pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, config: &NodeConfig) -> Arc<Self> {
-        let collector = Collector::new(ScanPolicy::Lazy).limited_to(config.memory.lag_monitor_bytes);
+        let collector = Collector::new(ScanPolicy::Lazy);
         let state = State { collector, last: None };
         let (coordinated, measured) = Default::default();
         let next_unmonitored = Instant::now().into();
@@ -97,9 +98,13 @@ impl LagMonitor {
             return Arc::clone(last);
         }
         let started = Instant::now();
+        let pool = self.driver.storage().memory_pool();
+        state.collector.set_max_bytes(spare_bytes(pool.usage(StateKind::LagMonitor)));
+
         let collection = start(&state.collector);
         let measurement = Arc::new(self.collect(&mut state.collector, collection).await);
         if !measurement.is_partial() {
+            pool.set(StateKind::LagMonitor, measurement.groups.iter().map(ottla_lag::estimated_bytes).sum());
             // Rate limit: however often it is called, the monitor spends at most half of its time measuring.
             state.last = Some((Arc::clone(&measurement), started + MAX_AGE.max(started.elapsed() * 2)));
         }
@@ -249,4 +254,11 @@ impl Cluster for LagMonitor {
         let partition = lag.partition.partition.get();
         tracing::debug!(group, topic, partition, verdict = lag.verdict.name(), records = lag.records, "lag.judged");
     }
+}
+
+/// Returns the memory that the monitor may use: between an eighth and half of the pool. It gives way to other state
+/// before the usage is high, but displaces the state that the node reclaims above one half.
+fn spare_bytes(usage: Usage) -> u64 {
+    let other_bytes = usage.total_bytes - usage.used_bytes;
+    (usage.max_bytes / 8 * 5).saturating_sub(other_bytes).clamp(usage.max_bytes / 8, usage.max_bytes / 2)
 }

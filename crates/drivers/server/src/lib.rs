@@ -26,6 +26,6 @@ pub use lifecycle::cluster::{Cluster, cluster_configs};
 pub use lifecycle::node::{NodeError, RunningNode, cores};
 pub use lifecycle::{join, quorum_recovery, restore};
 pub use limits::descriptors;
-pub use limits::fairness::{FairPermit, FairSemaphore, Owner};
+pub use limits::fairness::{FairPermit, FairSemaphore};
 pub use net::faults;
 pub use security::Security;

@@ -121,11 +121,7 @@ mod tests {
         let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1));
         disk.create_dir_all(Path::new("/d0")).unwrap();
         let journal = Journal::absent(&disk, Path::new("/d0"), JournalConfig::NONE, 0);
-        Shared {
-            disk,
-            open_files: OpenFiles::new(FileLimits { cached, retained: 1, ..FileLimits::default() }),
-            journal,
-        }
+        Shared { disk, open_files: OpenFiles::new(FileLimits { cached, retained: 1 }), journal }
     }
 
     #[test]

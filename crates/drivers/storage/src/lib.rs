@@ -26,6 +26,7 @@ mod manager;
 mod open_files;
 pub mod remote;
 mod segment;
+mod segment_memory;
 mod slice;
 pub mod stopped;
 
@@ -37,4 +38,5 @@ pub use disk::{
 pub use journal::JournalConfig;
 pub use manager::{LogDirOwner, LogManager, LogManagerConfig, StartError, StrayUsage, inspect_takeover, log_dir_owner};
 pub use open_files::{FileLimits, FileStats, OpenFiles};
+pub use segment_memory::SegmentStats;
 pub use slice::FileSlice;

@@ -8,8 +8,6 @@
 //!   memory and appends bypass the journal.
 //! - Compaction is replacing it ([`OpenFiles::max_merged_segments`]). At the limit, fewer segments are merged into one.
 //! - A running job is using it. There are only a few such files per thread.
-//!
-//! A segment takes memory even while its files are closed, so their number has a limit too ([`FileLimits::segments`]).
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
@@ -19,12 +17,11 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
+use crate::segment_memory::SegmentMemory;
 use crate::{Descriptor, DiskFile};
 
 /// The log file and its three indexes.
 const FILES_PER_SEGMENT: usize = 4;
-/// The size at which a segment may roll although the node has too many.
-const MIN_SCARCE_SEGMENT_BYTES: u64 = 64 << 20;
 
 /// How many segment and index files a node keeps open between jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,14 +30,12 @@ pub struct FileLimits {
     pub cached: usize,
     /// Maximum number of handles held by unsent fetch responses and by journals.
     pub retained: usize,
-    /// The number of segments above which `segment.ms` and `segment.bytes` roll no segment of less than 64 MiB.
-    pub segments: usize,
 }
 
 impl Default for FileLimits {
     /// Returns limits for disks that are not subject to a file descriptor limit.
     fn default() -> Self {
-        Self { cached: 4096, retained: 4096, segments: usize::MAX }
+        Self { cached: 4096, retained: 4096 }
     }
 }
 
@@ -55,10 +50,6 @@ pub struct FileStats {
     pub retained: usize,
     /// Files evicted from the cache since startup.
     pub evictions: u64,
-    /// The segments of all open logs.
-    pub segments: usize,
-    /// Batches that did not start a new segment because of [`FileLimits::segments`].
-    pub postponed_rolls: u64,
 }
 
 /// Enforces [`FileLimits`] across all log directories of a node.
@@ -70,8 +61,8 @@ pub struct OpenFiles {
     cached: Arc<AtomicUsize>,
     retained: Arc<AtomicUsize>,
     evictions: AtomicU64,
-    segments: Arc<AtomicUsize>,
-    postponed_rolls: AtomicU64,
+    /// A segment takes memory even while its files are closed.
+    pub(crate) segments: SegmentMemory,
 }
 
 /// Holds a file while it is in the cache.
@@ -79,16 +70,6 @@ pub(crate) type Slot = Mutex<Option<CountedFile>>;
 
 /// The handle that the unsent reads of one file share.
 pub(crate) type SharedHandle = Mutex<Weak<CountedFile>>;
-
-/// Counts against [`FileLimits::segments`] until it is dropped.
-#[derive(Debug)]
-pub(crate) struct CountedSegment(Arc<AtomicUsize>);
-
-impl Drop for CountedSegment {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
-    }
-}
 
 impl OpenFiles {
     /// Creates an empty cache with the given limits.
@@ -100,8 +81,7 @@ impl OpenFiles {
             cached: Arc::default(),
             retained: Arc::default(),
             evictions: AtomicU64::new(0),
-            segments: Arc::default(),
-            postponed_rolls: AtomicU64::new(0),
+            segments: SegmentMemory::default(),
         })
     }
 
@@ -118,8 +98,6 @@ impl OpenFiles {
             cached: self.cached.load(Ordering::Relaxed),
             retained: self.retained.load(Ordering::Relaxed),
             evictions: self.evictions.load(Ordering::Relaxed),
-            segments: self.segments.load(Ordering::Relaxed),
-            postponed_rolls: self.postponed_rolls.load(Ordering::Relaxed),
         }
     }
 
@@ -155,20 +133,6 @@ impl OpenFiles {
         let before = self.retained.fetch_add(1, Ordering::Relaxed);
         let handle = CountedFile { file: Arc::clone(file), count: Arc::clone(&self.retained) };
         (before < self.limits.retained).then(|| Arc::new(handle))
-    }
-
-    /// Counts a segment until the result is dropped.
-    pub(crate) fn count_segment(&self) -> CountedSegment {
-        self.segments.fetch_add(1, Ordering::Relaxed);
-        CountedSegment(Arc::clone(&self.segments))
-    }
-
-    /// Returns whether a log may roll a segment of this size before it has to.
-    pub(crate) fn allows_roll(&self, size_bytes: u64) -> bool {
-        let is_allowed =
-            size_bytes >= MIN_SCARCE_SEGMENT_BYTES || self.segments.load(Ordering::Relaxed) < self.limits.segments;
-        self.postponed_rolls.fetch_add(u64::from(!is_allowed), Ordering::Relaxed);
-        is_allowed
     }
 
     /// Returns how many segments compaction may merge into one. Compaction keeps all their files open while it replaces

@@ -8,13 +8,12 @@ use axum::http::request::Parts;
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use ottla_access::Principal;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
+use ottla_access::{Owner, Principal};
 use ottla_client::admin::Probe;
 use ottla_client::{Admin, ProducerBuilder};
 use ottla_operations::registry::{InProcess, Registry};
 use ottla_operations::responsive;
-use ottla_server::Owner;
 use ottla_server::http::{Client, NodeView};
 
 use super::session::CALL_TIMEOUT;

@@ -17,7 +17,7 @@ use axum::extract::State;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use ottla_server::Owner;
+use ottla_access::Owner;
 use ottla_server::http::Client;
 use tokio::time::timeout;
 

@@ -162,6 +162,12 @@ pub fn failure(body: &RequestBody, version: i16, code: ErrorCode) -> Option<Resp
     error_response(body, version, &code.into())
 }
 
+/// Like [`failure`], with a message for the versions that can carry one.
+#[must_use]
+pub fn explained_failure(body: &RequestBody, version: i16, code: ErrorCode, message: &str) -> Option<ResponseBody> {
+    error_response(body, version, &ApiError::new(code, message))
+}
+
 /// Checks a request's permissions, and removes its denied entries. If nothing may be served, returns `Err` with the
 /// response to send.
 ///

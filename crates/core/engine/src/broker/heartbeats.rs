@@ -11,7 +11,7 @@ use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::extension::status::BrokerCondition;
-use ottla_protocol::extension::tags::AWAITS_FOLLOWERS_TAG;
+use ottla_protocol::extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
@@ -157,6 +157,9 @@ impl Heartbeats {
         if self.awaits_followers {
             request.unknown_tagged_fields.push(AWAITS_FOLLOWERS_TAG, Bytes::new());
         }
+
+        let state_bytes = cx.budgets.bytes_besides_metadata().to_be_bytes();
+        request.unknown_tagged_fields.push(STATE_BYTES_TAG, Bytes::copy_from_slice(&state_bytes));
 
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }

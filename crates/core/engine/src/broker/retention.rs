@@ -6,12 +6,12 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, LogId};
+use ottla_protocol::log::{DiskJob, LogId, ProducerExpiration};
+use ottla_protocol::memory::{StateKind, Usage};
 
 use super::log_dirs::LogDirs;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
-use crate::interface::memory::Usage;
 use crate::primitives::time::Mono;
 use crate::replica::{Replicas, RetentionBy};
 
@@ -61,12 +61,15 @@ impl Retention {
         }
     }
 
-    /// Starts the next round at once if the producers are above their budget, and have grown by a quarter of it. A
+    /// Starts the next round at once if memory is short, and the producers have grown by a sixteenth of the pool. A
     /// follower that catches up adds every producer in the log, including those that its leader has long expired.
     pub(super) fn check_producers(&mut self, replicas: &mut Replicas, log_dirs: &LogDirs, cx: &mut Context<'_>) {
-        let Usage { used_bytes, max_bytes, .. } = replicas.producer_usage(&cx.config.memory);
+        let used_bytes = replicas.producer_bytes();
         self.lowest_producer_bytes = self.lowest_producer_bytes.min(used_bytes);
-        if used_bytes > max_bytes.max(self.lowest_producer_bytes + max_bytes / 4)
+
+        let usage = producer_usage(replicas, cx);
+        if !usage.is_low()
+            && used_bytes > self.lowest_producer_bytes + usage.max_bytes / 16
             && self.is_between_rounds()
             && let Some(due) = self.due
         {
@@ -109,9 +112,9 @@ pub(super) fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx:
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {
         let now = cx.now.wall;
-        let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
+        let producer_expiration = producer_expiration(replicas, cx);
         let limits = replica.retention_limits(if replica.is_leader() { RetentionBy::Replica } else { by });
-        cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, limits }));
+        cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_expiration, limits }));
     }
     // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
     if replica.has_verifications()
@@ -119,4 +122,18 @@ pub(super) fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx:
     {
         replica.expire_verifications(cx.now.mono);
     }
+}
+
+/// Returns which producers expire. While memory is short, that includes those whose transaction has ended, once no
+/// request of it can still be under way.
+fn producer_expiration(replicas: &Replicas, cx: &Context<'_>) -> ProducerExpiration {
+    let transactions = &cx.config.transactions;
+    // Without verification, only a producer's state in the partition rejects the writes of a fenced predecessor.
+    let reclaims = transactions.is_verification_enabled && !producer_usage(replicas, cx).is_low();
+    let finished_ms = reclaims.then_some(transactions.max_timeout_ms.into());
+    ProducerExpiration { idle_ms: cx.config.producer_id_expiration_ms, finished_ms }
+}
+
+fn producer_usage(replicas: &Replicas, cx: &Context<'_>) -> Usage {
+    cx.usage(StateKind::ProducerIds, replicas.producer_bytes())
 }

@@ -1,10 +1,12 @@
 //! Finds the clients that add the most state, in constant memory.
 
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::net::IpAddr;
 
-use ottla_access::Principal;
+use ottla_access::{Owner, Principal};
+use ottla_protocol::memory::Usage;
 
 use crate::interface::event::Caller;
 use crate::interface::input::Request;
@@ -14,98 +16,134 @@ pub(super) const MAX_CLIENTS: usize = 64;
 /// The length to which a `client.id` is truncated, in characters.
 const MAX_ID_CHARS: usize = 100;
 
-/// The application that sends a request.
-///
-/// Two senders count as one client if they have the same principal, host and first word of `client.id`. The rest of the
-/// id is ignored, because libraries generate it for each instance, as in `producer-17`.
+/// The sender of a request. Its [`Owner`] is the client that is accountable for it.
 #[derive(Debug, Clone, Copy)]
-pub struct Client<'a> {
+pub struct Sender<'a> {
     /// The authenticated or anonymous principal.
     pub principal: &'a Principal,
-    /// The client's address, without the port.
-    pub host: &'a str,
-    /// The `client.id`, or an empty string.
-    pub id: &'a str,
+    /// The sender's address.
+    pub address: IpAddr,
+    /// The `client.id`, which only helps an operator to find the application.
+    pub client_id: Option<&'a str>,
 }
 
-impl<'a> Client<'a> {
-    fn at(peer: &'a str, principal: &'a Principal, id: Option<&'a str>) -> Self {
-        let host = peer.rsplit_once(':').map_or(peer, |(host, _)| host);
-        Self { principal, host, id: id.unwrap_or_default() }
+impl Sender<'_> {
+    fn owner(self) -> Owner {
+        Owner::of(self.principal, self.address)
+    }
+
+    fn short_client_id(self) -> String {
+        self.client_id.unwrap_or_default().chars().take(MAX_ID_CHARS).collect()
     }
 }
 
-impl<'a> From<&'a Request> for Client<'a> {
+impl<'a> From<&'a Request> for Sender<'a> {
     fn from(request: &'a Request) -> Self {
-        Self::at(&request.origin.peer, &request.origin.principal, request.client_id.as_deref())
+        let origin = &request.origin;
+        Self { principal: &origin.principal, address: origin.address, client_id: request.client_id.as_deref() }
     }
 }
 
-impl<'a> From<&'a Caller> for Client<'a> {
+impl<'a> From<&'a Caller> for Sender<'a> {
     fn from(caller: &'a Caller) -> Self {
-        Self::at(&caller.peer, &caller.principal, caller.client_id.as_deref())
+        Self { principal: &caller.principal, address: caller.address, client_id: caller.client_id.as_deref() }
     }
 }
 
-/// The bytes that each of the largest clients has recently added.
+/// The memory that a client has added.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Added {
+    pub(super) bytes: u64,
+    /// The part of `bytes` that it got from its allowance for existing state.
+    pub(super) existing_bytes: u64,
+}
+
+/// What each of the largest clients has recently added to one kind of state.
 #[derive(Debug, Default)]
-pub(super) struct Clients(Vec<Entry>);
+pub(super) struct Clients {
+    entries: Vec<Entry>,
+    /// The lowest memory of the kind since the first entry was made.
+    baseline_bytes: u64,
+}
 
 #[derive(Debug)]
 struct Entry {
-    principal: Principal,
-    host: String,
-    /// The `client.id` of the client's first request.
-    id: String,
-    bytes: u64,
+    owner: Owner,
+    added: Added,
+    /// The `client.id` of the request that last doubled `added`. It is most likely that of the main cause.
+    client_id: String,
 }
 
 impl Clients {
-    pub(super) fn bytes_of(&self, client: Client<'_>) -> u64 {
-        self.0.iter().find(|entry| entry.is_for(client)).map_or(0, |entry| entry.bytes)
+    /// Returns what a client has added, and presumably still holds.
+    ///
+    /// State does not record its creator, so its removal cannot be credited to a client. But all clients together hold
+    /// no more than the kind has grown by. So a client that only replaces its state is not taken for a flood.
+    pub(super) fn added_by(&self, sender: Sender<'_>, usage: Usage) -> Added {
+        let Some(entry) = self.find(sender) else { return Added::default() };
+
+        let total_bytes = self.total_bytes().max(1);
+        let held_bytes = usage.used_bytes.saturating_sub(self.baseline_bytes).min(total_bytes);
+        let scale = |bytes: u64| {
+            let scaled = u128::from(bytes) * u128::from(held_bytes) / u128::from(total_bytes);
+            u64::try_from(scaled).expect("the factor is at most 1")
+        };
+        Added { bytes: scale(entry.added.bytes), existing_bytes: scale(entry.added.existing_bytes) }
     }
 
-    /// Counts `bytes` for a client. `max_bytes` is the size of the budget.
-    pub(super) fn add(&mut self, client: Client<'_>, bytes: u64, max_bytes: u64) {
-        // State does not record its creator, so its removal cannot be credited to a client. But once the clients have
-        // added more than fits, much of it must be gone.
-        if self.0.iter().map(|entry| entry.bytes).sum::<u64>() > max_bytes {
-            self.0.iter_mut().for_each(|entry| entry.bytes /= 2);
+    /// Counts growth for a client. `usage` does not include it yet.
+    pub(super) fn add(&mut self, sender: Sender<'_>, added: Added, usage: Usage) {
+        if self.entries.is_empty() || usage.used_bytes < self.baseline_bytes {
+            self.baseline_bytes = usage.used_bytes;
         }
-        if let Some(entry) = self.0.iter_mut().find(|entry| entry.is_for(client)) {
-            entry.bytes += bytes;
+        // Once the clients have added more than fits, much of it must be gone, and recent growth says more.
+        if self.total_bytes() > usage.max_bytes {
+            for entry in &mut self.entries {
+                entry.added = Added { bytes: entry.added.bytes / 2, existing_bytes: entry.added.existing_bytes / 2 };
+            }
+        }
+
+        let owner = sender.owner();
+        if let Some(entry) = self.entries.iter_mut().find(|entry| entry.owner == owner) {
+            if (entry.added.bytes + added.bytes).leading_zeros() < entry.added.bytes.leading_zeros() {
+                entry.client_id = sender.short_client_id();
+            }
+            entry.added.bytes += added.bytes;
+            entry.added.existing_bytes += added.existing_bytes;
             return;
         }
-        let id = client.id.chars().take(MAX_ID_CHARS).collect();
-        let entry = Entry { principal: client.principal.clone(), host: client.host.into(), id, bytes };
-        if self.0.len() < MAX_CLIENTS {
-            self.0.push(entry);
-        } else if let Some(smallest) = self.0.iter_mut().min_by_key(|entry| entry.bytes) {
+
+        let entry = Entry { owner, added, client_id: sender.short_client_id() };
+        if self.entries.len() < MAX_CLIENTS {
+            self.entries.push(entry);
+        } else if let Some(smallest) = self.entries.iter_mut().min_by_key(|entry| entry.added.bytes) {
             *smallest = entry;
         }
     }
 
     pub(super) fn clear(&mut self) {
-        self.0.clear();
+        self.entries.clear();
     }
 
-    pub(super) fn describe_largest(&self) -> Option<String> {
-        let Entry { principal, host, id, .. } = self.0.iter().max_by_key(|entry| entry.bytes)?;
-        let user = format!("{principal} at {host}");
-        Some(if id.is_empty() { user } else { format!("client {} of {user}", id.escape_debug()) })
-    }
-}
+    /// Names the client that has added the most, unless nearly all of the growth has come through other nodes.
+    pub(super) fn describe_largest(&self, usage: Usage) -> Option<String> {
+        if self.total_bytes() < usage.used_bytes.saturating_sub(self.baseline_bytes) / 20 {
+            return None;
+        }
 
-impl Entry {
-    fn is_for(&self, client: Client<'_>) -> bool {
-        self.host == client.host
-            && self.principal == *client.principal
-            && first_word(&self.id).eq(first_word(client.id))
+        let Entry { owner, client_id, .. } = self.entries.iter().max_by_key(|entry| entry.added.bytes)?;
+        if client_id.is_empty() {
+            return Some(owner.to_string());
+        }
+        Some(format!("{owner} (such as {})", client_id.escape_debug()))
     }
-}
 
-/// Returns the leading letters of an id, or none if they may be the start of a UUID.
-fn first_word(id: &str) -> impl Iterator<Item = u8> {
-    let is_random = id.as_bytes().first_chunk::<8>().is_some_and(|start| start.iter().all(u8::is_ascii_hexdigit));
-    id.bytes().take(if is_random { 0 } else { MAX_ID_CHARS }).take_while(u8::is_ascii_alphabetic)
+    fn find(&self, sender: Sender<'_>) -> Option<&Entry> {
+        let owner = sender.owner();
+        self.entries.iter().find(|entry| entry.owner == owner)
+    }
+
+    fn total_bytes(&self) -> u64 {
+        self.entries.iter().map(|entry| entry.added.bytes).sum()
+    }
 }

@@ -1,17 +1,16 @@
 //! Estimates the memory that topics take on a node.
 
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::memory::SEGMENT_BYTES;
 
-use crate::config::{MemoryConfig, StateKind};
-use crate::interface::memory::Usage;
 use crate::metadata::Image;
 
 /// A topic in the metadata images and their indexes.
 const TOPIC_BYTES: u64 = 2048;
 /// A partition in the metadata images.
 const PARTITION_BYTES: u64 = 1024;
-/// A replica with its open log. `bench/run scale` measures it together with its partition.
-const REPLICA_BYTES: u64 = 7168;
+/// A replica with its open log, but without its segments. It is largest just after a restart.
+const REPLICA_BYTES: u64 = 8192;
 
 /// What a node holds of some topics: the metadata of all their partitions, and its own replicas.
 #[derive(Debug, Clone, Copy)]
@@ -34,7 +33,8 @@ impl PartitionFootprint {
             + self.replicas as u64 * REPLICA_BYTES
     }
 
-    pub(crate) const fn usage(self, config: &MemoryConfig) -> Usage {
-        Usage::new(StateKind::Partitions, self.bytes(), config)
+    /// Returns the memory that these partitions add when they are created, which includes their first segments.
+    pub(crate) const fn initial_bytes(self) -> u64 {
+        self.bytes() + self.replicas as u64 * SEGMENT_BYTES
     }
 }

@@ -47,7 +47,7 @@ pub use error::ConfigError;
 pub use groups::GroupsConfig;
 pub use layers::{ConfigMap, LayerValue, Layers, Properties, Source, format_value};
 pub use listener::Listener;
-pub use memory::{MEMORY_MAX_BYTES, MemoryConfig, StateKind};
+pub use memory::MemoryConfig;
 pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use ottla_protocol::config::prefix::{is_security_property, prefixed, unprefixed};

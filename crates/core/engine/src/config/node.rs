@@ -330,7 +330,7 @@ impl NodeConfig {
         })
     }
 
-    /// Derives the memory budgets from the bytes that the container or the machine has for this node.
+    /// Derives the memory limits from the bytes that the container or the machine has for this node.
     pub fn set_available_memory(&mut self, available_bytes: u64) {
         let none = ConfigMap::new();
         let reader = Reader { layers: Layers { broker: &none, cluster: &none, properties: &self.properties } };

@@ -301,7 +301,7 @@ fn memory_budgets_follow_the_limit_unless_they_are_set() {
         [it.requests_bytes, it.frame_bytes.into(), it.dedupe_buffer_bytes, it.remote_cache_bytes].map(|it| it >> 20)
     };
     assert_eq!(budgets_mib(65_536, &[]), [256, 100, 128, 256]);
-    assert_eq!(budgets_mib(256, &[]), [32, 16, 8, 16]);
-    assert_eq!(budgets_mib(65_536, &[("ottla.memory.max.bytes", "268435456")]), [32, 16, 8, 16]);
+    assert_eq!(budgets_mib(256, &[]), [32, 48, 8, 16]);
+    assert_eq!(budgets_mib(65_536, &[("ottla.memory.max.bytes", "268435456")]), [32, 48, 8, 16]);
     assert_eq!(budgets_mib(256, &[("socket.request.max.bytes", "104857600")]), [32, 100, 8, 16]);
 }

@@ -10,15 +10,15 @@ use alloc::sync::Arc;
 use ottla_access::acl::GrantCache;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::Ticket;
+use ottla_protocol::memory::{StateKind, Usage};
 use ottla_protocol::messages::ResponseBody;
 
 use crate::api::authorization::Access;
-use crate::budget::{Budgets, Client, Growth, OverBudget};
+use crate::budget::{Budget, Budgets, Growth, OverBudget, Sender};
 use crate::config::NodeConfig;
 use crate::interface::effect::{Effect, Effects, Response};
 use crate::interface::event::{Cause, EventKind, Events};
 use crate::interface::input::RequestId;
-use crate::interface::memory::Usage;
 use crate::metadata::Image;
 use crate::primitives::time::Now;
 
@@ -100,12 +100,27 @@ impl Context<'_> {
         self.complete(request, Response::Body(Box::new(body)));
     }
 
-    /// Calls [`Budget::admit`](crate::budget::Budget::admit), and reports when the budget begins or ceases to reject.
-    pub(crate) fn admit(&mut self, usage: Usage, growth: Growth, client: Client<'_>) -> Result<(), OverBudget> {
+    /// Returns the usage of a kind of state that now takes `used_bytes`.
+    pub(crate) fn usage(&self, kind: StateKind, used_bytes: u64) -> Usage {
+        self.budgets.pool.usage_at(kind, used_bytes)
+    }
+
+    /// Calls [`Budget::admit`].
+    pub(crate) fn admit(&mut self, usage: Usage, growth: Growth, sender: Sender<'_>) -> Result<(), OverBudget> {
+        self.with_budget(usage, |budget| budget.admit(usage, growth, sender))
+    }
+
+    /// Calls [`Budget::record`].
+    pub(crate) fn record_growth(&mut self, usage: Usage, growth: Growth, sender: Sender<'_>) {
+        self.with_budget(usage, |budget| budget.record(usage, growth, sender));
+    }
+
+    /// Changes a budget, and reports if it begins or ceases to reject.
+    fn with_budget<T>(&mut self, usage: Usage, change: impl FnOnce(&mut Budget) -> T) -> T {
         let node = self.config.node_id;
         let budget = self.budgets.get_mut(usage.kind);
         let was_exhausted = budget.is_exhausted();
-        let result = budget.admit(usage, growth, client);
+        let result = change(budget);
         if budget.is_exhausted() && !was_exhausted {
             self.events.report(Cause::Node, || EventKind::MemoryExhausted { node, report: budget.report(usage) });
         } else if was_exhausted && !budget.is_exhausted() {

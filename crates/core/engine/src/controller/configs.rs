@@ -220,11 +220,8 @@ impl Controller {
             let message = format!("The request changes more than {MAX_RECORDS_PER_OPERATION} values.");
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         };
-        // Broker configs are few, and an operator needs them to raise the other budgets.
-        if resource.kind != ResourceType::Broker {
-            let growth_bytes = resource.bytes_with(&result).saturating_sub(resource.bytes_with(current));
-            self.admit_configs(growth_bytes, cause)?;
-        }
+        let growth_bytes = resource.bytes_with(&result).saturating_sub(resource.bytes_with(current));
+        self.admit_config_change(&resource, growth_bytes, cause)?;
         *budget = remaining;
         if !validate_only {
             let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));

@@ -122,7 +122,7 @@ mod tests {
         };
         image.replay(&level.into()).unwrap();
         image.replay(&previous.into()).unwrap();
-        let mut controller = Controller::new(image, Arc::new(NodeConfig::default()), 1, 1);
+        let mut controller = Controller::new(image, Arc::new(NodeConfig::default()), Arc::default(), 1, 1);
         controller.finalize_unknown_features();
         assert!(controller.take_records().is_empty());
     }

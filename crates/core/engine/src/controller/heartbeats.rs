@@ -18,7 +18,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::extension::status::BrokerCondition;
-use ottla_protocol::extension::tags::AWAITS_FOLLOWERS_TAG;
+use ottla_protocol::extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord, RequestBody,
@@ -62,6 +62,7 @@ impl Controller {
         self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
         if let Some(history) = self.histories.get_mut(&node) {
             history.awaits_followers = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == AWAITS_FOLLOWERS_TAG);
+            history.state_bytes = reported_state_bytes(request);
         }
         (self.status(node).leader_rank() < previous_rank).then_some(node)
     }
@@ -197,4 +198,11 @@ impl Controller {
         edit(&mut change);
         self.emit(change);
     }
+}
+
+/// Returns the value of [`STATE_BYTES_TAG`], or 0 for a broker of Apache Kafka. The limit keeps sums from overflowing.
+fn reported_state_bytes(request: &BrokerHeartbeatRequest) -> u64 {
+    let field = request.unknown_tagged_fields.iter().find(|(tag, _)| *tag == STATE_BYTES_TAG);
+    let bytes = field.and_then(|(_, value)| value.first_chunk()).map_or(0, |value| u64::from_be_bytes(*value));
+    bytes.min(u64::MAX / 4)
 }

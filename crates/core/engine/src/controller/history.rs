@@ -22,6 +22,8 @@ pub(super) struct History {
     pub(super) has_failed_log_dir: bool,
     /// Whether its last heartbeat said that a follower has yet to reach it.
     pub(super) awaits_followers: bool,
+    /// The memory in its pool besides the metadata, as of its last heartbeat.
+    pub(super) state_bytes: u64,
     /// Keeps it suspect after repeated crashes.
     hold_down: HoldDown,
     /// When the first outage of the latest series began.
@@ -39,6 +41,7 @@ impl History {
             has_crashed: false,
             has_failed_log_dir: false,
             awaits_followers: false,
+            state_bytes: 0,
             hold_down: HoldDown::default(),
             series_began: now,
             outage_began: now,

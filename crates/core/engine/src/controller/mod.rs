@@ -53,6 +53,7 @@ use ottla_access::quota::Throttler;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::memory::MemoryPool;
 use ottla_protocol::messages::voters_record::Voter;
 use ottla_protocol::messages::{ConfigRecord, MetadataRecord};
 
@@ -136,7 +137,7 @@ pub(crate) struct Controller {
 impl Controller {
     /// Creates a controller that starts from `image` in the given quorum epoch.
     #[must_use]
-    pub(crate) fn new(image: Image, config: Arc<NodeConfig>, seed: u128, epoch: i32) -> Self {
+    pub(crate) fn new(image: Image, config: Arc<NodeConfig>, pool: Arc<MemoryPool>, seed: u128, epoch: i32) -> Self {
         Self {
             sessions: Sessions::new(config.lifecycle.session_timeout_ms),
             now: Mono::default(),
@@ -145,7 +146,7 @@ impl Controller {
             needs_confirmation: false,
             recoveries: Recoveries::new(epoch),
             mutations: Throttler::new(config.security.controller_quota_burst_seconds.into()),
-            budgets: Budgets::default(),
+            budgets: Budgets::new(pool),
             settings: BalancerConfig::read(metadata::layers(&image, &config)),
             balancer: Balancer::new(epoch),
             image,

@@ -4,9 +4,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{AllocateProducerIdsRequest, AllocateProducerIdsResponse, ProducerIdsRecord};
 
 use super::Controller;
-
-/// Number of producer ids in a block.
-const BLOCK_SIZE: i32 = 1000;
+use crate::metadata::PRODUCER_ID_BLOCK_SIZE;
 
 impl Controller {
     /// Allocates the next block of producer ids to a broker.
@@ -20,11 +18,11 @@ impl Controller {
             return error_response(code);
         }
         let producer_id_start = self.image.producer_ids.next_producer_id.max(self.config.first_producer_id);
-        let Some(next_producer_id) = producer_id_start.checked_add(i64::from(BLOCK_SIZE)) else {
+        let Some(next_producer_id) = producer_id_start.checked_add(i64::from(PRODUCER_ID_BLOCK_SIZE)) else {
             return error_response(ErrorCode::UnknownServerError);
         };
         let AllocateProducerIdsRequest { broker_id, broker_epoch, .. } = *request;
         self.emit(ProducerIdsRecord { broker_id, broker_epoch, next_producer_id, ..Default::default() });
-        AllocateProducerIdsResponse { producer_id_start, producer_id_len: BLOCK_SIZE, ..Default::default() }
+        AllocateProducerIdsResponse { producer_id_start, producer_id_len: PRODUCER_ID_BLOCK_SIZE, ..Default::default() }
     }
 }

@@ -71,7 +71,7 @@ fn entries(
     let of = |keys: &'static [ConfigKey], source| -> Vec<_> {
         keys.iter().filter(|key| is_requested(key)).map(|key| (entry(key, &below, own(source)), false)).collect()
     };
-    Ok(match resource.kind {
+    let mut entries: Vec<_> = match resource.kind {
         ResourceType::Topic if names.is_some() => {
             [topic::KEYS, topic::EXTENSIONS].into_iter().flat_map(|keys| of(keys, Source::DynamicTopic)).collect()
         }
@@ -100,7 +100,14 @@ fn entries(
             .map(|key| (entry(key, &below, None), key.update == UpdateMode::ReadOnly))
             .chain(listener_entries(&below, is_named))
             .collect(),
-    })
+    };
+
+    for (entry, _) in entries.iter_mut().filter(|(entry, _)| entry.source == Source::Default) {
+        if let Some(bytes) = view.config.memory.derived_default(&entry.name) {
+            entry.value = Some(bytes.to_string());
+        }
+    }
+    Ok(entries)
 }
 
 /// Returns the entries of the properties that are set for one listener, each with its read-only flag.

@@ -39,3 +39,6 @@ pub(crate) use share_partition_key::SharePartitionKey;
 pub use viewer::Viewer;
 
 pub use crate::interface::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};
+
+/// The number of producer ids that a broker gets from the controller at once, as in Apache Kafka (KIP-730).
+pub(crate) const PRODUCER_ID_BLOCK_SIZE: i32 = 1000;

@@ -2,9 +2,10 @@
 
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
+use ottla_protocol::memory::StateKind;
 
 use super::Node;
-use crate::budget::{PartitionFootprint, config_usage};
+use crate::budget::{PartitionFootprint, config_bytes};
 use crate::interface::event::PartitionName;
 use crate::interface::memory::BudgetReport;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
@@ -54,18 +55,26 @@ impl Node {
         let recovering = self.raft.is_recovering().then_some(NodeProblem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(NodeProblem::MetadataDamaged);
         let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
-        let budgets = self.budgets().filter_map(BudgetReport::into_problem);
+        let budgets = self.budgets().filter_map(|report| report.into_problem(&self.budgets.pool));
         let quorum = no_controller.into_iter().chain(leaderless).chain(recovering).chain(damaged);
         quorum.chain(self.broker.problems(&self.config)).chain(restores).chain(budgets)
     }
 
-    /// Returns the status of the memory budgets, except those of schemas and connections, which the driver has.
+    /// Returns the status of the kinds of state that the engine owns. The driver knows that of the others.
     pub fn budgets(&self) -> impl Iterator<Item = BudgetReport> {
-        let memory = &self.config.memory;
-        let partitions = PartitionFootprint::of(self.config.node_id, self.image()).usage(&self.static_config.memory);
         let of_controller = self.controller.as_ref().map_or(&self.budgets, |controller| controller.budgets());
-        let metadata = [partitions, config_usage(self.image(), memory)].map(|usage| of_controller.report(usage));
-        self.broker.memory_usage(memory).into_iter().map(|usage| self.budgets.report(usage)).chain(metadata)
+        let metadata = [StateKind::Partitions, StateKind::Configs].map(|kind| of_controller.report(kind));
+        self.broker.state_bytes().into_iter().map(|(kind, _)| self.budgets.report(kind)).chain(metadata)
+    }
+
+    /// Records the engine's state in the memory pool.
+    pub(super) fn record_memory(&self) {
+        let pool = &self.budgets.pool;
+        pool.set(StateKind::Partitions, PartitionFootprint::of(self.config.node_id, self.image()).bytes());
+        pool.set(StateKind::Configs, config_bytes(self.image()));
+        for (kind, bytes) in self.broker.state_bytes() {
+            pool.set(kind, bytes);
+        }
     }
 
     /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.

@@ -43,6 +43,7 @@ use ottla_access::acl::GrantCache;
 use ottla_protocol::activity::Fetching;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::log::LogId;
+use ottla_protocol::memory::MemoryPool;
 
 use crate::broker::Broker;
 use crate::budget::Budgets;
@@ -79,6 +80,8 @@ pub struct NodeSetup {
     pub incarnation_id: Uuid,
     /// The seed for all random choices. Must differ for each incarnation.
     pub seed: u128,
+    /// The memory pool, which the storage and the driver share. The node sets its limits.
+    pub pool: Arc<MemoryPool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -143,7 +146,8 @@ impl Node {
     /// Creates a node that has not started yet.
     #[must_use]
     pub fn new(setup: NodeSetup) -> Self {
-        let NodeSetup { config, incarnation_id, seed } = setup;
+        let NodeSetup { config, incarnation_id, seed, pool } = setup;
+        pool.set_limits(config.memory.pool);
         let config = Arc::new(config);
         Self {
             state: RunState::Running,
@@ -163,7 +167,7 @@ impl Node {
             broker: Broker::new(config.clone(), incarnation_id, seed),
             requests: Requests::default(),
             grants: GrantCache::default(),
-            budgets: Budgets::default(),
+            budgets: Budgets::new(pool),
             local_origin: Arc::new(Origin {
                 connection: ConnectionId::LOCAL,
                 listener: config.replication.listener.as_str().into(),
@@ -228,6 +232,7 @@ impl Node {
         let metadata_jobs = self.raft.disk_progress();
         let (broker, mut cx) = self.broker(io);
         broker.finish_step(metadata_jobs, &mut cx);
+        self.record_memory();
         self.stop_when_idle(io)
     }
 

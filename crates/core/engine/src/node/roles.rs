@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::memory::PoolLimits;
 use ottla_protocol::messages::ResponseBody;
 
 use super::{Io, Node, envelope};
@@ -326,7 +327,7 @@ impl Node {
         if changes.contains(&Change::BrokerConfigChanged) {
             self.read_config(io);
         } else if changes.iter().any(|it| matches!(it, Change::BrokerChanged(_))) {
-            self.fit_budgets_to_brokers();
+            self.limit_memory_pool();
         }
         let (broker, mut cx) = self.broker(io);
         for change in changes {
@@ -340,7 +341,8 @@ impl Node {
         let cause = self.raft.dead_leader().map_or(MetadataCause::Node, MetadataCause::ProcessDied);
         self.report_with(cause, MetadataEventKind::ControllerElected { node: self.config.node_id, epoch }, io);
         let image = Image::clone(self.metadata.image());
-        let mut controller = Controller::new(image, self.static_config.clone(), self.seed, epoch);
+        let mut controller =
+            Controller::new(image, self.static_config.clone(), self.budgets.pool.clone(), self.seed, epoch);
         controller
             .activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects)
             .map_err(|error| Fatal(alloc::format!("cannot activate the controller: {error}")))?;
@@ -409,14 +411,12 @@ impl Node {
         self.connection_configs.announce(self.static_config.connection_overrides(layers), io.effects);
         self.is_barred = self.is_barred_controller();
         self.broker.configure_rates(&self.config);
-        self.fit_budgets_to_brokers();
+        self.limit_memory_pool();
     }
 
-    fn fit_budgets_to_brokers(&mut self) {
-        let memory = self.config.memory.within(self.metadata.image().smallest_broker_memory());
-        if memory != self.config.memory {
-            Arc::make_mut(&mut self.config).memory = memory;
-        }
+    fn limit_memory_pool(&self) {
+        let smallest_broker_bytes = self.metadata.image().smallest_broker_memory();
+        self.budgets.pool.set_limits(PoolLimits { smallest_broker_bytes, ..self.config.memory.pool });
     }
 
     pub(super) fn report(&mut self, kind: MetadataEventKind, io: &mut Io<'_>) {

@@ -10,8 +10,6 @@ use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
 use super::{IdleFetch, Replica};
-use crate::config::{MemoryConfig, StateKind};
-use crate::interface::memory::Usage;
 
 /// The memory of one producer in one replica, in bytes. It lies between that of a producer with one batch and that of
 /// a producer with five.
@@ -80,8 +78,8 @@ impl Replicas {
     }
 
     /// Returns the memory of the producers in all replicas. Followers count too, so a failover adds nothing.
-    pub(crate) const fn producer_usage(&self, config: &MemoryConfig) -> Usage {
-        Usage::new(StateKind::ProducerIds, self.producer_count as u64 * PRODUCER_BYTES, config)
+    pub(crate) const fn producer_bytes(&self) -> u64 {
+        self.producer_count as u64 * PRODUCER_BYTES
     }
 
     /// Records that a follower kept fetching an idle partition. This updates only timestamps, so the replica is not

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::config::{UpdateMode, broker};
 use ottla_protocol::extension::problem::BudgetProblem;
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::memory::{SEGMENT_MAX_BYTES, STATE_MAX_BYTES};
 use ottla_text::shell::Command;
 
 use crate::finding::Finding;
@@ -18,36 +18,57 @@ pub(crate) struct MemoryBudgets {
 }
 
 impl Finding for MemoryBudgets {
-    const TITLE: &str = "Memory budget";
+    const TITLE: &str = "Memory is short";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "One kind of client state uses more than two thirds of its [budget](../memory.md). From three \
-        quarters, the node rejects new state of that kind. See [Free a budget](../memory.md#free-a-budget).";
+    const DOCS: &str = "The state that clients have created uses more than two thirds of a node's \
+        [memory pool](../memory.md). From three quarters, the node rejects new state from the clients that add the \
+        most. The problem names the largest kind of state, and each kind that is being rejected. See \
+        [Free memory](../memory.md#free-memory).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
     }
 
     fn sentence(&self) -> String {
-        let BudgetProblem { state, property, used_bytes, max_bytes, top_client } = &self.budget;
-        let percent = used_bytes.saturating_mul(100) / max_bytes.max(&1);
-        let mut text = format!("On node {}, {state} use {percent}% of {property}.", self.node);
+        let BudgetProblem { state, used_bytes, total_bytes, max_bytes, top_client, top_partition, .. } = &self.budget;
+        let [used, total] = [used_bytes, total_bytes].map(|bytes| bytes.saturating_mul(100) / max_bytes.max(&1));
+
+        let mut text = format!("On node {}, {state} use {used}% of the memory that they may have", self.node);
+        if total > used {
+            text += &format!(", and other state uses {}%", total - used);
+        }
+        text += ".";
+
         if let Some(client) = top_client {
             text += &format!(" The largest recent growth is from {client}.");
+        }
+        if let Some(partition) = top_partition {
+            text += &format!(
+                " Partition {partition} has the most. From 75%, such partitions write larger segments than configured."
+            );
         }
         text
     }
 
     fn remedy(&self) -> Remedy {
-        let BudgetProblem { property, used_bytes, max_bytes, .. } = &self.budget;
-        let fix_client = Remedy::advise("If a client keeps creating such state, make it reuse what it has.");
-        // `max_bytes` leaves out the reserve for a failover, which is up to half of the property.
-        let setting = format!("{property}={}", used_bytes.max(max_bytes).saturating_mul(4));
-
-        if broker::find(property).is_some_and(|key| matches!(key.update, UpdateMode::ClusterWide(..))) {
-            let raise = Command::new("config set").flag("--cluster").arg(setting);
-            fix_client.then_run("If the nodes have memory to spare, raise the budget:", raise)
+        let BudgetProblem { property, total_bytes, pool_bytes, top_partition, .. } = &self.budget;
+        let fix_cause = Remedy::advise(if top_partition.is_some() {
+            "If its topic needs fewer segments, raise its segment.ms or segment.bytes."
         } else {
-            fix_client.then(format!("If the nodes have memory to spare, restart them with {setting}."))
+            "If a client keeps creating such state, make it reuse what it has."
+        });
+
+        match property.as_str() {
+            STATE_MAX_BYTES => {
+                let bytes = total_bytes.max(pool_bytes).saturating_mul(2);
+                let raise = Command::new("config set").flag("--cluster").arg(format!("{property}={bytes}"));
+                fix_cause.then_run("If the nodes have memory to spare, enlarge the pool, up to half of it:", raise)
+            }
+            SEGMENT_MAX_BYTES => fix_cause.then(format!("Otherwise restart the nodes without {property}.")),
+            _ => fix_cause.then(format!(
+                "Otherwise restart the nodes with more memory, and raise {property} if it is set. Begin with the \
+                 smallest broker, which limits the others."
+            )),
         }
     }
 }
@@ -62,7 +83,7 @@ impl Finding for ConnectionLimits {
     const TITLE: &str = "Too many connections";
     const SEVERITY: Severity = Severity::Warning;
     const DOCS: &str = "A node has more than 90% of the connections that `max.connections`, the open file limit and \
-        the [memory budget](../memory.md) allow. At the limit, the users with the most connections lose some. Other \
+        the [memory](../memory.md) allow. At the limit, the users with the most connections lose some. Other \
         nodes can still connect.";
 
     fn subjects(&self) -> Vec<Subject> {
@@ -78,10 +99,7 @@ impl Finding for ConnectionLimits {
             "Stop the application that leaks connections. This shows who has them:",
             Command::new("client list"),
         )
-        .then(
-            "Or raise the lowest of the node's limits: max.connections, ottla.connection.memory.max.bytes and the \
-                 open file limit.",
-        )
+        .then("Or raise the lowest of the node's limits: max.connections, the memory and the open file limit.")
     }
 }
 

@@ -68,7 +68,9 @@ impl RejectedRecords {
     fn raise_limit(&self, config: &str) -> Remedy {
         let shrink = Remedy::advise("Send smaller records or batches.");
         let (Some(topic), Some(batch_bytes)) = (&self.topic, self.batch_bytes) else {
-            return shrink.then(format!("Or raise the topic's {config}."));
+            return shrink.then(format!(
+                "Or raise the topic's {config}, or the node's memory if the producer's error message names that."
+            ));
         };
 
         // The next batch may be a little larger.

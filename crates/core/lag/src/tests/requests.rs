@@ -137,7 +137,8 @@ fn all_groups_are_measured_after_a_failure_or_a_change_of_the_offsets_topic() {
 #[test]
 fn new_groups_beyond_the_memory_limit_are_unmonitored_and_displace_no_established_group() {
     let mut harness = Harness::new(&[40, 100]);
-    harness.collector = Collector::new(ScanPolicy::Lazy).limited_to(1 << 20);
+    harness.collector = Collector::new(ScanPolicy::Lazy);
+    harness.collector.set_max_bytes(1 << 20);
     assert!(!harness.measure().is_over_budget);
     harness.broker.group_ids.splice(..0, (100..400).map(|id| format!("{id}")));
     let measurement = harness.measure();

@@ -214,13 +214,22 @@ pub struct Stall {
 pub struct BudgetProblem {
     /// The kind of state, such as `producer_ids`.
     pub state: String,
-    /// The property that sets the budget.
+    /// The property that raises the limit.
     pub property: String,
-    /// The estimated memory in use.
+    /// The estimated memory of this kind of state.
     pub used_bytes: u64,
-    /// The budget, without the part that a coordinator keeps free for a failover.
+    /// The estimated memory of all kinds that count toward the limit.
+    #[serde(default)]
+    pub total_bytes: u64,
+    /// The limit.
     pub max_bytes: u64,
-    /// The client that has added the most since half of the budget was in use.
+    /// The size of the whole memory pool.
+    #[serde(default)]
+    pub pool_bytes: u64,
+    /// For segments, the partition that has the most.
+    #[serde(default)]
+    pub top_partition: Option<PartitionName>,
+    /// The client that has added the most since half of the limit was in use.
     pub top_client: Option<String>,
 }
 
@@ -236,6 +245,7 @@ impl NodeProblem {
             Self::Damage(damage) => Some(&damage.name),
             Self::LogUncleanable(name) | Self::RestoreUnfinished(name) => Some(name),
             Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => Some(&share.name),
+            Self::MemoryBudget(budget) => budget.top_partition.as_ref(),
             Self::NoController
             | Self::Leaderless(_)
             | Self::VoterRecovering
@@ -247,7 +257,6 @@ impl NodeProblem {
             | Self::RemoteStorageReadOnly
             | Self::BackupOverdue(_)
             | Self::DeletedTopicIncomplete(_)
-            | Self::MemoryBudget(_)
             | Self::ConnectionsNearLimit { .. }
             | Self::CertificateExpiring { .. }
             | Self::Unknown { .. } => None,

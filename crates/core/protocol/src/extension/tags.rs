@@ -68,6 +68,8 @@ tags! {
     /// Empty. Sent while an in-sync follower has not fetched from this broker since the maintenance of another one
     /// began (ADR 0040).
     AWAITS_FOLLOWERS_TAG = 20_301 in BrokerHeartbeatRequest;
+    /// The bytes in the broker's memory pool, without those of partitions and configs, as a `uint64` (ADR 0033).
+    STATE_BYTES_TAG = 20_302 in BrokerHeartbeatRequest;
     /// Empty in the request. In a partition of the response, the bytes per second that producers have recently written
     /// to the replica, as a `uint64` (ADR 0034).
     WRITE_RATE_TAG = 20_300 in DescribeLogDirsRequest, describe_log_dirs_response::DescribeLogDirsPartition;

@@ -3,7 +3,7 @@
 
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use super::{EpochCache, LogDamage, ProducerState, ProducerTable};
+use super::{EpochCache, LogDamage, ProducerExpiration, ProducerState, ProducerTable};
 use crate::ids::{Offset, ProducerId, Timestamp};
 
 /// The number of producers to process each time the lock is taken: about 0.1 ms of work.
@@ -36,6 +36,12 @@ impl DerivedState {
     #[must_use]
     pub fn producer_count(&self) -> usize {
         read(&self.0.producers).len()
+    }
+
+    /// See [`ProducerTable::last_id_below`].
+    #[must_use]
+    pub fn last_producer_below(&self, end: ProducerId) -> Option<ProducerId> {
+        read(&self.0.producers).last_id_below(end)
     }
 
     /// Calls `visit` for every producer in id order. Appends may interleave with the iteration. `visit` blocks appends,
@@ -143,9 +149,9 @@ impl DerivedStateWriter {
         &self,
         after: Option<ProducerId>,
         now: Timestamp,
-        expiration_ms: i64,
+        expiration: ProducerExpiration,
     ) -> Option<ProducerId> {
-        self.update_producers(|producers| producers.expire(after, PRODUCERS_PER_LOCK, now, expiration_ms))
+        self.update_producers(|producers| producers.expire(after, PRODUCERS_PER_LOCK, now, expiration))
     }
 }
 
@@ -182,7 +188,9 @@ mod tests {
         };
         assert_eq!(ids(), (0..count).collect::<Vec<_>>());
         let mut steps = vec![None];
-        while let Some(last) = writer.expire_producers(*steps.last().unwrap(), Timestamp::new(110), 100) {
+        while let Some(last) =
+            writer.expire_producers(*steps.last().unwrap(), Timestamp::new(110), ProducerExpiration::after(100))
+        {
             steps.push(Some(last));
         }
         assert_eq!(steps.len(), 4, "two full chunks and a partial one");

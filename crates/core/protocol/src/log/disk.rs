@@ -7,8 +7,8 @@ use bytes::Bytes;
 use super::{
     AppendReport, CleanReport, DeletedLog, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen,
     LogRead, LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport,
-    MoveStep, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, StrayId, StrayLog, StrayPart,
-    TimestampAndOffset, UploadBacklog, UploadQuery,
+    MoveStep, ProducerExpiration, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError, StrayId,
+    StrayLog, StrayPart, TimestampAndOffset, UploadBacklog, UploadQuery,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -81,8 +81,8 @@ pub enum DiskJob {
         log: LogId,
         /// The current wall-clock time.
         now: Timestamp,
-        /// `producer.id.expiration.ms`.
-        producer_id_expiration_ms: i64,
+        /// Which producers expire.
+        producer_expiration: ProducerExpiration,
         /// What the job may delete, if it has expired.
         limits: RetentionLimits,
     },

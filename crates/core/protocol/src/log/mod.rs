@@ -33,7 +33,10 @@ pub use job::{
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};
-pub use producers::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck};
+pub use producers::{
+    AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerExpiration, ProducerState, ProducerTable,
+    SequenceCheck,
+};
 pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};
 pub use strays::{StrayId, StrayLog, StrayPart};
 pub use tiering::{LogPrefix, LogRestart, Upload, UploadBacklog, UploadQuery};

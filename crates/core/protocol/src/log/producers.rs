@@ -13,6 +13,34 @@ use crate::records::{BatchSummary, EndTxn, ProducerBatch};
 
 pub use state::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, SequenceCheck};
 
+/// How long a partition remembers a producer that has no open transaction, in ms since its last batch or marker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProducerExpiration {
+    /// `producer.id.expiration.ms`.
+    pub idle_ms: i64,
+    /// A shorter time for a producer whose transaction has ended. Such a producer has no batch left to retry, and its
+    /// timestamp is that of the marker, which no client has chosen.
+    pub finished_ms: Option<i64>,
+}
+
+impl ProducerExpiration {
+    /// Returns the same time for all producers.
+    #[must_use]
+    pub const fn after(idle_ms: i64) -> Self {
+        Self { idle_ms, finished_ms: None }
+    }
+
+    fn applies_to(self, producer: &ProducerState, now: Timestamp) -> bool {
+        if producer.current_txn_first_offset.is_some() {
+            return false;
+        }
+
+        let age_ms = now.get().saturating_sub(producer.last_timestamp.get());
+        let is_finished = producer.coordinator_epoch.is_some();
+        age_ms >= self.idle_ms || (is_finished && self.finished_ms.is_some_and(|finished_ms| age_ms >= finished_ms))
+    }
+}
+
 /// The producers that recently wrote to a partition, ordered by id.
 ///
 /// As in Kafka, the table has no size limit. An entry expires once the timestamp of the producer's last batch or marker
@@ -90,6 +118,12 @@ impl ProducerTable {
         self.producers.range((after.map_or(Unbounded, Excluded), Unbounded)).map(|(id, state)| (*id, state))
     }
 
+    /// Returns the highest producer id below `end`.
+    #[must_use]
+    pub fn last_id_below(&self, end: ProducerId) -> Option<ProducerId> {
+        self.producers.range(..end).next_back().map(|(id, _)| *id)
+    }
+
     /// Returns the number of producers.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -133,9 +167,8 @@ impl ProducerTable {
         }
     }
 
-    /// Scans up to `count` producers with an id above `after`, and removes those that have no open transaction and
-    /// whose last batch or marker is at least `expiration_ms` old. Returns the last id scanned, which the caller passes
-    /// as `after` in the next call, or `None` if there were no producers left to scan.
+    /// Scans up to `count` producers with an id above `after`, and removes those that have expired. Returns the last id
+    /// scanned, which the caller passes as `after` in the next call, or `None` if there were no producers left to scan.
     ///
     /// Age is based on batch timestamps, so a producer that writes old timestamps may expire immediately.
     pub fn expire(
@@ -143,14 +176,13 @@ impl ProducerTable {
         after: Option<ProducerId>,
         count: usize,
         now: Timestamp,
-        expiration_ms: i64,
+        expiration: ProducerExpiration,
     ) -> Option<ProducerId> {
         let mut last = None;
         let mut expired = Vec::new();
         for (id, state) in self.iter_after(after).take(count) {
             last = Some(id);
-            let age_ms = now.get().saturating_sub(state.last_timestamp.get());
-            if state.current_txn_first_offset.is_none() && age_ms >= expiration_ms {
+            if expiration.applies_to(state, now) {
                 expired.push(id);
             }
         }

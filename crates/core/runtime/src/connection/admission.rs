@@ -6,12 +6,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use crossbeam_utils::CachePadded;
 use ottla_engine::Mono;
-use ottla_engine::api::{ListenerType, Split, exceeds_step, split_request};
+use ottla_engine::api::{ListenerType, Split, exceeds_step, explained_failure, split_request};
 use ottla_engine::input::{Origin, Request, RequestId};
+use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{
     DecodedRequest, EncodedFrame, RequestError, decode_supported_request, unsupported_api_versions,
 };
-use ottla_protocol::messages::ApiKey;
+use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::wire::{DecodeError, Reader};
 
 use super::pipeline::{RequestHead, api_of, pipelined};
@@ -74,6 +75,21 @@ pub struct Received {
     pub has_quotas: bool,
     listener_type: ListenerType,
     size_bytes: usize,
+    rejection: Option<Box<ResponseBody>>,
+}
+
+impl Received {
+    /// Makes a request fail whose records were dropped, because its frame had `size_bytes` and `max_bytes` are allowed.
+    pub fn reject_as_oversized(&mut self, size_bytes: usize, max_bytes: usize) {
+        let message = format!(
+            "The request has {size_bytes} bytes, but the memory of this node limits socket.request.max.bytes to \
+             {max_bytes}. Send fewer records at once, or give the node more memory."
+        );
+        let response =
+            explained_failure(&self.request.body, self.request.version, ErrorCode::MessageTooLarge, &message);
+        self.rejection = response.map(Box::new);
+        self.size_bytes = size_bytes;
+    }
 }
 
 /// A request that may start.
@@ -140,6 +156,7 @@ impl Admission {
                     has_quotas: true,
                     listener_type,
                     size_bytes,
+                    rejection: None,
                 }))
             }
             Err(RequestError::Body { error: DecodeError::Budget { .. }, .. }) if budget_bytes.is_some() => {
@@ -160,13 +177,16 @@ impl Admission {
     /// Charges a request to its client's quotas, and splits it if it is too large for one step. The clock is read only
     /// if there are quotas.
     pub fn admit(&self, received: Received, throttle: &Throttle, clock: impl FnOnce() -> Mono) -> Admitted {
-        let Received { mut request, correlation_id, has_quotas, listener_type, size_bytes, .. } = received;
+        let Received { mut request, correlation_id, has_quotas, listener_type, size_bytes, rejection, .. } = received;
         let meter =
             if has_quotas { self.quotas.begin(listener_type, throttle, &mut request, size_bytes, clock) } else { None };
         let id = request.id;
         let version = request.version;
         let api = request.body.api_key();
-        let split = split_request(request, self.max_page_partitions);
+        let split = match rejection {
+            Some(response) => Split::Rejected(*response),
+            None => split_request(request, self.max_page_partitions),
+        };
         // Nothing may be pipelined behind a split request, because its parts reach the engine one at a time.
         let pipelined_api = if matches!(split, Split::Whole(_)) { pipelined(api) } else { None };
         Admitted { head: RequestHead { id, correlation_id, version, pipelined_api }, meter, split }

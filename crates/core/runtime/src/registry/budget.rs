@@ -1,8 +1,10 @@
 //! Limits the memory of the registry's state (ADR 0033). Every broker holds all of it, so a failover adds nothing.
 
-use ottla_engine::budget::{Budget, Client, Growth};
-use ottla_engine::config::{MemoryConfig, StateKind};
-use ottla_engine::memory::{BudgetReport, Usage};
+use std::sync::Arc;
+
+use ottla_engine::budget::{Budget, Growth, Sender};
+use ottla_engine::memory::BudgetReport;
+use ottla_protocol::memory::{MemoryPool, StateKind, Usage};
 use ottla_registry::{Counts, Decision, Request, Response};
 use parking_lot::Mutex;
 
@@ -12,27 +14,26 @@ const NOT_PERMITTED: u32 = 42205;
 /// The admission control for the registry's writes on one node.
 #[derive(Debug)]
 pub struct SchemaBudget {
-    config: Mutex<MemoryConfig>,
+    pool: Arc<MemoryPool>,
     budget: Mutex<Budget>,
 }
 
 impl SchemaBudget {
-    /// Creates the budget of a node with these limits.
+    /// Creates the budget of the node that has this pool.
     #[must_use]
-    pub fn new(config: MemoryConfig) -> Self {
-        Self { config: Mutex::new(config), budget: Mutex::default() }
+    pub fn new(pool: Arc<MemoryPool>) -> Self {
+        Self { pool, budget: Mutex::default() }
     }
 
-    /// Applies [`MemoryConfig::within`].
-    pub fn fit_within(&self, broker_bytes: Option<u64>) {
-        let mut config = self.config.lock();
-        *config = config.within(broker_bytes);
+    /// Records the size of the state in the pool.
+    pub fn record(&self, counts: Counts) {
+        self.pool.set(StateKind::Schemas, counts.held_bytes as u64);
     }
 
     /// Returns `decision`, or an error response if its records do not fit into a state of this size.
-    pub fn admit(&self, request: &Request, decision: Decision, counts: Counts, client: Client<'_>) -> Decision {
+    pub fn admit(&self, request: &Request, decision: Decision, counts: Counts, sender: Sender<'_>) -> Decision {
         let growth = Growth::New(request.growth_bytes(&decision) as u64);
-        let Err(error) = self.budget.lock().admit(self.usage(counts), growth, client) else { return decision };
+        let Err(error) = self.budget.lock().admit(self.usage(counts), growth, sender) else { return decision };
         let content_type = decision.response.content_type;
         Response { content_type, ..Response::error(NOT_PERMITTED, &error.message()) }.into()
     }
@@ -43,6 +44,6 @@ impl SchemaBudget {
     }
 
     fn usage(&self, counts: Counts) -> Usage {
-        Usage::new(StateKind::Schemas, counts.held_bytes as u64, &self.config.lock())
+        self.pool.usage_at(StateKind::Schemas, counts.held_bytes as u64)
     }
 }

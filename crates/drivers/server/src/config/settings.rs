@@ -1,8 +1,9 @@
 //! Resolves the merged configuration sources into a node's settings.
 
 use ottla_engine::config::{
-    ConfigError, MEMORY_MAX_BYTES, NodeConfig, Properties, broker, broker_synonym, check_properties, names, unprefixed,
+    ConfigError, NodeConfig, Properties, broker, broker_synonym, check_properties, names, unprefixed,
 };
+use ottla_protocol::memory::MEMORY_MAX_BYTES;
 
 use super::{Sources, jaas, nearest, providers};
 use crate::host::platform;

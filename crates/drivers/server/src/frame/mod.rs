@@ -11,6 +11,7 @@ use std::mem;
 use std::sync::Arc;
 
 use bytes::{BufMut, Bytes};
+use ottla_protocol::oversized::{CannotSkip, RecordSkipper};
 use ottla_runtime::connection::Cost;
 
 use self::budget::{Budget, Charge, SMALL_REQUEST_BYTES, SizeClass};
@@ -24,6 +25,8 @@ pub const MAX_READ: usize = 1024 * 1024;
 /// The maximum size of one read of a frame above `MMAP_THRESHOLD`. It is below `MAX_READ` because such a read touches
 /// new pages, and the page faults cost several times more than copying the bytes.
 const MAX_LARGE_READ: usize = 128 * 1024;
+/// The size of one read of a request whose records are dropped.
+const SKIPPED_READ: usize = 32 * 1024;
 /// The maximum size of the buffer that is allocated before a frame arrives. The buffer is sized from the connection's
 /// earlier frames, up to this limit.
 const MAX_PREALLOCATED: usize = 1024 * 1024;
@@ -41,6 +44,8 @@ pub struct Frame {
     pub charge: Charge,
     /// Whether the request has too many entries to be decoded on a network thread.
     pub is_expensive: bool,
+    /// The original size, if this is a Produce request whose records were dropped because it is too large.
+    pub oversized_bytes: Option<usize>,
 }
 
 impl Frame {
@@ -83,6 +88,10 @@ pub struct FrameReader {
     /// The expected size of the next frame, estimated from previous frames.
     expected: usize,
     has_seen_frame: bool,
+    /// Whether a Produce request above `max_frame` loses its records, instead of being an error.
+    skips_records: bool,
+    /// The size of such a request and its state, while it is being read. The buffer then starts within it.
+    skipping: Option<Box<(usize, RecordSkipper)>>,
 }
 
 impl FrameReader {
@@ -90,7 +99,16 @@ impl FrameReader {
     #[must_use]
     pub fn new(budget: Arc<Budget>, max_frame: usize) -> Self {
         let charge = Charge::empty(Arc::clone(&budget), SizeClass::Small);
-        Self { buffer: Buffer::default(), charge, budget, max_frame, expected: 0, has_seen_frame: false }
+        Self {
+            buffer: Buffer::default(),
+            charge,
+            budget,
+            max_frame,
+            expected: 0,
+            has_seen_frame: false,
+            skips_records: false,
+            skipping: None,
+        }
     }
 
     /// Changes the maximum frame size. Frames that are already buffered are checked against the new value.
@@ -98,16 +116,21 @@ impl FrameReader {
         self.max_frame = max_frame;
     }
 
-    /// Whether the buffer is empty.
+    /// Sets whether a Produce request above the maximum size becomes a frame without records, instead of an error.
+    pub const fn set_skips_records(&mut self, skips_records: bool) {
+        self.skips_records = skips_records;
+    }
+
+    /// Whether no frame is partly received.
     #[must_use]
     pub fn is_between_frames(&self) -> bool {
-        self.buffer.is_empty()
+        self.buffer.is_empty() && self.skipping.is_none()
     }
 
     /// Returns the number of buffered bytes.
     #[must_use]
     pub fn received(&self) -> usize {
-        self.buffer.len()
+        self.buffer.len() + self.skipping.as_ref().map_or(0, |skipping| skipping.1.held_bytes())
     }
 
     /// Returns the current frame's API key and declared size, once both have been received.
@@ -155,6 +178,7 @@ impl FrameReader {
                 let upper = if total > EXACT_READ_THRESHOLD { total.min(limit) } else { limit };
                 self.buffer.fill(trusted.min(total), total, upper, read)
             }
+            None if self.skipping.is_some() => self.buffer.fill(SKIPPED_READ, 0, have + SKIPPED_READ, read),
             None => self.buffer.fill(self.expected.max(MIN_READ), 0, limit, read),
         }
     }
@@ -182,6 +206,18 @@ impl FrameReader {
         if !self.has_seen_frame {
             self.detect_other_protocols()?;
         }
+        if let Err(FrameError::TooLarge { size, .. }) = self.declared_size()
+            && self.skips_records
+        {
+            self.has_seen_frame = true;
+            self.buffer.take(PREFIX, 0, 0);
+            drop(self.charge.split(PREFIX as u64));
+            self.skipping = Some(Box::new((size, RecordSkipper::new(size))));
+        }
+        if self.skipping.is_some() {
+            return self.skip_records();
+        }
+
         let Some(size) = self.declared_size()? else { return Ok(None) };
         let total = PREFIX + size;
         if self.buffer.len() < total {
@@ -198,10 +234,33 @@ impl FrameReader {
         } else {
             self.charge.split(total as u64)
         };
-        Ok(Some(Frame { bytes, charge, is_expensive: false }))
+        Ok(Some(Frame { bytes, charge, is_expensive: false, oversized_bytes: None }))
+    }
+
+    /// Passes the buffered part of an oversized request to its skipper. Only what that keeps stays charged.
+    fn skip_records(&mut self) -> Result<Option<Frame>, FrameError> {
+        let Some((size, skipper)) = self.skipping.as_deref_mut() else { return Ok(None) };
+        let size = *size;
+
+        let held_bytes = skipper.held_bytes();
+        let piece_bytes = skipper.remaining_bytes().min(self.buffer.len());
+        let result = skipper.feed(self.buffer.take(0, piece_bytes, 0));
+        let kept_bytes = skipper.held_bytes();
+        drop(self.charge.split((held_bytes + piece_bytes).saturating_sub(kept_bytes) as u64));
+
+        let Some(bytes) = result.map_err(|CannotSkip| FrameError::TooLarge { size, max: self.max_frame })? else {
+            return Ok(None);
+        };
+        self.skipping = None;
+        let charge = self.charge.split(kept_bytes as u64);
+        Ok(Some(Frame { bytes, charge, is_expensive: false, oversized_bytes: Some(size) }))
     }
 
     fn declared_size(&self) -> Result<Option<usize>, FrameError> {
+        if self.skipping.is_some() {
+            return Ok(None);
+        }
+
         let Some(prefix) = self.buffer.first_chunk::<PREFIX>() else { return Ok(None) };
         let declared = i32::from_be_bytes(*prefix);
         let size = usize::try_from(declared).map_err(|_| FrameError::Negative(declared))?;

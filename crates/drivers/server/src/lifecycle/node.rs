@@ -177,7 +177,7 @@ impl BoundNode {
             let connectors = security.connectors().borrow().clone();
             config.cluster_id = Box::pin(cluster_to_join(&config, &connectors)).await?;
         }
-        let descriptors = Descriptors::from_process_limit(nodes, &config.memory)?;
+        let descriptors = Descriptors::from_process_limit(nodes)?;
         let storage = Arc::new(open_log_dirs(&config, &descriptors)?);
         storage.cluster_id().clone_into(&mut config.cluster_id);
         let scan = storage.scan()?;
@@ -206,7 +206,12 @@ impl BoundNode {
             events
                 .add(Record::new(RecordKey::default(), "ctrl.started", Id::Controller(addresses.node_id)), clock.now());
         }
-        let setup = NodeSetup { config: config.clone(), incarnation_id: random::id(), seed: random::id().as_u128() };
+        let setup = NodeSetup {
+            config: config.clone(),
+            incarnation_id: random::id(),
+            seed: random::id().as_u128(),
+            pool: Arc::clone(storage.memory_pool()),
+        };
         let driver = Driver::new(
             Box::new(Node::new(setup)),
             Box::new(EventObserver::new(Arc::clone(&counters), Arc::clone(&events))),
@@ -484,6 +489,7 @@ fn limits(config: &NodeConfig, shares: Shares) -> Limits {
         if is_configured(config, "socket.receive.buffer.bytes") { config.socket_receive_buffer_bytes } else { None };
     Limits {
         max_frame_bytes: config.memory.frame_bytes as usize,
+        is_frame_limit_derived: config.memory.is_frame_limit_derived,
         max_memory_bytes: config.memory.requests_bytes,
         max_idle: config
             .connections_max_idle_ms

@@ -47,7 +47,7 @@ pub async fn write_node(
         return Err(Restore::taken_id_error(&config.cluster_id));
     }
     record_source(config, restore.backup.cluster_id())?;
-    let logs = Arc::new(open_log_dirs(config, &Descriptors::from_process_limit(1, &config.memory)?)?);
+    let logs = Arc::new(open_log_dirs(config, &Descriptors::from_process_limit(1)?)?);
     let Remote { storage, .. } = Remote::start(config, open_store(config)?, Arc::clone(&logs), cores())?;
     let host = Host { logs, storage, now: wall() };
     restore.run(&host, options, on_restored).await?;

@@ -79,7 +79,7 @@ pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener:
                 listener = &*listener,
                 connections = net.connections.open(),
                 "the connection limit is reached, so the clients with the most connections lose some; raise \
-                 max.connections, ottla.connection.memory.max.bytes or the open file limit (ulimit -n)"
+                 max.connections, the memory or the open file limit (ulimit -n)"
             );
         }
         if net.connections.is_full(listener_type) {

@@ -68,7 +68,8 @@ pub(super) struct Connection {
 
 impl Connection {
     pub(super) fn new(net: Arc<Net>, transport: Transport, registration: Registration) -> Self {
-        let reader = FrameReader::new(Arc::clone(&net.budget), net.limits.max_frame_bytes);
+        let mut reader = FrameReader::new(Arc::clone(&net.budget), net.limits.max_frame_bytes);
+        reader.set_skips_records(net.limits.is_frame_limit_derived);
         let writer = Writer::new(Arc::clone(&net.budget));
         let last_progress = net.clock.mono();
         Self {

@@ -6,46 +6,53 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use ottla_access::Owner;
 use ottla_engine::Mono;
 
 use super::Net;
 use super::peer::{Abort, Peer};
-use crate::limits::fairness::Owner;
 
 /// Under memory pressure, a client must send more of its request or read more of its responses within this time.
 const STALL_TIMEOUT_MS: i64 = 1000;
 /// Once a connection has waited this long for memory, other owners are held to their shares.
 const STARVATION_MS: i64 = 200;
+/// On a small node, one valid request can exceed its owner's share. Others wait this long for it to arrive.
+const LARGE_REQUEST_MS: i64 = 5000;
 /// How often to check the connections under memory pressure.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Sleeps until a connection has to wait for memory, then closes connections until the pressure ends.
 pub(super) async fn relieve(net: Arc<Net>) {
+    let request_bytes = if net.limits.is_frame_limit_derived { net.limits.max_frame_bytes as u64 } else { 0 };
     loop {
         net.budget.pressure.notified().await;
         while net.budget.is_under_pressure() {
-            abort_holders(net.connections.peers(), net.budget.limit_bytes(), net.clock.mono());
+            abort_holders(net.connections.peers(), net.budget.limit_bytes(), request_bytes, net.clock.mono());
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
     }
 }
 
 /// Aborts the stalled connections. A client can avoid stalling with one byte per second, so this also limits one owner
-/// to half of the memory, and all clients that have not logged in to an eighth, while someone else is waiting.
-fn abort_holders(mut peers: Vec<Arc<Peer>>, limit_bytes: u64, now: Mono) {
+/// to half of the memory, and all clients that have not logged in to an eighth, while someone else is waiting. For
+/// [`LARGE_REQUEST_MS`], an owner may hold `request_bytes` even if that is more.
+fn abort_holders(mut peers: Vec<Arc<Peer>>, limit_bytes: u64, request_bytes: u64, now: Mono) {
     peers
         .iter()
         .filter(|it| it.stalled_since.has_lasted(STALL_TIMEOUT_MS, now))
         .for_each(|it| it.abort(Abort::Stalled));
     peers.retain(|peer| peer.must_abort().is_none());
     let starved: Vec<_> = peers.iter().filter(|it| it.starved_since.has_lasted(STARVATION_MS, now)).collect();
+    let is_overdue = starved.iter().any(|it| it.starved_since.has_lasted(LARGE_REQUEST_MS, now));
+    let owner_bytes = if is_overdue { limit_bytes / 2 } else { request_bytes.max(limit_bytes / 2) };
+
     let mut owners: HashMap<Option<&Owner>, Vec<(u64, &Peer)>> = HashMap::new();
     for peer in peers.iter().filter(|peer| !starved.is_empty() && !peer.is_node.load(Ordering::Relaxed)) {
         let bytes = peer.held_bytes.load(Ordering::Relaxed) + peer.outbox.parked_bytes();
         owners.entry(peer.owner.get()).or_default().push((bytes, peer));
     }
     for (owner, mut held) in owners {
-        let share_bytes = if owner.is_some() { limit_bytes / 2 } else { limit_bytes / 8 };
+        let share_bytes = if owner.is_some() { owner_bytes } else { limit_bytes / 8 };
         let mut total_bytes: u64 = held.iter().map(|(bytes, _)| bytes).sum();
         let is_other =
             |it: &&Arc<Peer>| owner.is_none() || it.owner.get() != owner || it.is_node.load(Ordering::Relaxed);
@@ -75,6 +82,10 @@ mod tests {
 
     /// Takes each connection's user, its share of 100 bytes, and its state. Returns which connections are aborted.
     fn aborted(connections: &[(&str, u64, &str)], elapsed_ms: i64) -> Vec<usize> {
+        aborted_with(connections, elapsed_ms, 0)
+    }
+
+    fn aborted_with(connections: &[(&str, u64, &str)], elapsed_ms: i64, request_bytes: u64) -> Vec<usize> {
         let peer = |&(user, bytes, state): &(&str, u64, &str)| {
             let listener = Arc::from("A");
             let peer = Arc::from("peer");
@@ -93,7 +104,7 @@ mod tests {
             Arc::new(peer)
         };
         let peers: Vec<_> = connections.iter().map(peer).collect();
-        abort_holders(peers.clone(), 100, START.plus_ms(elapsed_ms));
+        abort_holders(peers.clone(), 100, request_bytes, START.plus_ms(elapsed_ms));
         (0..peers.len()).filter(|index| peers[*index].must_abort().is_some()).collect()
     }
 
@@ -101,6 +112,13 @@ mod tests {
     fn stalled_connections_are_aborted_after_the_timeout() {
         let connections = [("a", 50, "stalled"), ("a", 50, "")];
         assert_eq!([999, 1000].map(|ms| aborted(&connections, ms)), [vec![], vec![0]]);
+    }
+
+    #[test]
+    fn a_request_that_exceeds_the_share_gets_time_to_arrive() {
+        let connections = [("a", 140, ""), ("b", 0, "starved")];
+        assert_eq!([4999, 5000].map(|ms| aborted_with(&connections, ms, 150)), [vec![], vec![0]]);
+        assert_eq!(aborted_with(&connections, 200, 130), [0]);
     }
 
     #[test]

@@ -27,10 +27,11 @@ use std::time::Duration;
 
 use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::{ConfigMap, NodeConfig, StateKind};
+use ottla_engine::config::{ConfigMap, NodeConfig};
 use ottla_engine::effect::{Denial, SecurityChange};
 use ottla_engine::input::Origin;
 use ottla_engine::memory::BudgetReport;
+use ottla_protocol::memory::StateKind;
 use ottla_runtime::connection::Admission;
 use ottla_usage::TrackerStats;
 use tokio::net::TcpListener;
@@ -55,6 +56,9 @@ use traffic_history::TrafficHistory;
 pub struct Limits {
     /// `socket.request.max.bytes`.
     pub max_frame_bytes: usize,
+    /// Whether the memory has lowered that limit. Kafka would accept a larger request, so its client gets an error that
+    /// explains it, instead of a closed connection.
+    pub is_frame_limit_derived: bool,
     /// The maximum size of a frame until SASL authentication is complete.
     pub max_unauthenticated_frame_bytes: usize,
     /// `ottla.authentication.timeout.ms`.
@@ -171,6 +175,7 @@ impl Net {
         faults: Option<Faults>,
         events: Arc<EventLog>,
     ) -> Arc<Self> {
+        let pool = Arc::clone(driver.storage().memory_pool());
         let net = Arc::new(Self {
             clients: Clients::new(config.memory.client_tracking_bytes, clock, &driver),
             events,
@@ -178,11 +183,7 @@ impl Net {
             clock,
             limits,
             budget: Budget::new(limits.max_memory_bytes),
-            connections: OpenConnections::new(
-                limits.client_descriptors,
-                limits.node_descriptors,
-                config.memory.state_bytes(StateKind::Connections),
-            ),
+            connections: OpenConnections::new(limits.client_descriptors, limits.node_descriptors, pool),
             closed_connections: ClosedConnections::default(),
             admission: Admission::new(config.security.quota_burst_seconds, limits.max_page_partitions),
             request_stats: Arc::default(),
@@ -233,9 +234,17 @@ impl Net {
         self.connections.max(&self.security.settings().config.connection_limits)
     }
 
-    /// Returns the status of the memory budgets that the engine does not know: those for connections and segments.
-    pub(crate) fn budgets(&self) -> [BudgetReport; 2] {
-        [self.connections.budget(), crate::limits::descriptors::segment_budget(self.driver.storage().file_stats())]
+    /// Returns the status of the kinds of state that neither the engine nor the registry owns.
+    pub(crate) fn budgets(&self) -> [BudgetReport; 3] {
+        let storage = self.driver.storage();
+        let segments = storage.segment_stats();
+        let segments = BudgetReport {
+            rejections: segments.postponed_rolls,
+            is_exhausted: segments.is_postponing,
+            top_partition: segments.largest,
+            ..BudgetReport::new(segments.usage)
+        };
+        [self.connections.budget(), segments, BudgetReport::new(storage.memory_pool().usage(StateKind::LagMonitor))]
     }
 
     /// Returns the statistics of requests by API.

@@ -13,16 +13,17 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_access::Principal;
+use ottla_access::{Owner, Principal};
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::{ConnectionLimits, StateKind};
+use ottla_engine::config::ConnectionLimits;
 use ottla_engine::input::{ConnectionId, Origin};
-use ottla_engine::memory::{BudgetReport, Usage};
+use ottla_engine::memory::BudgetReport;
+use ottla_protocol::memory::{MemoryPool, StateKind};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::peer::{Abort, Peer};
-use crate::limits::fairness::{Holdings, Owner};
+use crate::limits::fairness::Holdings;
 use crate::security::{NeededConnections, OPERATOR_CONNECTIONS};
 
 /// The most connections beyond the clients' limit that may wait for their first request.
@@ -45,8 +46,7 @@ pub(super) struct OpenConnections {
     client_descriptors: usize,
     /// Broker listeners may use three quarters of these, and controller listeners all.
     node_descriptors: usize,
-    /// The memory budget for the connections of clients.
-    max_bytes: u64,
+    pool: Arc<MemoryPool>,
     state: Mutex<State>,
     /// Notified when a connection has closed.
     pub(super) closed: Notify,
@@ -93,9 +93,9 @@ impl Admitted {
 }
 
 impl OpenConnections {
-    pub(super) fn new(client_descriptors: usize, node_descriptors: usize, max_bytes: u64) -> Arc<Self> {
+    pub(super) fn new(client_descriptors: usize, node_descriptors: usize, pool: Arc<MemoryPool>) -> Arc<Self> {
         let (state, closed, opened) = Default::default();
-        Arc::new(Self { client_descriptors, node_descriptors, max_bytes, state, closed, opened })
+        Arc::new(Self { client_descriptors, node_descriptors, pool, state, closed, opened })
     }
 
     /// Returns the limit for clients.
@@ -108,18 +108,19 @@ impl OpenConnections {
     }
 
     fn max_by_memory(&self) -> usize {
-        usize::try_from(self.max_bytes / CONNECTION_BYTES).unwrap_or(usize::MAX)
+        usize::try_from(self.pool.limits().separate_bytes(StateKind::Connections) / CONNECTION_BYTES)
+            .unwrap_or(usize::MAX)
     }
 
     /// Returns the status of the memory budget, with the owner of the most connections.
     pub(super) fn budget(&self) -> BudgetReport {
         let state = self.state.lock();
-        let used_bytes = state.admitted.count as u64 * CONNECTION_BYTES;
         let largest = state.admitted.clients.oldest_of_largest().and_then(|(id, _)| state.peers.get(&id)?.owner.get());
         BudgetReport {
-            usage: Usage { kind: StateKind::Connections, used_bytes, max_bytes: self.max_bytes },
             rejections: state.over_budget,
+            is_exhausted: state.admitted.count >= self.max_by_memory(),
             top_client: largest.map(Owner::to_string),
+            ..BudgetReport::new(self.pool.usage(StateKind::Connections))
         }
     }
 
@@ -195,7 +196,12 @@ impl OpenConnections {
                 admitted.clients.insert(id, owner.clone());
             }
         }
+        self.record_memory(state);
         true
+    }
+
+    fn record_memory(&self, state: &State) {
+        self.pool.set(StateKind::Connections, state.admitted.count as u64 * CONNECTION_BYTES);
     }
 
     /// Whether a listener must stop accepting.
@@ -298,6 +304,7 @@ impl Drop for Registration {
         let mut state = self.connections.state.lock();
         state.peers.remove(&self.peer.origin.connection.0);
         state.release(&self.peer);
+        self.connections.record_memory(&state);
         if let Some(count) = state.per_ip.get_mut(&self.ip) {
             *count -= 1;
             if *count == 0 {
@@ -312,6 +319,7 @@ impl Drop for Registration {
 #[cfg(test)]
 mod tests {
     use ottla_engine::config::NodeConfig;
+    use ottla_protocol::memory::PoolLimits;
 
     use super::*;
 
@@ -326,7 +334,7 @@ mod tests {
                 ("listener.name.b.max.connections", "2"),
             ];
             let config = NodeConfig::from_properties(properties.map(|(key, value)| (key.into(), value.into())).into());
-            Self(OpenConnections::new(4, 5, u64::MAX), config.unwrap().connection_limits)
+            Self(OpenConnections::new(4, 5, Arc::default()), config.unwrap().connection_limits)
         }
 
         fn accept(&self, listener: &str, host: u8) -> Result<Registration, AcceptError> {
@@ -359,7 +367,9 @@ mod tests {
 
     #[test]
     fn memory_budget_limits_the_connections_and_names_their_largest_owner() {
-        let fixture = Fixture(OpenConnections::new(100, 5, 4 * CONNECTION_BYTES), Fixture::new().1);
+        let pool = Arc::new(MemoryPool::default());
+        pool.set_limits(PoolLimits { state_bytes: Some(16 * CONNECTION_BYTES), ..PoolLimits::default() });
+        let fixture = Fixture(OpenConnections::new(100, 5, pool), Fixture::new().1);
         let mut connections = Vec::from(["a", "a", "a", "a", "a", "b"].map(|user| fixture.request("A", user)));
         assert_eq!(close_displaced(&mut connections), "-ooo-o");
         let report = fixture.0.budget();
@@ -402,7 +412,7 @@ mod tests {
 
     #[test]
     fn nodes_do_not_use_up_a_configured_limit() {
-        let mut fixture = Fixture(OpenConnections::new(100, 5, u64::MAX), Fixture::new().1);
+        let mut fixture = Fixture(OpenConnections::new(100, 5, Arc::default()), Fixture::new().1);
         fixture.1.node.max_connections = 2;
 
         for listener in ["A", "B"] {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use ottla_access::Principal;
+use ottla_access::{Owner, Principal};
 use ottla_engine::Mono;
 use ottla_engine::api::ListenerType;
 use ottla_engine::input::Origin;
@@ -11,7 +11,6 @@ use ottla_runtime::admin_changes::LastCommit;
 use ottla_runtime::connection::Throttle;
 
 use super::outbox::Outbox;
-use crate::limits::fairness::Owner;
 use crate::security::LoginMethod;
 
 /// One connection.

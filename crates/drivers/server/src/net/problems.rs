@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_engine::memory::BudgetReport;
 use ottla_protocol::extension::problem::{DamageProblem, NodeProblem};
 use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::Timestamp;
@@ -33,7 +32,8 @@ impl Net {
             problems.push(NodeProblem::StrayLogs { log_dir, count: usage.count, size_bytes: usage.size_bytes });
         }
         problems.iter_mut().for_each(resolve_path);
-        problems.extend(self.budgets().into_iter().filter_map(BudgetReport::into_problem));
+        let pool = self.driver.storage().memory_pool();
+        problems.extend(self.budgets().into_iter().filter_map(|report| report.into_problem(pool)));
 
         let open = self.connections.open();
         let max = self.max_connections();

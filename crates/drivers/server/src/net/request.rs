@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use futures_util::future::BoxFuture;
+use ottla_access::Owner;
 use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
 use ottla_engine::api::{ListenerType, Split, is_node_request};
 use ottla_engine::effect::{Deferred, Response};
@@ -26,7 +27,7 @@ use super::request_stats::RequestTimer;
 use super::split_request::{self, SplitRequest};
 use crate::driver::{Clock, Responder};
 use crate::frame::Frame;
-use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
+use crate::limits::fairness::{FairPermit, FairSemaphore};
 use crate::observe::events::EventLog;
 use crate::peers::is_node_client_id;
 
@@ -95,6 +96,9 @@ pub(super) fn decode(
         injector.track_fault(position, fault);
     }
     received.has_quotas = !injector.is_some_and(|it| it.is_from_test_mode(&received.request));
+    if let Some(size_bytes) = frame.oversized_bytes {
+        received.reject_as_oversized(size_bytes, net.limits.max_frame_bytes);
+    }
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
     let is_split = matches!(split, Split::Parts(_));
     if fault.is_some() {

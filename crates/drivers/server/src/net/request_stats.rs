@@ -140,7 +140,7 @@ fn log_request(caller: &Caller, version: i16, duration: Duration, response: &Res
     errors.sort_unstable();
     errors.dedup();
     let errors = (!errors.is_empty()).then(|| errors.join(","));
-    let Caller { request, api, client_id, peer, principal } = caller;
+    let Caller { request, api, client_id, peer, principal, .. } = caller;
     tracing::debug!(
         target: REQUEST, request = request.0, api = api.name(), version, client_id, peer = &**peer,
         principal = principal.as_str(), ?duration, errors, "request completed"

@@ -12,6 +12,7 @@ use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response as AxumResponse};
 use futures_util::StreamExt as _;
+use ottla_access::Owner;
 use ottla_protocol::ids::NodeId;
 use ottla_registry::{HttpRequest, MAX_BODY_BYTES, Request, Response};
 use ottla_runtime::registry::overloaded;
@@ -19,7 +20,7 @@ use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout_at};
 
 use super::{OWN_ADDRESS, REQUEST_TIMEOUT, Registry, access};
-use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
+use crate::limits::fairness::{FairPermit, FairSemaphore};
 use crate::net::faults::Faults;
 use crate::net::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
 use crate::security::http::{Client, HttpPort, Peer};

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use ottla_access::Principal;
+use ottla_access::{Owner, Principal};
 use ottla_engine::budget;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::memory::BudgetReport;
@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout_at};
 use tracing::Instrument as _;
 
 use crate::driver::{Clock, Driver, SchemaValidator};
-use crate::limits::fairness::{FairSemaphore, Owner};
+use crate::limits::fairness::FairSemaphore;
 use crate::peers::Endpoints;
 use crate::security::http::Client;
 
@@ -83,7 +83,7 @@ impl Registry {
         let threads = FairSemaphore::new(threads, threads / 2);
         let settings = NodeSettings::new(config.cluster_id.clone(), &config.registry.compatibility_level);
         let settings = Arc::new(settings.expect("the property accepts only the names of levels"));
-        let budget = Arc::new(SchemaBudget::new(config.memory));
+        let budget = Arc::new(SchemaBudget::new(Arc::clone(driver.storage().memory_pool())));
         let registry = Arc::new(Self { replica, settings, budget, messages, next_id, clock, threads, counters });
         driver.set_schema_validator(Arc::<Self>::downgrade(&registry));
         let task = Task::new(Arc::clone(&registry), Arc::clone(driver), config.clone(), endpoints);
@@ -110,10 +110,10 @@ impl Registry {
         let settings = Arc::clone(&self.settings);
         let budget = Arc::clone(&self.budget);
         let principal = client.as_ref().map_or_else(Principal::anonymous, |it| it.principal().clone());
-        let host = client.as_ref().map_or(OWN_ADDRESS, Client::address).to_string();
+        let address = client.as_ref().map_or(OWN_ADDRESS, Client::address);
         let handler = Arc::new(move |state: &State| {
             let decision = request.handle_as(state, &settings, client.as_ref().and_then(access));
-            let sender = budget::Client { principal: &principal, host: &host, id: "" };
+            let sender = budget::Sender { principal: &principal, address, client_id: None };
             budget.admit(&request, decision, state.counts(), sender)
         });
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);

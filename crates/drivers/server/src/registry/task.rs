@@ -70,12 +70,12 @@ impl Task {
             self.driver.with_image(|image| {
                 if self.metadata.0 != Some(image.end_offset) {
                     self.metadata = (Some(image.end_offset), Metadata::of(image, &self.config));
-                    self.registry.budget.fit_within(image.smallest_broker_memory());
                 }
             });
             for effect in self.service.poll(clock.now(), &self.metadata.1) {
                 self.execute(effect);
             }
+            self.registry.budget.record(self.registry.replica.counts());
         }
     }
 

@@ -12,6 +12,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ottla_access::Owner;
 use ottla_access::quota::TokenBucket;
 use ottla_engine::Mono;
 use parking_lot::Mutex;
@@ -19,7 +20,6 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::driver::Clock;
-use crate::limits::fairness::Owner;
 
 const FAILURES_PER_SECOND: f64 = 1.0;
 /// The burst allowance: the first `FAILURES_PER_SECOND * BURST_SECONDS` failures cause no delay.

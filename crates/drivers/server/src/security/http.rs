@@ -13,9 +13,9 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ottla_access::Principal;
 use ottla_access::acl::{Acls, Action, Operation, ResourceType};
 use ottla_access::scram::ScramMechanism;
+use ottla_access::{Owner, Principal};
 use ottla_engine::metadata::image::SecurityMetadata;
 use ottla_sasl::server::{self, Environment, Inspection, Step};
 use ottla_sasl::{Mechanism, client};
@@ -25,7 +25,6 @@ use tokio::sync::watch;
 use super::login::{Attempt, Logins};
 use super::{ListenerSecurity, Settings, Shared};
 use crate::driver::{NodeState, wall};
-use crate::limits::fairness::Owner;
 
 /// How long a connection caches an accepted `Authorization` header, to avoid verifying it on every request.
 const LOGIN_REUSE_MS: i64 = 5_000;

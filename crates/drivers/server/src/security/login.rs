@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use ottla_access::Owner;
 use ottla_access::scram::{ITERATIONS, ScramCredential, ScramMechanism};
 use ottla_engine::metadata::image::SecurityMetadata;
 use ottla_sasl::client::{ClientConfig, ClientSession};
@@ -15,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::Shared;
 use super::jwks::Jwks;
 use crate::driver::wall;
-use crate::limits::fairness::{FairPermit, Owner};
+use crate::limits::fairness::FairPermit;
 
 /// The lifetime of a session whose password was checked against a bootstrap or possibly stale credential.
 const PROVISIONAL_SESSION_MS: i64 = 5_000;

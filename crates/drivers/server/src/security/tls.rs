@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use ottla_access::{Principal, SecurityProtocol};
+use ottla_access::{Owner, Principal, SecurityProtocol};
 use ottla_engine::config::Properties;
 use ottla_tls::{ServerTls, TlsError};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -12,7 +12,6 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::Shared;
-use crate::limits::fairness::Owner;
 
 /// The TLS settings of one listener.
 #[derive(Debug)]

@@ -7,6 +7,7 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{AppendReport, LogConfig, LogId, LogWrite, PendingBatch, StorageError, StorageErrorKind};
 
 use super::control::ControlBatch;
+use super::postponed_rolls::Due;
 use super::undo::UndoPoint;
 use super::{Log, Shared};
 use crate::error::{IoResultExt, corrupt, into_fatal};
@@ -122,12 +123,11 @@ impl Log {
         if size == 0 {
             return Ok(false);
         }
-        let may_roll = || self.id == LogId::METADATA || self.shared.open_files.allows_roll(size);
         if size + u64::from(batch.summary.size_bytes) > u64::from(config.segment_bytes)
             || active.offset_index.is_full(config.segment_index_bytes)
             || active.time_index.is_full(config.segment_index_bytes)
         {
-            return Ok(may_roll());
+            return Ok(self.may_roll(active, Due::BySize, config, now));
         }
         let age_ms = match active.first_timestamp()? {
             Some(first) if first.get() >= 0 && batch.summary.max_timestamp >= first => {
@@ -135,7 +135,8 @@ impl Log {
             }
             _ => now.get() - active.created_at_or_init(now).get(),
         };
-        Ok(age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config)) && may_roll())
+        let is_due = age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config));
+        Ok(is_due && self.may_roll(active, Due::ByAge { age_ms }, config, now))
     }
 
     /// Updates the leader epoch cache, the producer state and the transaction index for an appended batch.

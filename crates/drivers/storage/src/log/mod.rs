@@ -20,6 +20,7 @@ mod flush;
 mod future;
 mod listing;
 mod open;
+mod postponed_rolls;
 mod read;
 mod recover;
 mod retention;
@@ -78,6 +79,8 @@ pub(crate) struct Log {
     was_closed_cleanly: bool,
     /// Whether the segments, the leader epochs or the producer state may have changed since the log was opened.
     is_modified: AtomicBool,
+    /// Whether a segment has not rolled on time since the log was opened, because memory was short.
+    has_postponed_roll: AtomicBool,
     /// A copy of the gaps in the bounds, so that reads do not wait while that file is written.
     gaps: Mutex<Gaps>,
     /// Held by compaction, retention, truncation, the scrubber, repairs and the last step of a move.

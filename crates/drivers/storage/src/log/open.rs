@@ -141,6 +141,7 @@ impl Log {
             epochs_file: DirtyTracker::default(),
             was_closed_cleanly: false,
             is_modified: AtomicBool::new(false),
+            has_postponed_roll: AtomicBool::new(false),
             gaps: Mutex::new(gaps),
             cleaning: Mutex::default(),
             is_cleaning_stopped: AtomicBool::new(false),

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{LogConfig, RemovalReason, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind};
+use ottla_protocol::log::{
+    LogConfig, ProducerExpiration, RemovalReason, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind,
+};
 
 use super::{Log, LogOffsets};
 use crate::files::bounds::Bounds;
@@ -42,9 +44,14 @@ impl Log {
         }
         // If a round is paused here, `cleanup.policy` no longer includes `compact`, so the engine will not resume it.
         paused_round.abandon();
-        let _writer = self.writer.lock();
+
         let mut removal = Removal::default();
-        match self.run_retention_passes(&mut removal, now, limits) {
+        let result = {
+            let _writer = self.writer.lock();
+            self.run_retention_passes(&mut removal, now, limits)
+        };
+        let result = result.and_then(|()| self.expire_within_segment(now, limits));
+        match result.map(|pass| removal.removed.passes.extend(pass)) {
             Ok(()) => Ok(removal.removed),
             // On a full disk, report the passes that succeeded. The next run handles the rest.
             Err(error) if error.kind == StorageErrorKind::Full && !removal.removed.passes.is_empty() => {
@@ -54,15 +61,15 @@ impl Log {
         }
     }
 
-    /// Expires producers that have been idle for `expiration_ms`. Works in steps, so that the engine and appends are
+    /// Expires producers that have been idle for long enough. Works in steps, so that the engine and appends are
     /// not blocked for long.
-    pub(crate) fn expire_producers(&self, now: Timestamp, expiration_ms: i64) {
+    pub(crate) fn expire_producers(&self, now: Timestamp, expiration: ProducerExpiration) {
         let mut after = None;
         let mut expired = 0;
         loop {
             let _writer = self.writer.lock();
             let count = self.derived().producer_count();
-            after = self.derived.expire_producers(after, now, expiration_ms);
+            after = self.derived.expire_producers(after, now, expiration);
             if self.derived().producer_count() < count {
                 expired += count - self.derived().producer_count();
                 self.mark_modified();

@@ -37,8 +37,8 @@ impl LogManager {
                 DiskReport::UploadFound(ticket, self.modify_log(query.log, |_, log| log.find_upload(&query)))
             }
             DiskJob::AdvanceLogStart(log, to) => DiskReport::LogStartAdvanced(log, self.advance_log_start(log, to)),
-            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, limits } => {
-                self.expire_producers(log, now, producer_id_expiration_ms);
+            DiskJob::ApplyRetention { log, now, producer_expiration, limits } => {
+                self.expire_producers(log, now, producer_expiration);
                 DiskReport::RetentionApplied(log, self.apply_retention_within(log, now, limits))
             }
             DiskJob::Clean(clean) => DiskReport::Cleaned(clean.log, self.clean(&clean)),
@@ -79,7 +79,19 @@ impl LogManager {
         })
     }
 
-    /// Returns the numbers of open files and of segments.
+    /// Returns the node's memory pool. The storage is the first part of a node to start, so it creates the pool.
+    #[must_use]
+    pub fn memory_pool(&self) -> &std::sync::Arc<ottla_protocol::memory::MemoryPool> {
+        &self.open_files.segments.pool
+    }
+
+    /// Returns the status of the segments' memory.
+    #[must_use]
+    pub fn segment_stats(&self) -> crate::SegmentStats {
+        self.open_files.segments.stats()
+    }
+
+    /// Returns the numbers of open files.
     #[must_use]
     pub fn file_stats(&self) -> crate::FileStats {
         self.open_files.stats()

@@ -31,8 +31,8 @@ use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
-    AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogSearch, LogWrite, ReadSlice, RemovedSegments,
-    RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
+    AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogSearch, LogWrite, ProducerExpiration,
+    ReadSlice, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -428,9 +428,9 @@ impl LogManager {
     }
 
     /// Expires the producers that have been idle for `expiration_ms` and have no open transaction.
-    pub fn expire_producers(&self, log: LogId, now: Timestamp, expiration_ms: i64) {
+    pub fn expire_producers(&self, log: LogId, now: Timestamp, expiration: ProducerExpiration) {
         if let Ok((_, log)) = self.find(log) {
-            log.expire_producers(now, expiration_ms);
+            log.expire_producers(now, expiration);
             self.track_recovery_checkpoint(&log);
         }
     }

@@ -34,7 +34,8 @@ use crate::files::bounds::Extent;
 use crate::files::names::{DELETED, FileKind};
 use crate::index::{OffsetIndex, TimeEntry, TimeIndex, TransactionIndex};
 pub(crate) use crate::lazy_file::{LazyFile, Shared};
-use crate::open_files::{CountedSegment, SharedHandle};
+use crate::open_files::SharedHandle;
+use crate::segment_memory::CountedSegment;
 use crate::{Disk, DiskFile};
 
 /// Size of the batch prefix that is rewritten on append: base offset, length and leader epoch.
@@ -135,7 +136,7 @@ impl Segment {
             health: Mutex::default(),
             spans: Mutex::default(),
             read_handle: SharedHandle::default(),
-            _counted: shared.open_files.count_segment(),
+            _counted: shared.open_files.segments.count_segment(),
         })
     }
 
@@ -167,7 +168,7 @@ impl Segment {
             health: Mutex::default(),
             spans: Mutex::default(),
             read_handle: SharedHandle::default(),
-            _counted: shared.open_files.count_segment(),
+            _counted: shared.open_files.segments.count_segment(),
         };
         Ok((segment, is_indexed))
     }

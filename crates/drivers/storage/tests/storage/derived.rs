@@ -1,7 +1,7 @@
 //! The producer state and leader epoch cache that a log shares with the engine.
 
 use ottla_protocol::ids::{LeaderEpoch, ProducerId, Timestamp};
-use ottla_protocol::log::{DerivedState, DiskJob, DiskReport, LogConfig, PendingBatch};
+use ottla_protocol::log::{DerivedState, DiskJob, DiskReport, LogConfig, PendingBatch, ProducerExpiration};
 use ottla_protocol::records::TransactionResult;
 
 use crate::support::*;
@@ -59,7 +59,7 @@ fn retention_job_expires_idle_producers() {
         let job = DiskJob::ApplyRetention {
             log: LOG,
             now: Timestamp::new(105),
-            producer_id_expiration_ms,
+            producer_expiration: ProducerExpiration::after(producer_id_expiration_ms),
             limits: Default::default(),
         };
         let report = node.execute(job);
@@ -81,7 +81,7 @@ fn crash_does_not_bring_back_many_expired_producers() {
     let config = || LogConfig { segment_bytes: 1 << 20, ..config() };
     open(&node, config());
     append(&node, (0..100).map(|id| idempotent(id, id, 0, 1, false)).collect()).unwrap();
-    node.expire_producers(LOG, Timestamp::new(105), 100);
+    node.expire_producers(LOG, Timestamp::new(105), ProducerExpiration::after(100));
     append(&node, vec![idempotent(100, 100, 0, 1, false)]).unwrap();
     assert_eq!(node.run_housekeeping(Timestamp::new(105)), []);
     drop(node);

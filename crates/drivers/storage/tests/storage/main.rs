@@ -31,6 +31,7 @@ mod moves;
 mod open_files;
 #[cfg(target_os = "linux")]
 mod page_cache;
+mod postponed_rolls;
 mod real_full_disk;
 mod reserve;
 mod stopped;

@@ -8,7 +8,7 @@ use ottla_storage::{FileLimits, JournalConfig, LogManager, LogManagerConfig, Ope
 
 use crate::support::*;
 
-const LIMITS: FileLimits = FileLimits { cached: 4, retained: 6, segments: usize::MAX };
+const LIMITS: FileLimits = FileLimits { cached: 4, retained: 6 };
 /// The allowance for descriptors that `LIMITS` does not cover: the directory lock, the journal, and files that the
 /// journal's background threads are using.
 const OTHER_FILES: usize = 6;
@@ -99,23 +99,4 @@ fn readers_share_a_file_and_copy_little_once_no_more_can_stay_open() {
         let is_copied = Vec::from_iter(unsent.iter().map(|records| matches!(records, Records::Memory(_))));
         assert_eq!(is_copied, [false, false, true, true]);
     }
-}
-
-#[test]
-fn small_segments_stop_rolling_at_the_limit_and_lose_nothing() {
-    let harness = Harness::memory();
-    let node = start_with(&harness, FileLimits { segments: 5, ..FileLimits::default() });
-    open(&node, small_config());
-    let end = fill(&node, 0, 200);
-    let stats = node.file_stats();
-    assert!(stats.segments == 5 && stats.postponed_rolls > 0, "{stats:?}");
-    assert_eq!(all(&node, 0), Vec::from_iter((0..end).step_by(2)));
-    node.stop(1).unwrap();
-    drop(node);
-
-    let node = start_with(&harness, FileLimits::default());
-    open(&node, small_config());
-    fill(&node, end, 1);
-    assert_eq!(node.file_stats().segments, 6);
-    assert_eq!(all(&node, 0).len(), 201);
 }

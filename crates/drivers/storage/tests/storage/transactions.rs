@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, StorageError};
+use ottla_protocol::log::{
+    CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, ProducerExpiration, StorageError,
+};
 use ottla_protocol::records::{
     BatchBuilder, BatchView, ControlType, EndTxn, NewRecord, ProducerBatch, TransactionResult, batches, end_txn_batch,
 };
@@ -161,7 +163,7 @@ impl Fixture {
     }
 
     fn expire_producers(&self) {
-        self.node.expire_producers(LOG, Timestamp::new(i64::MAX), 0);
+        self.node.expire_producers(LOG, Timestamp::new(i64::MAX), ProducerExpiration::after(0));
     }
 
     /// Describes the batches. A marker with a delete horizon is followed by `@` and the horizon.

@@ -325,7 +325,7 @@ fn rebalance_completes_after_waiting_clients_disconnect() {
 #[test]
 fn large_joins_are_bounded_by_the_group_memory_limit() {
     const MEMORY_MIB: usize = 32;
-    let settings = [&SETTINGS[..], &["--set", "ottla.group.memory.max.bytes=33554432"]].concat();
+    let settings = [&SETTINGS[..], &["--set", "ottla.state.memory.max.bytes=33554432"]].concat();
     let harness = Harness::start(&settings);
     let address = harness.node.kafka;
     let mut rejected = 0;

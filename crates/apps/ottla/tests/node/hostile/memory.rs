@@ -8,6 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Timestamp, Uuid};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -305,4 +306,26 @@ fn large_produce_response_preserves_partition_order() {
     }
     drop(client);
     harness.finish("a produce request with many partitions", BASE_MIB + 256);
+}
+
+#[test]
+fn produce_request_beyond_the_memory_gets_an_error_and_keeps_its_connection() {
+    // This allows requests of 12 MiB.
+    let harness = Harness::start(&["--set", "ottla.memory.max.bytes=67108864"]);
+    let huge = produce_request("target", -1, vec![7; 80 * MIB].into());
+    let one = |n| request_frame(n, 8, &produce_request("target", -1, batch(&["one"])));
+
+    let mut client = Client::connect(harness.node.kafka);
+    client.stream.write_all(&[one(1), request_frame(2, 8, &huge), one(3)].concat()).unwrap();
+    for (correlation_id, error) in [(1, ErrorCode::None), (2, ErrorCode::MessageTooLarge), (3, ErrorCode::None)] {
+        let mut reader = Reader::new(client.read_frame().unwrap());
+        assert_eq!(reader.i32().unwrap(), correlation_id);
+        let response = ProduceResponse::decode(&mut reader, 8).unwrap();
+        let partition = &response.responses[0].partition_responses[0];
+        assert_eq!(partition.error_code, error.code());
+        assert!(partition.error_message.iter().all(|message| message.contains("to 12582912")), "{partition:?}");
+    }
+
+    drop(client);
+    harness.finish("a produce request beyond the memory", BASE_MIB + 8);
 }

@@ -92,7 +92,7 @@ fn page_of_another_origin_cannot_write() {
 #[test]
 fn schemas_stop_at_their_memory_budget_and_the_health_check_names_the_client() {
     let dir = TempDir::new("budget");
-    let (node, registry) = start_process(&dir, &["--registry-port=0", "--set=ottla.registry.memory.max.bytes=1048576"]);
+    let (node, registry) = start_process(&dir, &["--registry-port=0", "--set=ottla.state.memory.max.bytes=3200000"]);
     let registry = registry.unwrap();
     let large = schema("JSON", &json!({"description": "x".repeat(370_000)}).to_string());
     let register = |subject: &str| registry.send(&format!("POST /subjects/{subject}/versions"), &large).0;
@@ -100,7 +100,7 @@ fn schemas_stop_at_their_memory_budget_and_the_health_check_names_the_client() {
 
     assert_eq!(node.metrics().get(r#"ottla_state_rejections_total{kind="schemas"}"#), Some(&1.0));
     let health = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).1.to_string();
-    assert!(health.contains("ottla.registry.memory.max.bytes. The largest recent growth is from User:"), "{health}");
+    assert!(health.contains("The largest recent growth is from the clients at 127.0.0.1"), "{health}");
 
     for path in ["a/versions/1", "a/versions/1?permanent=true"] {
         assert_eq!(registry.send(&format!("DELETE /subjects/{path}"), "").0, 200);

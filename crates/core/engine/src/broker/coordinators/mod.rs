@@ -83,6 +83,7 @@ impl Coordinators {
 
     /// Sends the queued markers and appends the queued records, starting with the transaction coordinator's.
     pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        self.transactions.reclaim_ids(cx);
         self.transactions.send_queued_markers(cx);
         self.groups.send_lag_queries(cx);
         // Only for the order: flushing a coordinator again does nothing.

@@ -76,6 +76,7 @@ impl Broker {
     /// Ends the share sessions of a connection.
     pub(crate) fn on_connection_closed(&mut self, connection: ConnectionId, cx: &Context<'_>) {
         self.shares.on_connection_closed(connection, cx);
+        self.coordinators.transactions.on_connection_closed(connection);
         self.coordinators.groups.shared.poll_timeouts.on_connection_closed(connection);
         self.coordinators.groups.shared.lookups.on_connection_closed(connection);
     }

@@ -8,14 +8,14 @@ use core::iter;
 use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
 use ottla_protocol::log::LogId;
+use ottla_protocol::memory::StateKind;
 
 use super::Broker;
 use crate::broker::remote::RemoteStatus;
 use crate::broker::shared::BrokerState;
-use crate::config::{MemoryConfig, NodeConfig};
+use crate::config::NodeConfig;
 use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::coordinators::transaction::TransactionReport;
-use crate::interface::memory::Usage;
 use crate::metadata::Image;
 use crate::partitions::fetch::View;
 use crate::partitions::share::SharePartitionStatus;
@@ -47,14 +47,14 @@ impl Broker {
     }
 
     /// Returns the memory of each kind of state that the broker admits.
-    pub(crate) fn memory_usage(&self, config: &MemoryConfig) -> [Usage; 6] {
+    pub(crate) fn state_bytes(&self) -> [(StateKind, u64); 6] {
         [
-            self.shared.replicas.producer_usage(config),
-            self.coordinators.transactions.shared.memory.usage(config),
-            self.coordinators.groups.shared.member_memory.usage(config),
-            self.coordinators.groups.shared.offset_memory.usage(config),
-            self.fetches.session_usage(config),
-            self.shares.session_usage(config),
+            (StateKind::ProducerIds, self.shared.replicas.producer_bytes()),
+            (StateKind::TransactionalIds, self.coordinators.transactions.shared.memory.reserved_bytes()),
+            (StateKind::GroupMembers, self.coordinators.groups.shared.member_memory.reserved_bytes()),
+            (StateKind::Offsets, self.coordinators.groups.shared.offset_memory.reserved_bytes()),
+            (StateKind::FetchSessions, self.fetches.session_bytes()),
+            (StateKind::ShareSessions, self.shares.session_bytes()),
         ]
     }
 

@@ -1,14 +1,13 @@
 //! Counts the memory of a coordinator's shards (ADR 0033).
 //!
-//! A follower holds none of a shard's state, but must load it after a failover. So the budget is divided evenly between
-//! all of the node's replicas of the topic, and the loaded shards may use only their parts together.
+//! A follower holds none of a shard's state, but must load it after a failover. So the node reserves as much of its
+//! memory pool for each shard that it follows as a loaded one takes on average.
 
 use ottla_collections::OrdMap;
 use ottla_protocol::log::LogId;
+use ottla_protocol::memory::{StateKind, Usage};
 
-use crate::config::{MemoryConfig, StateKind};
 use crate::context::Context;
-use crate::interface::memory::Usage;
 
 /// The memory of one kind of state in the loaded shards.
 #[derive(Debug)]
@@ -25,13 +24,23 @@ impl ShardMemory {
         Self { kind, shard_bytes: OrdMap::new(), total_bytes: 0, replica_count: 0 }
     }
 
-    pub(crate) fn usage(&self, config: &MemoryConfig) -> Usage {
-        let mut usage = Usage::new(self.kind, self.total_bytes, config);
+    pub(crate) fn usage(&self, cx: &Context<'_>) -> Usage {
+        cx.usage(self.kind, self.reserved_bytes())
+    }
+
+    /// Returns the memory of the loaded shards, and the reserve for the others.
+    pub(crate) fn reserved_bytes(&self) -> u64 {
+        self.with_reserve(self.total_bytes)
+    }
+
+    /// Returns how much of the pool `bytes` in a loaded shard take.
+    pub(crate) fn with_reserve(&self, bytes: u64) -> u64 {
         let loaded = self.shard_bytes.len();
         if (1..self.replica_count).contains(&loaded) {
-            usage.max_bytes = usage.max_bytes / self.replica_count as u64 * loaded as u64;
+            bytes * self.replica_count as u64 / loaded as u64
+        } else {
+            bytes
         }
-        usage
     }
 
     pub(crate) const fn total_bytes(&self) -> u64 {
@@ -66,19 +75,16 @@ mod tests {
     use ottla_protocol::ids::{PartitionId, TopicId};
 
     use super::*;
-    use crate::config::NodeConfig;
 
     #[test]
-    fn parts_of_followed_shards_are_kept_free() {
-        let config = NodeConfig::default().memory;
-        let quarter_bytes = config.state_bytes(StateKind::Offsets) / 4;
-        let usage =
-            |used_bytes, parts| Usage { kind: StateKind::Offsets, used_bytes, max_bytes: parts * quarter_bytes };
+    fn memory_is_reserved_for_the_shards_that_the_node_follows() {
         let log = |index| LogId { topic_id: TopicId::default(), partition: PartitionId::new(index) };
         let mut memory = ShardMemory { replica_count: 4, ..ShardMemory::new(StateKind::Offsets) };
+
         (0..4).for_each(|index| memory.charge(log(index), &mut 0, 10));
-        assert_eq!(memory.usage(&config), usage(40, 4));
+        assert_eq!((memory.total_bytes(), memory.reserved_bytes()), (40, 40));
+
         (0..3).for_each(|index| memory.on_unloaded(log(index)));
-        assert_eq!(memory.usage(&config), usage(10, 1));
+        assert_eq!((memory.total_bytes(), memory.reserved_bytes()), (10, 40));
     }
 }

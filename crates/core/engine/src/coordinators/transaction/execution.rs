@@ -30,6 +30,8 @@ impl Transactions<'_> {
     pub(super) fn resume(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
         while let Some(entry) = self.state.entries.get_mut(id) {
             let Some((deadline, operation)) = entry.parked.pop_front() else {
+                // Most ids are idle, and the queue would be the largest part of their memory.
+                entry.parked.shrink_to_fit();
                 if entry.committed.is_none() && !entry.is_writing {
                     self.state.entries.remove(id);
                 }

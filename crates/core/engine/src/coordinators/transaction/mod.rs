@@ -12,6 +12,7 @@
 
 mod admin;
 mod deleted_topics;
+mod disposable;
 mod execution;
 mod markers;
 mod memory;
@@ -27,17 +28,19 @@ mod tests;
 
 use alloc::vec::Vec;
 
+use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::AddPartitionsToTxnResponse;
 use ottla_protocol::remote::LastTransaction;
 
-use crate::config::StateKind;
 use crate::context::PartialResponses;
 use crate::coordinators::leader_calls::LeaderCalls;
 use crate::coordinators::shard::{Runtime, ShardHandle, ShardMemory};
 use crate::interface::input::RequestId;
+use crate::primitives::time::Mono;
 
 pub use report::TransactionReport;
 
+use disposable::DisposableIds;
 use markers::PendingMarker;
 use producer_ids::ProducerIdPool;
 use shard::TransactionShard;
@@ -53,6 +56,9 @@ type Transactions<'a> = ShardHandle<'a, TransactionShard>;
 pub(crate) struct Shared {
     pub(crate) producer_ids: ProducerIdPool,
     pub(crate) memory: ShardMemory,
+    disposable: DisposableIds,
+    /// The end of the backoff after a write that would have expired an id has failed.
+    no_reclaim_before: Mono,
     /// The results in [deleted topics](deleted_topics) that the broker has yet to pass to the backup.
     pub(crate) last_transactions: Vec<LastTransaction>,
     markers: LeaderCalls<PendingMarker>,
@@ -65,6 +71,8 @@ impl TransactionCoordinator {
         Self::with_shared(Shared {
             producer_ids: ProducerIdPool::default(),
             memory: ShardMemory::new(StateKind::TransactionalIds),
+            disposable: DisposableIds::default(),
+            no_reclaim_before: Mono::default(),
             last_transactions: Vec::new(),
             markers: LeaderCalls::default(),
             additions: PartialResponses::default(),

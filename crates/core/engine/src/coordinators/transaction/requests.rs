@@ -132,6 +132,11 @@ impl TransactionCoordinator {
         let result = action.and_then(|action| {
             self.execute(id, cx, |shard, cx| {
                 shard.submit(id, Operation { action, reply, client }, cx);
+                if api.is_some()
+                    && let Some((id, _)) = shard.state.entries.get_key_value(id)
+                {
+                    shard.shared.disposable.hold(request.origin.connection, id);
+                }
                 Ok(())
             })
         });

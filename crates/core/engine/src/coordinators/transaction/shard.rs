@@ -42,6 +42,8 @@ pub(crate) struct TransactionShard {
     pub(super) open: OrdSet<Arc<str>>,
     /// Filled while the shard loads, because the last coordinator may not have passed them to the backup.
     last_results: LastResults,
+    /// Whether the ids from the log have entered their states.
+    pub(super) is_loaded: bool,
 }
 
 /// One transactional id.
@@ -66,6 +68,10 @@ pub(super) struct Entry {
     is_timeout_reported: bool,
     /// The bytes charged to the [`memory`](super::memory) budget for this id.
     pub(super) charged_bytes: usize,
+    /// Whether this coordinator has seen it change after a transaction had completed.
+    is_reused: bool,
+    /// Its time in the index of [disposable](super::disposable) ids.
+    pub(super) disposable_since: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,7 +100,7 @@ impl Shard for TransactionShard {
         match transaction {
             Some(transaction) => {
                 self.last_results.replay(&transaction);
-                self.entries.entry(id).or_default().committed = Some(transaction);
+                self.entries.entry(id).or_default().set_committed(Some(transaction));
             }
             None => drop(self.entries.remove(&id)),
         }
@@ -106,6 +112,7 @@ impl Shard for TransactionShard {
         shard.shared.last_transactions.extend(last_results.in_deleted_topics(cx.image));
         let ids: Vec<_> = shard.state.entries.keys().cloned().collect();
         ids.iter().for_each(|id| shard.enter_state(id, cx));
+        shard.state.is_loaded = true;
         let partition = shard.log.partition;
         let ids = ids.len();
         cx.events.report(Cause::Node, || EventKind::TransactionsLoaded { partition, ids, took_us });
@@ -130,7 +137,7 @@ impl Shard for TransactionShard {
         if entry.committed != transaction {
             cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
         }
-        entry.committed = transaction;
+        entry.set_committed(transaction);
         entry.is_timeout_reported = false;
         shard.enter_state(&id, cx);
         shard.resume(&id, cx);
@@ -139,6 +146,10 @@ impl Shard for TransactionShard {
     fn on_discarded(shard: &mut Transactions<'_>, record: TransactionRecord, cx: &mut Context<'_>) {
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
         entry.is_writing &= record.is_completion();
+        if record.transaction.is_none() {
+            shard.shared.no_reclaim_before = cx.now.mono.plus_ms(WRITE_RETRY_MS);
+        }
+        shard.charge(&record.id);
         shard.schedule(&record.id, WRITE_RETRY_MS, cx);
         shard.resume(&record.id, cx);
     }
@@ -163,8 +174,13 @@ impl Shard for TransactionShard {
         let log = shard.log;
         shard.shared.memory.on_unloaded(log);
         shard.shared.markers.remove_where(|marker| marker.shard == log);
-        for (_, operation) in core::mem::take(shard.state).entries.into_values().flat_map(|entry| entry.parked) {
-            shard.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
+        for (id, entry) in core::mem::take(shard.state).entries {
+            if let Some(updated_at) = entry.disposable_since {
+                shard.shared.disposable.remove(&id, updated_at);
+            }
+            for (_, operation) in entry.parked {
+                shard.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
+            }
         }
     }
 }
@@ -286,6 +302,21 @@ impl Transactions<'_> {
 }
 
 impl Entry {
+    fn set_committed(&mut self, next: Option<Transaction>) {
+        let is_complete = |transaction: &Transaction| transaction.state.completed_result().is_some();
+        self.is_reused |=
+            self.committed.as_ref().is_some_and(is_complete) && next.as_ref().is_some_and(|it| !is_complete(it));
+        self.committed = next;
+    }
+
+    /// Returns whether the id has had at most one transaction, and has none open.
+    pub(super) fn is_disposable(&self) -> bool {
+        // Compaction may have removed the evidence of reuse. But one transaction bumps the epoch at most once.
+        let is_unused =
+            |transaction: &Transaction| !is_open(transaction.state) && transaction.producer.epoch.get() <= 1;
+        !self.is_reused && self.committed.as_ref().is_some_and(is_unused)
+    }
+
     /// Returns the `CompleteCommit` or `CompleteAbort` state if the transaction is prepared and all its markers are
     /// acknowledged.
     ///

@@ -304,6 +304,7 @@ impl EventKind {
             Self::MemoryExhausted { report, .. } => {
                 visit("budget", Text(report.usage.kind.name()));
                 visit("used_bytes", unsigned(report.usage.used_bytes));
+                visit("total_bytes", unsigned(report.usage.total_bytes));
                 visit("max_bytes", unsigned(report.usage.max_bytes));
                 visit("client", report.top_client.as_deref().map_or(Null, Text));
             }

@@ -8,6 +8,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::problem::Stall;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, ProducerId, Uuid};
 use ottla_protocol::log::RemovalReason;
+use ottla_protocol::memory::StateKind;
 
 use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
@@ -16,7 +17,6 @@ use super::poll_timeout::PollTimeout;
 use super::remote::RemoteChange;
 use super::transaction::TransactionChange;
 use super::{classic_group, modern_group};
-use crate::config::StateKind;
 use crate::interface::memory::BudgetReport;
 
 /// A change in a group.

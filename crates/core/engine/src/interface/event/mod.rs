@@ -25,6 +25,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use core::fmt;
+use core::net::IpAddr;
 
 use ottla_access::Principal;
 use ottla_protocol::api::ApiKey;
@@ -124,8 +125,10 @@ pub struct Caller {
     pub api: ApiKey,
     /// The `client.id`, if the client sent one.
     pub client_id: Option<String>,
-    /// The client's address.
+    /// The client's address and port.
     pub peer: Arc<str>,
+    /// The client's address.
+    pub address: IpAddr,
     /// The client's principal.
     pub principal: Principal,
 }
@@ -139,6 +142,7 @@ impl Caller {
             api: request.body.api_key(),
             client_id: request.client_id.clone(),
             peer: request.origin.peer.clone(),
+            address: request.origin.address,
             principal: request.origin.principal.clone(),
         }
     }
@@ -308,6 +312,7 @@ mod tests {
             api: ApiKey::CreateTopics,
             client_id: Some("billing".into()),
             peer: "10.0.0.7:51234".into(),
+            address: [10, 0, 0, 7].into(),
             principal: Principal::anonymous(),
         };
         let kind = metadata::MetadataEventKind::SnapshotWritten { end_offset: Offset::ZERO };

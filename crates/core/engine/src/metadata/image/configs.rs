@@ -8,8 +8,12 @@ use ottla_protocol::ids::NodeId;
 use crate::config::topic::restore::RESTORE_ID;
 use crate::config::{ConfigMap, Scope};
 
-/// The memory of an override in a controller's two images, without its texts.
+/// The memory of a resource that has overrides, in a controller's images and while it writes a snapshot.
+const RESOURCE_BYTES: usize = 2048;
+/// The same for an override, without its texts.
 const OVERRIDE_BYTES: usize = 384;
+/// The number of copies of each text. Besides those in the images, a snapshot has one as records and one encoded.
+const TEXT_COPIES: usize = 5;
 
 /// The resource types that can have dynamic configs, with Kafka's codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -101,9 +105,12 @@ impl ConfigResource {
 
     /// Estimates the memory that the resource takes with these overrides, in bytes.
     pub(crate) fn bytes_with(&self, overrides: &ConfigMap) -> u64 {
-        let bytes =
-            overrides.iter().map(|(key, value)| OVERRIDE_BYTES + 2 * (self.name.len() + key.len() + value.len()));
-        bytes.sum::<usize>() as u64
+        if overrides.is_empty() {
+            return 0;
+        }
+
+        let text_bytes = overrides.iter().map(|(key, value)| self.name.len() + key.len() + value.len()).sum::<usize>();
+        (RESOURCE_BYTES + overrides.len() * OVERRIDE_BYTES + TEXT_COPIES * text_bytes) as u64
     }
 }
 

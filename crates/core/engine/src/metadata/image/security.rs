@@ -15,7 +15,7 @@ use ottla_protocol::messages::{
 };
 
 /// The memory of an ACL, a credential or a quota in a controller's two images and their indexes, without its texts.
-const ENTRY_BYTES: usize = 1536;
+const ENTRY_BYTES: usize = 3584;
 /// The number of copies of each text: every image has one in the entry and up to two in indexes.
 const TEXT_COPIES: usize = 6;
 

@@ -408,7 +408,7 @@ pub(crate) fn alter_config_request(
 pub(crate) fn node(config: &NodeConfig, incarnation: u128) -> crate::node::Node {
     let config = config.clone();
     let incarnation_id = Uuid::from_u128(incarnation << 64);
-    crate::node::Node::new(NodeSetup { config, incarnation_id, seed: incarnation })
+    crate::node::Node::new(NodeSetup { config, incarnation_id, seed: incarnation, pool: Default::default() })
 }
 
 fn build_request(connection: ConnectionId, listener: &str, id: RequestId, version: i16, body: RequestBody) -> Request {

@@ -60,9 +60,9 @@ impl Disks {
                 });
                 DiskReport::LogStartAdvanced(log, moved)
             }
-            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, .. } => {
+            DiskJob::ApplyRetention { log, now, producer_expiration, .. } => {
                 let removed = self.log(log).map(|log| {
-                    log.derived.expire_producers(None, now, producer_id_expiration_ms);
+                    log.derived.expire_producers(None, now, producer_expiration);
                     let reason = RemovalReason::LogStart;
                     let log_start_offset = log.log_start;
                     let expired = log.log.extract_if(.., |batch| end_of(batch) <= log_start_offset);

@@ -6,6 +6,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::net::IpAddr;
 
 use bytes::Bytes;
 use ottla_access::Principal;
@@ -51,6 +52,8 @@ pub(super) struct TestNode {
     /// The sender of the next requests.
     pub(super) principal: Principal,
     pub(super) client_id: &'static str,
+    /// The address from which the requests come.
+    pub(super) address: IpAddr,
     /// How far the wall clock has been set forward.
     pub(super) clock_step_ms: i64,
     micros: u64,
@@ -81,6 +84,7 @@ impl TestNode {
             fatal: None,
             principal: Principal::anonymous(),
             client_id: "test",
+            address: origin().address,
             clock_step_ms: 0,
             micros: 0,
             incarnation: 1,
@@ -241,7 +245,8 @@ impl TestNode {
         self.last_request += 1;
         let id = RequestId(self.last_request);
         self.versions.insert(id, version);
-        let origin = Arc::new(Origin { connection, principal: self.principal.clone(), ..origin() });
+        let origin =
+            Arc::new(Origin { connection, address: self.address, principal: self.principal.clone(), ..origin() });
         let request = Request { id, origin, client_id: Some(self.client_id.into()), version, body: body.into() };
         self.step(Input::Request(request.into()));
         id
@@ -294,6 +299,12 @@ impl TestNode {
         let response = self.call(7, request);
         assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
         response.topics[0].topic_id
+    }
+
+    /// Sends the next requests as the anonymous client `id`, from the host with this number.
+    pub(super) fn switch_client(&mut self, id: &'static str, host: u8) {
+        self.client_id = id;
+        self.address = [10, 0, 0, host].into();
     }
 
     pub(super) fn delete_topic(&mut self, name: &str) {

@@ -16,7 +16,8 @@ use super::consumer_groups::join_heartbeat_request;
 use super::driver::TestNode;
 use super::groups::{code_of, commit_of, heartbeat, join_of, joined, stable_single_member, sync_of};
 
-const MAX_BYTES: usize = 1024 * 1024;
+/// 1 MiB for the members, and some for the partitions.
+const MAX_BYTES: usize = 1100 * 1024;
 const KIB: usize = 1024;
 
 fn test_node() -> TestNode {
@@ -24,7 +25,7 @@ fn test_node() -> TestNode {
     let mut m = TestNode::with(&[
         ("offsets.topic.num.partitions", "3"),
         ("group.initial.rebalance.delay.ms", "0"),
-        ("ottla.group.memory.max.bytes", &max_bytes),
+        ("ottla.state.memory.max.bytes", &max_bytes),
     ]);
     m.create_topic("orders", 2, &[]);
     m.request(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
@@ -73,7 +74,7 @@ fn memory_limit_rejects_new_members_and_keeps_existing_groups() {
     assert_eq!(send_heartbeat("small", vec!["orders".into()]).error_code, 0, "a member that fits is accepted");
     let rejected = send_heartbeat("large", vec!["t".repeat(30_000); 3]);
     assert_eq!(rejected.error_code, not_available);
-    assert!(rejected.error_message.unwrap().contains("ottla.group.memory.max.bytes"));
+    assert!(rejected.error_message.unwrap().contains("ottla.state.memory.max.bytes"));
 
     // Existing members keep working, and may grow their metadata up to the full limit.
     assert_eq!(heartbeat(&mut m, &member_id, generation), ErrorCode::None);

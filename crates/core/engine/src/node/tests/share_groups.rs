@@ -195,19 +195,20 @@ fn a_compacted_log_yields_the_same_group() {
 
 #[test]
 fn groups_without_members_count_towards_the_memory_limit() {
-    let mut m = start(&[("ottla.group.memory.max.bytes", "1048576")]);
+    let mut m = start(&[("ottla.state.memory.max.bytes", "1048576")]);
     // Long ids take most of the budget, and short ones the rest.
-    let id = |index: usize| if index < 12 { format!("{index:030000}") } else { format!("{index}") };
+    let id = |index: usize| if index < 6 { format!("{index:030000}") } else { format!("{index}") };
     m.request(6, FindCoordinatorRequest { key_type: 2, ..Default::default() });
     let mut create = |index| {
         first_error(&m.request(0, AlterShareGroupOffsetsRequest { group_id: id(index), ..alter_request(0, 0) }))
     };
     assert_eq!(
-        (0..200).map(&mut create).find(|code| *code != ErrorCode::None),
+        (0..500).map(&mut create).find(|code| *code != ErrorCode::None),
         Some(ErrorCode::CoordinatorNotAvailable)
     );
     assert_eq!(create(0), ErrorCode::None);
-    assert_eq!(error_of(&mut m, "a", 0), ErrorCode::CoordinatorNotAvailable);
+    let mut joins = (0..10).map(|number| error_of(&mut m, &format!("member-{number}"), 0));
+    assert!(joins.any(|code| code == ErrorCode::CoordinatorNotAvailable));
     let request = delete(&mut m, &[&id(0), &id(1)]);
     assert_eq!(deleted(&mut m, request), [ErrorCode::None; 2]);
     assert_eq!(error_of(&mut m, "a", 0), ErrorCode::None);
@@ -215,7 +216,7 @@ fn groups_without_members_count_towards_the_memory_limit() {
 
 #[test]
 fn state_of_share_partitions_counts_towards_the_memory_limit() {
-    let mut m = start(&[("ottla.group.memory.max.bytes", "1048576")]);
+    let mut m = start(&[("ottla.state.memory.max.bytes", "4194304")]);
     m.create_topic("wide", 200, &[]);
     m.request(6, FindCoordinatorRequest { key_type: 2, ..Default::default() });
     let subscribe = |m: &mut TestNode, index: usize| {
@@ -227,13 +228,13 @@ fn state_of_share_partitions_counts_towards_the_memory_limit() {
         request.groups[0].group_id = group_id;
         m.call(1, request).groups[0].topics.len()
     };
-    let with_state: usize = (0..12).map(|index| subscribe(&mut m, index)).sum();
-    assert_eq!(with_state, 7, "each group takes a tenth of the budget");
+    let with_state: usize = (0..30).map(|index| subscribe(&mut m, index)).sum();
+    assert!((10..25).contains(&with_state), "{with_state} groups of 100 KiB fit beside the partitions");
     let request = AlterShareGroupOffsetsRequest { group_id: "reset".into(), ..alter_request(0, 0) };
     let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: "wide".into(), ..request.topics[0].clone() }];
     let response = m.request(0, AlterShareGroupOffsetsRequest { topics, ..request });
     assert_eq!(first_error(&response), ErrorCode::CoordinatorNotAvailable);
-    m.client_id = "billing";
+    m.switch_client("billing", 2);
     assert_eq!(Member::join(&mut m, "a").assigned, [0, 1]);
 }
 

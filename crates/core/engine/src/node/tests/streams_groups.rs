@@ -205,7 +205,7 @@ fn heartbeat_interval_must_be_shorter_than_the_session() {
 
 #[test]
 fn topologies_count_towards_the_group_memory_limit() {
-    let mut m = test_node(&[("ottla.group.memory.max.bytes", "1048576")]);
+    let mut m = test_node(&[("ottla.state.memory.max.bytes", "1048576")]);
     let codes = (0..4).map(|index| {
         let mut request = StreamsGroupHeartbeatRequest { group_id: alloc::format!("app-{index}"), ..join(0) };
         request.topology.as_mut().unwrap().subtopologies[0].source_topics = vec!["missing".into(); 3_000];

@@ -33,14 +33,14 @@ use alloc::vec::Vec;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
+use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
 use crate::budget::Growth;
-use crate::config::{MemoryConfig, NodeConfig, StateKind};
+use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::interface::input::{Request, RequestId};
-use crate::interface::memory::Usage;
 use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
 use crate::replica::{Advance, ParkedReads, Replicas, Throttle};
@@ -76,7 +76,7 @@ pub(crate) struct Fetches {
 
 impl Fetches {
     pub(crate) fn new(config: &NodeConfig, seed: u128) -> Self {
-        let session_bytes = config.memory.state_bytes(StateKind::FetchSessions);
+        let session_bytes = config.memory.pool.separate_bytes(StateKind::FetchSessions);
         Self {
             pending: OrdMap::new(),
             by_ticket: IdMap::default(),
@@ -261,13 +261,13 @@ impl Fetches {
     fn admit_session(&self, request: &Request, body: &mut FetchRequest, cx: &mut Context<'_>) {
         let partitions: usize = body.topics.iter().map(|topic| topic.partitions.len()).sum();
         let growth = Growth::New(partitions as u64 * PARTITION_BYTES);
-        if cx.admit(self.session_usage(&cx.config.memory), growth, request.into()).is_err() {
+        if cx.admit(cx.usage(StateKind::FetchSessions, self.session_bytes()), growth, request.into()).is_err() {
             body.session_epoch = -1;
         }
     }
 
-    pub(crate) const fn session_usage(&self, config: &MemoryConfig) -> Usage {
-        Usage::new(StateKind::FetchSessions, self.sessions.held_bytes(), config)
+    pub(crate) const fn session_bytes(&self) -> u64 {
+        self.sessions.held_bytes()
     }
 
     /// Closes abandoned fetch sessions.

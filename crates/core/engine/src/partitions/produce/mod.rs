@@ -14,6 +14,7 @@
 //!
 //! Partitions succeed or fail independently.
 
+mod established;
 mod memory;
 mod response;
 mod restore;
@@ -42,6 +43,7 @@ use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
 use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, TransactionCheck, Waiter};
 
+use established::EstablishedProducers;
 use validate::Admission;
 
 type Checked = Vec<Result<CheckedBatch, ValidationError>>;
@@ -102,6 +104,7 @@ pub(crate) struct Produces {
     by_ticket: IdMap<Ticket, RequestId>,
     /// The requests of each connection that are not appended yet, oldest first.
     order: IdMap<ConnectionId, VecDeque<RequestId>>,
+    established: EstablishedProducers,
 }
 
 impl Produces {
@@ -176,7 +179,7 @@ impl Produces {
             let pending = self.pending.get_mut(&id).expect("a request leaves `order` before it can end");
             let Stage::Checked(results) = &mut pending.stage else { return };
             let results = core::mem::take(results);
-            pending.admit_producers(&results, replicas, cx);
+            pending.admit_producers(&results, &mut self.established, replicas, cx);
             if let Some(verification) = pending.prepare_transaction(&results, replicas, cx) {
                 pending.stage = Stage::Verifying(results);
                 return verifier.submit(verification);

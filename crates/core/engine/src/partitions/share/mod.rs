@@ -30,12 +30,11 @@ use ottla_protocol::extension::problem::{NodeProblem, ShareProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, Ticket};
 
+use crate::config::NodeConfig;
 use crate::config::share_partition::Settings;
-use crate::config::{MemoryConfig, NodeConfig, StateKind};
 use crate::context::Context;
 use crate::coordinators::persister::{Persister, SharePartitionKey};
 use crate::interface::input::RequestId;
-use crate::interface::memory::Usage;
 use crate::metadata::{ConfigResource, Image, ResourceType};
 use crate::primitives::deadlines::Deadlines;
 use crate::primitives::id_map::IdMap;
@@ -166,8 +165,8 @@ impl Shares {
         self.table.loaded().filter_map(describe).collect()
     }
 
-    pub(crate) const fn session_usage(&self, config: &MemoryConfig) -> Usage {
-        Usage::new(StateKind::ShareSessions, self.sessions.held_bytes(), config)
+    pub(crate) const fn session_bytes(&self) -> u64 {
+        self.sessions.held_bytes()
     }
 
     /// Lists the problems of the share-partitions, up to `max_per_kind` of each kind.

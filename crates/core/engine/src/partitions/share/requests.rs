@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::log::LogId;
+use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::{ApiKey, ShareAcknowledgeRequest, ShareFetchRequest};
 
 use super::acknowledgements::{self, Acknowledgements};
@@ -163,7 +164,7 @@ impl Shares {
         if body.share_session_epoch == CLOSE {
             return Ok(());
         }
-        if cx.admit(self.session_usage(&cx.config.memory), growth, request.into()).is_err() {
+        if cx.admit(cx.usage(StateKind::ShareSessions, self.session_bytes()), growth, request.into()).is_err() {
             self.discard_session(member, cx);
             return Err(ErrorCode::ShareSessionLimitReached);
         }

@@ -87,7 +87,7 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "Maximum size of a single request frame. If unset, at most 1/16 of ottla.memory.max.bytes.",
+        "Maximum size of a single request frame. If unset, at most 3/16 of ottla.memory.max.bytes.",
     ),
     key(
         "socket.send.buffer.bytes",
@@ -125,7 +125,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(Portable, cost::CONNECTION_LIMIT),
         Supported,
         "Maximum number of concurrent client connections to this node. The open file limit and \
-         ottla.connection.memory.max.bytes can impose a lower maximum. With the prefix listener.name.NAME., an \
+         the memory can impose a lower maximum. With the prefix listener.name.NAME., an \
          additional limit for one listener.",
     ),
     key(

@@ -202,7 +202,7 @@ pub const KEYS: &[ConfigKey] = &[
         Between(1, 2_147_483_639),
         (Portable, Nothing),
         &[same("max.decompressed.message.bytes")],
-        "Maximum size of a produced record batch after decompression. The default stands for 1/16 of the leader's \
+        "Maximum size of a produced record batch after decompression. The default stands for 1/8 of the leader's \
          ottla.memory.max.bytes. Ottla accepts at most 1 GiB.",
     ),
     key(

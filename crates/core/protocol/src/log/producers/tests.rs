@@ -131,12 +131,30 @@ fn sequences_wrap_to_zero() {
 fn only_producers_without_a_transaction_expire() {
     let mut producers = table(&[(batch(0, 0, 1), 0)]);
     let expire = |producers: &mut ProducerTable, now| {
-        assert_eq!(producers.expire(None, 10, Timestamp::new(now), 100), Some(ID));
+        assert_eq!(producers.expire(None, 10, Timestamp::new(now), ProducerExpiration::after(100)), Some(ID));
         producers.len()
     };
     assert_eq!(expire(&mut producers, 1_099), 1);
     assert_eq!(expire(&mut producers, 1_100), 0);
     assert_eq!(expire(&mut table(&[(transactional(0, 0, 1), 0)]), 99_999), 1);
+}
+
+#[test]
+fn only_producers_whose_transaction_has_ended_expire_early() {
+    let expiration = ProducerExpiration { idle_ms: i64::MAX, finished_ms: Some(100) };
+    let survives = |mut producers: ProducerTable, age_ms| {
+        let now = Timestamp::new(producers.get(ID).unwrap().last_timestamp.get() + age_ms);
+        producers.expire(None, 10, now, expiration);
+        !producers.is_empty()
+    };
+    assert!(survives(table(&[(batch(0, 0, 1), 0)]), 99_999));
+
+    let mut producers = table(&[(transactional(0, 0, 1), 0)]);
+    producers.apply_marker(&marker(0, 3), Offset::new(1));
+    assert_eq!([99, 100].map(|age_ms| survives(producers.clone(), age_ms)), [true, false]);
+
+    producers.apply(&transactional(0, 1, 1), Offset::new(2));
+    assert!(survives(producers, 99_999));
 }
 
 #[test]

@@ -7,20 +7,22 @@ use super::page::Page;
 use super::scrape::Scrape;
 
 pub(super) const METRICS: &[Metric] = &[
-    gauge("ottla_memory_max_bytes", "Memory from which the node derives its budgets", |s, out| {
+    gauge("ottla_memory_max_bytes", "Memory from which the node derives its limits", |s, out| {
         out.value(s.node.config.memory.max_bytes)
     }),
-    gauge("ottla_state_memory_bytes", "Estimated memory of one kind of state that clients create", |s, out| {
-        by_kind(s, out, |it| it.usage.used_bytes)
-    })
+    gauge(
+        "ottla_state_memory_bytes",
+        "Estimated memory of one kind of state that clients create, with a coordinator's reserve for a failover",
+        |s, out| by_kind(s, out, |it| it.usage.used_bytes),
+    )
     .labels(&["kind"]),
     gauge(
         "ottla_state_memory_max_bytes",
-        "Budget for one kind of state, without the part that a coordinator keeps free for a failover",
-        |s, out| by_kind(s, out, |it| it.usage.max_bytes),
+        "Memory that one kind of state would have if it took all that the other kinds leave free",
+        |s, out| by_kind(s, out, |it| it.usage.used_bytes + it.usage.free_bytes()),
     )
     .labels(&["kind"]),
-    counter("ottla_state_rejections_total", "Times that new state was rejected because of its budget", |s, out| {
+    counter("ottla_state_rejections_total", "Times that new state was rejected for lack of memory", |s, out| {
         by_kind(s, out, |it| it.rejections)
     })
     .labels(&["kind"]),

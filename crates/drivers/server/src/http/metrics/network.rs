@@ -57,7 +57,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_connections_max",
         "Connection count at which new clients are not served: max.connections, or less if the open file limit or \
-         ottla.connection.memory.max.bytes requires it",
+         the memory requires it",
         |s, out| out.value(s.net.connections_max),
     ),
     counter("ottla_connections_accepted_total", "Connections accepted on broker and controller listeners", |s, out| {

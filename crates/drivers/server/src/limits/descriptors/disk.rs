@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn only_descriptor_exhaustion_is_retried() {
-        let disk = RetryingDisk::new(Descriptors::new(256, usize::MAX));
+        let disk = RetryingDisk::new(Descriptors::new(256));
         let mut errors = [Errno::MFILE, Errno::NFILE, Errno::IO, Errno::MFILE].into_iter();
         let result = disk.retry(Path::new("/"), || errors.next().map_or(Ok(()), |errno| Err(errno.into())));
         assert_eq!(Errno::from_io_error(&result.unwrap_err()), Some(Errno::IO));

@@ -9,8 +9,6 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_engine::config::{MemoryConfig, StateKind};
-use ottla_engine::memory::{BudgetReport, Usage};
 use ottla_storage::{FileLimits, FileStats, OpenFiles};
 use rustix::process::{Resource, getrlimit};
 
@@ -26,8 +24,6 @@ const MAX_RESERVE: usize = 1024;
 const MAX_LOG_FILES: usize = 65_536;
 /// The cap on the connections of each HTTP port, which bounds the memory of their buffers.
 const MAX_HTTP_CONNECTIONS: usize = 4096;
-/// The memory of a segment after a restart, in bytes.
-const SEGMENT_BYTES: u64 = 3072;
 
 /// The number of descriptors that one node may use for each purpose. What is left of `total` is the reserve, which
 /// covers listeners, connections to other nodes, directory locks, and the files that running disk jobs open.
@@ -44,9 +40,9 @@ pub(crate) struct Shares {
 }
 
 impl Shares {
-    fn from_total(total: usize, segments: usize) -> Self {
+    fn from_total(total: usize) -> Self {
         let part = |divisor: usize| (total / divisor).max(1);
-        let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES), segments };
+        let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
         let http_connections = part(32).min(MAX_HTTP_CONNECTIONS);
         let node_connections = part(32);
         let registry_connections = http_connections;
@@ -72,7 +68,7 @@ impl Descriptors {
     ///
     /// # Errors
     /// The limit is too low for that many nodes.
-    pub(crate) fn from_process_limit(nodes: usize, memory: &MemoryConfig) -> io::Result<Arc<Self>> {
+    pub(crate) fn from_process_limit(nodes: usize) -> io::Result<Arc<Self>> {
         let limit = getrlimit(Resource::Nofile).current.and_then(|limit| usize::try_from(limit).ok());
         let limit = limit.unwrap_or(usize::MAX);
         let needed = nodes.saturating_mul(MIN_TOTAL);
@@ -80,13 +76,12 @@ impl Descriptors {
             let message = format!("the open file limit is {limit}; raise it to at least {needed} with `ulimit -n`");
             return Err(io::Error::other(message));
         }
-        let segments = memory.state_bytes(StateKind::Segments) / SEGMENT_BYTES;
-        Ok(Self::new(limit / nodes, segments.try_into().unwrap_or(usize::MAX)))
+        Ok(Self::new(limit / nodes))
     }
 
-    fn new(total: usize, segments: usize) -> Arc<Self> {
+    fn new(total: usize) -> Arc<Self> {
         // Cap the total even if the limit is infinite, because descriptors are C ints.
-        let shares = Shares::from_total(total.min(i32::MAX.unsigned_abs() as usize), segments);
+        let shares = Shares::from_total(total.min(i32::MAX.unsigned_abs() as usize));
         Arc::new(Self { shares, open_files: OpenFiles::new(shares.files), waits: AtomicU64::new(0) })
     }
 
@@ -100,13 +95,6 @@ impl Descriptors {
     }
 }
 
-/// Returns the status of the memory budget for segments.
-pub(crate) fn segment_budget(FileStats { segments, limits, postponed_rolls, .. }: FileStats) -> BudgetReport {
-    let [used_bytes, max_bytes] = [segments, limits.segments].map(|count| (count as u64).saturating_mul(SEGMENT_BYTES));
-    let usage = Usage { kind: StateKind::Segments, used_bytes, max_bytes };
-    BudgetReport { usage, rejections: postponed_rolls, top_client: None }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -115,7 +103,7 @@ mod tests {
     fn some_descriptors_stay_in_reserve_for_any_open_file_limit() {
         for total in [MIN_TOTAL, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
             let Shares { files, http_connections, registry_connections, node_connections, client_connections, .. } =
-                Shares::from_total(total, usize::MAX);
+                Shares::from_total(total);
             let used = files.cached
                 + files.retained
                 + http_connections

@@ -7,10 +7,9 @@ use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::task::Poll;
 
+use ottla_access::Owner;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-use super::Owner;
 
 /// A semaphore with a lower limit for each owner. Requests first queue per owner, so however many one owner makes, only
 /// that limit of them is ahead of another owner's.

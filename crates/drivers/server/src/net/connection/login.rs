@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_access::Principal;
+use ottla_access::{Owner, Principal};
 use ottla_engine::Mono;
 use ottla_engine::api::ListenerType;
 use ottla_engine::input::Origin;
@@ -15,7 +15,6 @@ use ottla_sasl::server::Step;
 use super::Connection;
 use super::wait::sleep_until;
 use crate::frame::Frame;
-use crate::limits::fairness::Owner;
 use crate::net::Net;
 use crate::net::close_reason::CloseReason;
 
@@ -23,6 +22,7 @@ impl Connection {
     /// Makes the client authenticate with SASL before its requests are served.
     pub(in crate::net) fn require_authentication(&mut self, deadline: Mono) {
         self.reader.set_max_frame(self.net.limits.max_unauthenticated_frame_bytes);
+        self.reader.set_skips_records(false);
         self.authentication = Some(Box::new(Authentication::new(deadline, self.net.limits.authentication_timeout_ms)));
     }
 
@@ -88,6 +88,7 @@ impl Connection {
                 }
             }
             self.reader.set_max_frame(self.net.limits.max_frame_bytes);
+            self.reader.set_skips_records(self.net.limits.is_frame_limit_derived);
             self.set_principal(principal);
         }
         Ok(())

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use ottla_access::Owner;
 use ottla_engine::Mono;
 use tokio::time::Sleep;
 
 use super::Connection;
 use crate::frame::Frame;
-use crate::limits::fairness::{FairPermit, FairSemaphore, Owner};
+use crate::limits::fairness::{FairPermit, FairSemaphore};
 use crate::net::close_reason::CloseReason;
 use crate::net::{Net, request};
 

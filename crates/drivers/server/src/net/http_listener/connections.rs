@@ -11,13 +11,14 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use ottla_access::Owner;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, Sleep, sleep};
 
-use crate::limits::fairness::{Holdings, Owner};
+use crate::limits::fairness::Holdings;
 use crate::security::http::Admissions;
 
 /// The limits of one HTTP port.

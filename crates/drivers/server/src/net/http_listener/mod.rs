@@ -17,14 +17,14 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
-use ottla_access::Principal;
+use ottla_access::{Owner, Principal};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument as _;
 
 use self::connections::{Connections, Handle, Socket};
-use crate::limits::fairness::{Owner, accept_batch};
+use crate::limits::fairness::accept_batch;
 use crate::security::http::{HttpPort, Peer};
 
 pub use allowed_hosts::AllowedHosts;

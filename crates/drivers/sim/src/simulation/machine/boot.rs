@@ -46,7 +46,8 @@ impl Machine {
             Err(errors) => return startup_failure(format!("{errors:?}")),
         };
         let seed = ((self.at as u128) << 96) | (u128::from(self.seed) << 32) | u128::from(self.incarnation);
-        let node = Node::new(NodeSetup { config: config.clone(), incarnation_id, seed });
+        let node =
+            Node::new(NodeSetup { config: config.clone(), incarnation_id, seed, pool: manager.memory_pool().clone() });
         self.process = Some(NodeProcess {
             node,
             remote: self.connect_to_bucket(&config, &manager),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{
     AppendReport, CleanupPolicy, DiskJob, DiskReport, FlushReport, LogConfig, LogId, LogState, LogWrite, PendingBatch,
-    ReadSlice, StorageError, StorageErrorKind,
+    ProducerExpiration, ReadSlice, StorageError, StorageErrorKind,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Record, RecordIter, Records};
 
@@ -81,7 +81,7 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         match (self.plan.bug, job, report) {
             (InjectedBug::ProducersAreForgotten, _, DiskReport::Opened(log, Ok(_))) => {
-                process.manager.expire_producers(*log, Timestamp::new(i64::MAX), 0);
+                process.manager.expire_producers(*log, Timestamp::new(i64::MAX), ProducerExpiration::after(0));
             }
             (InjectedBug::TruncatesToHighWatermark, DiskJob::Open(_), DiskReport::Opened(log, done)) => {
                 let committed = done.as_ref().map_or(Offset::ZERO, |state| state.high_watermark);
@@ -91,7 +91,7 @@ impl Machine {
             (InjectedBug::FollowersForgetProducers, _, DiskReport::Appended(log, Ok(_))) => {
                 let leader = process.node.image().partition(*log).and_then(|partition| partition.leader);
                 if leader != Some(node) {
-                    process.manager.expire_producers(*log, Timestamp::new(i64::MAX), 0);
+                    process.manager.expire_producers(*log, Timestamp::new(i64::MAX), ProducerExpiration::after(0));
                 }
             }
             (bug, DiskJob::Append(write), DiskReport::Appended(log, done)) => {

@@ -244,9 +244,9 @@ impl ClassicGroup {
 }
 
 /// Returns the approximate memory of a pending id in bytes. The id is stored twice: in the pending set and in its
-/// timer.
+/// timer, both of which have entries of their own.
 pub(super) const fn pending_bytes(member_id: &str) -> usize {
-    2 * member_id.len() + STRING_OVERHEAD_BYTES
+    2 * member_id.len() + STRING_OVERHEAD_BYTES + 128
 }
 
 pub(super) fn success_response(

@@ -9,6 +9,7 @@
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
+use ottla_protocol::memory::Usage;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{JoinGroupRequest, SyncGroupRequest};
 
@@ -23,7 +24,9 @@ use crate::coordinators::group::modern::Header;
 use crate::coordinators::group::offsets::Offsets;
 use crate::coordinators::group::{STRING_OVERHEAD_BYTES, text_bytes};
 use crate::interface::input::Request;
-use crate::interface::memory::Usage;
+
+/// The memory that only a group with members has: the first nodes of its maps, its timers and its first rebalance.
+const ACTIVE_GROUP_BYTES: usize = 2304;
 
 impl Group {
     /// Returns the bytes to charge to the budget for members. The charge is 0 for an empty group at generation 0. It is
@@ -33,7 +36,8 @@ impl Group {
         if members == 0 && (self.members.generation() == 0 || !self.offsets.is_empty()) {
             return 0;
         }
-        empty_group_bytes(id) + self.history.held_bytes() + members
+        let active_bytes = if members > 0 { ACTIVE_GROUP_BYTES } else { 0 };
+        empty_group_bytes(id) + active_bytes + self.history.held_bytes() + members
     }
 
     /// Returns the bytes to charge to the budget for offsets. They include the group, which outlives its members.
@@ -138,11 +142,15 @@ impl Groups<'_> {
         request: &Request,
         cx: &mut Context<'_>,
     ) -> Result<(), ApiError> {
-        let usage = self.shared.member_memory.usage(&cx.config.memory);
+        let memory = &self.shared.member_memory;
+        let usage = memory.usage(cx);
         let sent_bytes = sent.bytes(request.client_id.as_deref()) as u64;
-        let growth =
-            if usage.is_low_with(sent_bytes) { Growth::New(sent_bytes) } else { self.member_growth(sent, sent_bytes) };
-        admit_members(usage, growth, request, cx)
+        let growth = if usage.with(sent_bytes).is_low() {
+            Growth::New(sent_bytes)
+        } else {
+            self.member_growth(sent, sent_bytes)
+        };
+        admit_members(usage, growth.map(|bytes| memory.with_reserve(bytes)), request, cx)
     }
 
     fn member_growth(&self, sent: &MemberRequest<'_>, sent_bytes: u64) -> Growth {
@@ -152,7 +160,7 @@ impl Groups<'_> {
             // If a non-member sends anything other than a join, the group will reject the request.
             None if !sent.is_join() => Growth::New(0),
             None if group.is_some() => Growth::New(sent_bytes),
-            None => Growth::New(sent_bytes + empty_group_bytes(sent.group_id()) as u64),
+            None => Growth::New(sent_bytes + (empty_group_bytes(sent.group_id()) + ACTIVE_GROUP_BYTES) as u64),
         }
     }
 
@@ -168,7 +176,8 @@ impl Groups<'_> {
             Some(group) if !group.offsets.is_empty() => Growth::Existing(group.offsets.growth_bytes(records) as u64),
             Some(_) | None => Growth::New((empty_group_bytes(id) + Offsets::default().growth_bytes(records)) as u64),
         };
-        let usage = self.shared.offset_memory.usage(&cx.config.memory);
-        cx.admit(usage, growth, request.into()).map_err(|_| ErrorCode::CoordinatorNotAvailable)
+        let memory = &self.shared.offset_memory;
+        let growth = growth.map(|bytes| memory.with_reserve(bytes));
+        cx.admit(memory.usage(cx), growth, request.into()).map_err(|_| ErrorCode::CoordinatorNotAvailable)
     }
 }

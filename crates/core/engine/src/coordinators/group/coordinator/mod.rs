@@ -37,11 +37,11 @@ use alloc::vec::Vec;
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
+use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::DeleteGroupsResponse;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 
 use crate::api::{Api, GroupBody};
-use crate::config::StateKind;
 use crate::context::{Context, PartialResponses};
 use crate::coordinators::shard::{Runtime, ShardHandle, ShardMemory};
 use crate::coordinators::verifier::Verifier;

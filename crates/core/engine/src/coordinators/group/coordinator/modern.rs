@@ -20,6 +20,7 @@ use super::reads::Visibility;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::api::authorization::Access;
 use crate::api::{Api as _, ApiError};
+use crate::budget::Growth;
 use crate::context::Context;
 use crate::coordinators::group::classic::{self, ClassicGroup};
 use crate::coordinators::group::consumer::Consumer;
@@ -106,6 +107,22 @@ impl Groups<'_> {
         if let Err(error) = self.admit_member(&sent, request, cx) {
             return cx.respond(request.id, body.error_response(request.version, &error).into());
         }
+
+        // Only the heartbeat shows how large an assignment it causes.
+        let usage = self.shared.member_memory.usage(cx);
+        self.admitted_heartbeat(request, body, convert, cx);
+        let grown_bytes = self.shared.member_memory.reserved_bytes().saturating_sub(usage.used_bytes);
+        cx.record_growth(usage, Growth::New(grown_bytes), request.into());
+    }
+
+    fn admitted_heartbeat<P: Protocol>(
+        &mut self,
+        request: &Request,
+        body: &P::Heartbeat,
+        convert: Convert<P>,
+        cx: &mut Context<'_>,
+    ) {
+        let header = P::header(body);
         let mut departure = None;
         match header.member_epoch {
             ..0 => departure = self.before_leave(header.group_id, header.member_id, request),

@@ -20,7 +20,7 @@ pub struct GroupReport {
     pub state: &'static str,
     /// The number of members.
     pub members: usize,
-    /// The approximate memory charged to `ottla.group.memory.max.bytes` for the group, in bytes. Excludes offsets.
+    /// The approximate memory of the group in the memory pool, in bytes. Excludes offsets.
     pub held_bytes: usize,
     /// The most recent rebalances, oldest first.
     pub rebalances: Vec<Rebalance>,

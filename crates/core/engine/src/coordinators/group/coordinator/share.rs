@@ -147,7 +147,7 @@ pub(super) fn alter_offsets(
         groups.admit_member(&sent, request, cx)?;
     }
     let mut out = Outcome::default();
-    let usage = groups.shared.member_memory.usage(&cx.config.memory);
+    let usage = groups.shared.member_memory.usage(cx);
     let group = created.as_deref_mut().or_else(|| groups.share_group_mut(&body.group_id).map(|(_, group)| group));
     let group = group.expect("a group that is not new exists");
     let operations = Environment::of(cx).enter(&body.group_id, |group_cx| {
@@ -220,7 +220,7 @@ impl Groups<'_> {
     }
 
     fn initialize_partitions(&mut self, id: &str, request: &Request, cx: &mut Context<'_>) {
-        let usage = self.shared.member_memory.usage(&cx.config.memory);
+        let usage = self.shared.member_memory.usage(cx);
         let Some((id, group)) = self.share_group_mut(id) else { return };
         let mut out = Outcome::default();
         let operations = Environment::of(cx).enter(&id, |group_cx| {

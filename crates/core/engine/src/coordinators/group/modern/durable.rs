@@ -12,6 +12,11 @@ use super::epochs::{Epochs, State};
 use super::member::{Assignment, CurrentAssignment, Member, MemberMetadata as _, MemberState};
 use crate::coordinators::group::text_bytes;
 
+/// The memory of a topic or subtopology in a member's target and current assignment, without its partitions.
+const ASSIGNED_KEY_BYTES: usize = 320;
+/// The memory of a partition in both assignments, and in the index of its owners.
+const ASSIGNED_PARTITION_BYTES: usize = 104;
+
 /// The durable state. Replaying the same records always produces equal values.
 ///
 /// Only [`Protocol::replay`] may change it. The `set_` methods take the content of a record, or `None` for a tombstone.
@@ -25,7 +30,7 @@ pub(in crate::coordinators::group) struct DurableState<P: Protocol> {
     // The fields below are derived from the members, so that requests do not have to scan all members.
     /// Maps each instance id to its member id.
     pub(in crate::coordinators::group) static_members: OrdMap<String, Arc<str>>,
-    /// The approximate memory used by member metadata, in bytes. The protocol adds what its own records hold.
+    /// The approximate memory of the members and their assignments, in bytes. The protocol adds that of its own records.
     pub(in crate::coordinators::group) held_bytes: usize,
     /// The number of stable members in each epoch.
     stable_members: OrdMap<i32, usize>,
@@ -79,10 +84,12 @@ impl<P: Protocol> DurableState<P> {
     }
 
     pub(in crate::coordinators::group) fn set_target(&mut self, member_id: &str, target: Option<Assignment<P::Key>>) {
-        match target.filter(|target| !target.is_empty()) {
+        self.held_bytes += target.as_ref().map_or(0, assignment_bytes);
+        let replaced = match target.filter(|target| !target.is_empty()) {
             Some(target) => self.targets.insert(member_id.into(), target),
             None => self.targets.remove(member_id),
         };
+        self.held_bytes -= replaced.as_ref().map_or(0, assignment_bytes);
     }
 
     pub(in crate::coordinators::group) fn set_current(
@@ -121,6 +128,10 @@ impl<P: Protocol> DurableState<P> {
         }
         self.protocol.index(member_id, member, is_added);
     }
+}
+
+fn assignment_bytes<K>(target: &Assignment<K>) -> usize {
+    target.values().map(|partitions| ASSIGNED_KEY_BYTES + partitions.len() * ASSIGNED_PARTITION_BYTES).sum()
 }
 
 /// Increments or decrements a count. Counts of zero are removed.

@@ -71,7 +71,7 @@ type Table = OrdMap<Arc<str>, OrdMap<PartitionId, Committed>>;
 /// The memory of a topic in a [`Table`], without its name and its offsets. It includes the maps' minimum capacity.
 const TOPIC_BYTES: usize = 512;
 /// The memory of an offset in a [`Table`], without its metadata.
-const OFFSET_BYTES: usize = 128;
+const OFFSET_BYTES: usize = 160;
 /// Metadata counts as at least this long, so that an ordinary change of its length cannot be rejected as growth.
 const MIN_METADATA_BYTES: usize = 32;
 

@@ -50,9 +50,6 @@ type Member = modern::Member<Streams>;
 /// The explorer has no streams groups, so its WebAssembly build leaves out their code.
 pub(super) const IS_INCLUDED: bool = !cfg!(target_family = "wasm");
 
-/// The approximate memory that the target assignment, the current assignment and the index use for one task, in bytes.
-const TASK_BYTES: usize = 128;
-
 /// The durable state that only a streams group has.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Streams {
@@ -138,9 +135,7 @@ impl Protocol for Streams {
     }
 
     fn other_bytes(group: &StreamsGroup) -> usize {
-        let Self { topology, holders, .. } = &group.durable.protocol;
-        // A small topology can have many tasks, so they are charged too.
-        topology.as_ref().map_or(0, |it| it.held_bytes) + holders.len() * TASK_BYTES + group.transient.task_offset_bytes
+        group.durable.protocol.topology.as_ref().map_or(0, |it| it.held_bytes) + group.transient.task_offset_bytes
     }
 
     fn validate(_version: i16, request: &StreamsGroupHeartbeatRequest, settings: &Settings) -> Result<(), ApiError> {

@@ -1,0 +1,116 @@
+//! Lets segments grow while memory is short, without delaying any deletion (ADR 0033).
+//!
+//! | What deletes records | Why it stays on time |
+//! |---|---|
+//! | `retention.bytes` | Segments still roll at `segment.bytes` |
+//! | Compaction | Segments still roll at `max.compaction.lag.ms`, and whenever the cleaner has merged the earlier ones |
+//! | `retention.ms` | The log start offset advances within a segment |
+
+use std::sync::atomic::Ordering;
+
+use ottla_protocol::ids::{Offset, PartitionName, Timestamp};
+use ottla_protocol::log::{
+    LogConfig, LogId, LogSearch, OffsetQuery, RemovalReason, RemovedSegments, RetentionLimits, StorageError,
+};
+
+use super::Log;
+use crate::segment::Segment;
+
+/// The least time between two rolls for compaction while memory is short. The cleaner could not keep up with more.
+const MIN_COMPACTION_ROLL_INTERVAL_MS: i64 = 1000;
+/// A compacted log with fewer segments has nothing left for the cleaner but its active one.
+const MERGED_SEGMENTS: usize = 4;
+
+/// Why a segment is due to roll.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Due {
+    /// It or an index is full.
+    BySize,
+    /// The next batch is `age_ms` newer than its first.
+    ByAge { age_ms: i64 },
+}
+
+impl Log {
+    /// Returns whether an active segment that is due to roll does so.
+    pub(super) fn may_roll(&self, active: &Segment, due: Due, config: &LogConfig, now: Timestamp) -> bool {
+        let count = self.segments.read().len();
+        let is_needed = match due {
+            Due::BySize => config.cleanup_policy.delete && config.retention_bytes.is_some(),
+            Due::ByAge { age_ms } => {
+                let is_overdue = config.max_compaction_lag_ms.is_some_and(|lag_ms| age_ms > lag_ms);
+                let open_ms = now.get().saturating_sub(active.created_at_or_init(now).get());
+                config.cleanup_policy.compact
+                    && (is_overdue || count < MERGED_SEGMENTS)
+                    && open_ms >= MIN_COMPACTION_ROLL_INTERVAL_MS
+            }
+        };
+        if is_needed || self.id == LogId::METADATA {
+            return true;
+        }
+
+        let name = PartitionName { topic: self.topic.clone(), partition: self.id.partition };
+        let is_allowed = self.shared.open_files.segments.allows_roll(&name, count, active.size_bytes());
+        self.has_postponed_roll.fetch_or(!is_allowed, Ordering::Relaxed);
+        is_allowed
+    }
+
+    /// Deletes the expired records at the start of a segment that should have rolled after them. The segment's file
+    /// goes once its last record has expired too.
+    pub(super) fn expire_within_segment(
+        &self,
+        now: Timestamp,
+        limits: RetentionLimits,
+    ) -> Result<Option<RemovedSegments>, StorageError> {
+        let Some(expired_before) = self.overdue_expiry(now)? else { return Ok(None) };
+        self.roll_only_segment()?;
+
+        let offsets = self.offsets();
+        let query = OffsetQuery::AtOrAfter(expired_before);
+        // Damage is for the scrubber to report. Until its repair, the records stay.
+        let Ok(found) = self.find_offset(&LogSearch { log: self.id, query, upper: offsets.end, skips_damage: false })
+        else {
+            return Ok(None);
+        };
+        let limit = limits.log_start_offset.min(offsets.high_watermark);
+        let start = found.map_or(Offset::ZERO, |found| found.offset).min(limit);
+        if start <= offsets.start {
+            return Ok(None);
+        }
+
+        let start = self.advance_start_durably(start)?;
+        let reason = RemovalReason::Time;
+        Ok(Some(RemovedSegments {
+            reason,
+            segments: 0,
+            size_bytes: 0,
+            log_start_offset: start,
+            local_log_start_offset: start,
+        }))
+    }
+
+    /// Rolls the active segment if it is the first, because further records would keep its file from ever expiring.
+    fn roll_only_segment(&self) -> Result<(), StorageError> {
+        let is_only = self.segments.read().len() == 1;
+        if is_only { self.roll_unless_empty() } else { Ok(()) }
+    }
+
+    /// Returns the time before which records have expired, if a roll on time would have deleted some of them by now.
+    fn overdue_expiry(&self, now: Timestamp) -> Result<Option<Timestamp>, StorageError> {
+        let config = self.config();
+        // Retention itself rolls a tiered log. A restart forgets which logs have postponed a roll.
+        let is_affected = config.tiering.is_none()
+            && (self.has_postponed_roll.load(Ordering::Relaxed) || self.shared.open_files.segments.is_postponing());
+        if !is_affected || !config.cleanup_policy.delete {
+            return Ok(None);
+        }
+
+        let Some(retention_ms) = config.retention_ms else { return Ok(None) };
+        let Some(first) = self.segments.read().first().cloned() else { return Ok(None) };
+        let Some(first_timestamp) = first.first_timestamp()?.filter(|timestamp| timestamp.get() >= 0) else {
+            return Ok(None);
+        };
+        let expired_before = now.get().saturating_sub(retention_ms);
+        let is_overdue = first_timestamp.get().saturating_add(config.segment_ms) < expired_before;
+        Ok(is_overdue.then_some(Timestamp::new(expired_before)))
+    }
+}
