@@ -87,6 +87,8 @@ pub enum Feature {
     Acls,
     /// Clients have byte rate quotas.
     Quotas,
+    /// Nodes have little memory, and a faulty client fills it.
+    FullMemory,
     /// Schemas are registered, and records are validated against them.
     Schemas,
     /// There are transactional clients.
@@ -148,6 +150,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::Maintenance, 35),
     (Feature::Removals, 50),
     (Feature::MixedReplication, 60),
+    (Feature::FullMemory, 15),
 ];
 
 /// The features that are never combined.

@@ -38,6 +38,7 @@ mod ledger;
 mod link_faults;
 mod machine;
 mod manual;
+mod memory_flood;
 mod metadata;
 mod network;
 mod observation;

@@ -131,6 +131,8 @@ pub struct Plan {
     pub has_acls: bool,
     /// The quota of each producer, per broker. Consumers then have a quota too.
     pub quota_bytes_per_second: Option<u32>,
+    /// Whether nodes have little memory, and a faulty client fills it.
+    pub fills_memory: bool,
     /// Whether schemas are registered, and records are validated against them.
     pub validates_schemas: bool,
     /// The consumer group.
@@ -196,6 +198,7 @@ impl Plan {
             removes_brokers: false,
             log_move_rate: None,
             has_acls: false,
+            fills_memory: false,
             quota_bytes_per_second: None,
             validates_schemas: false,
             group: PlannedGroup::of(seed),

@@ -56,6 +56,8 @@ pub(super) struct ReportProbe {
 pub(super) enum Purpose {
     /// The setup continues. Responses to other requests than those of the setup are ignored.
     Setup,
+    /// The request fills the memory. Its result does not matter.
+    Flood,
     /// The request must be denied.
     Intrusion,
     /// The report must have only what its reader may see.
@@ -78,7 +80,7 @@ pub(super) enum Purpose {
 #[derive(Debug, Default)]
 pub(super) struct Probes {
     pending: OrdMap<ConnectionId, (usize, Purpose)>,
-    sent: u64,
+    pub(super) sent: u64,
     pub(super) responses: Vec<ResponseBody>,
     /// The client id of the next probe only.
     pub(super) client_id: Option<String>,
@@ -115,7 +117,7 @@ impl Simulation {
         let Some((at, purpose)) = self.probes.pending.remove(&id) else { return false };
         self.machines[at].disconnected(self.now, self.epoch_ms, id);
         match (purpose, body) {
-            (_, None) => {}
+            (_, None) | (Purpose::Flood, _) => {}
             (Purpose::Setup, Some(body)) => self.on_setup_response(body),
             (Purpose::Intrusion, Some(body)) => self.check_intrusion(at, body),
             (Purpose::Report(probe), Some(body)) => self.check_report(at, probe, body),
@@ -134,7 +136,7 @@ impl Simulation {
     /// Sends the probes that the plan calls for, and schedules the next call.
     pub(super) fn on_probe_timer(&mut self) {
         let plan = &self.plan;
-        let has_checks = plan.has_acls || plan.validates_schemas;
+        let has_checks = plan.has_acls || plan.validates_schemas || plan.fills_memory;
         let drops_replicas = plan.bug == InjectedBug::HealingDropsReplicas;
         let has_moves = plan.reassigns || plan.moves_logs() || drops_replicas;
         let has_changes = plan.changes_voters || plan.adds_partitions || plan.changes_configs || plan.deletes_groups;
@@ -155,6 +157,9 @@ impl Simulation {
         if self.plan.has_acls {
             self.intrude();
             self.request_report();
+        }
+        if self.plan.fills_memory {
+            self.flood_memory();
         }
         if self.plan.validates_schemas {
             self.register_schemas();

@@ -76,6 +76,7 @@ impl Plan {
             log_move_rate: has(Feature::LogMoves).then(|| *random.pick(&[200_000, 1 << 40])),
             has_acls: has(Feature::Acls),
             quota_bytes_per_second: has(Feature::Quotas).then(|| *random.pick(&[30_000, 100_000])),
+            fills_memory: has(Feature::FullMemory),
             validates_schemas: has(Feature::Schemas),
             // The classic protocol identifies topics by name and the consumer protocol by id.
             group: if has(Feature::RecreatedTopics) { group.unmixed() } else { group },

@@ -22,6 +22,9 @@ use crate::checkers::Anomaly;
 use crate::client::SESSION_MS;
 use crate::random::Random;
 
+/// The memory pool of a node, if a client is to fill it.
+const SMALL_POOL_BYTES: u64 = 6 << 20;
+
 impl Machine {
     /// Starts the node. Returns an anomaly if startup fails.
     pub(crate) fn boot(&mut self, now: u64, epoch_ms: i64) -> Option<Anomaly> {
@@ -117,6 +120,9 @@ impl Machine {
                 set("broker.rack", &rack);
                 set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
             }
+        }
+        if self.plan.fills_memory {
+            set("ottla.state.memory.max.bytes", &SMALL_POOL_BYTES.to_string());
         }
         if self.plan.has_acls {
             set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");

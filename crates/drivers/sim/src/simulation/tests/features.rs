@@ -1,6 +1,7 @@
 //! Shows that the features of random seeds have an effect.
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::ApiKey;
 
 use super::{Plan, Simulation};
@@ -111,5 +112,18 @@ fn clocks_differ_and_step_back() {
     let mut sim = cluster_with(&[Feature::WrongClocks]);
     sim.eventually("the clocks differ", |sim| sim.machines[0].clock_error_ms != sim.machines[1].clock_error_ms);
     sim.eventually("a clock steps back", |sim| sim.machines.iter().any(|it| it.clock_error_ms < -1_000));
+    sim.assert_clean();
+}
+
+#[test]
+fn a_flood_of_groups_is_rejected_and_one_of_transactional_ids_is_reclaimed() {
+    let mut sim = cluster_with(&[Feature::FullMemory, Feature::Transactions]);
+    let rejections = |sim: &Simulation, kind| -> u64 {
+        let reports = sim.machines.iter().filter_map(|machine| machine.node()).flat_map(|node| node.budgets());
+        reports.filter(|report| report.usage.kind == kind).map(|report| report.rejections).sum()
+    };
+
+    sim.eventually("groups are rejected", |sim| rejections(sim, StateKind::Offsets) > 10);
+    sim.eventually("the ids alone would not fit", |sim| sim.probes.sent > 3000);
     sim.assert_clean();
 }
