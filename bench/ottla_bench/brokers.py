@@ -176,6 +176,7 @@ class Ottla(Broker):
 class Kafka(Broker):
     name = "kafka"
     kind = "kafka"
+    heap = "1g"
 
     @staticmethod
     def libs():
@@ -224,9 +225,9 @@ class Kafka(Broker):
 
     def command(self):
         # The JVM options from Kafka's start script.
-        options = ["-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
+        options = [f"-Xms{self.heap}", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
         options += ["-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent"]
-        return [*self.java("1g", *options), "kafka.Kafka", self.config]
+        return [*self.java(self.heap, *options), "kafka.Kafka", self.config]
 
     def java(self, heap, *options):
         return [

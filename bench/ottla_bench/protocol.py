@@ -70,17 +70,17 @@ def produce_body(topic, batches):
     return struct.pack(">hhii", -1, -1, 30000, 1) + string(topic) + array(rows)
 
 
-def batch(codec, records, producer=NO_PRODUCER):
-    """Wraps one encoded record, already compressed with `codec`, in a batch."""
-    now = int(time.time() * 1000)
-    tail = struct.pack(">hiqqqhii", codec, 0, now, now, *producer, 1) + records
+def batch(attributes, records, producer=NO_PRODUCER, timestamp=None):
+    """Wraps one encoded record in a batch. It must already be compressed with the codec in `attributes`."""
+    now = timestamp or int(time.time() * 1000)
+    tail = struct.pack(">hiqqqhii", attributes, 0, now, now, *producer, 1) + records
     return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
 
 
-def one_record(value=b"first", producer=NO_PRODUCER):
+def one_record(value=b"first", producer=NO_PRODUCER, attributes=0, timestamp=None):
     """Returns an uncompressed batch with one record."""
     inner = b"\0\0\0\1" + varint(len(value) << 1) + value + b"\0"
-    return batch(0, varint(len(inner) << 1) + inner, producer)
+    return batch(attributes, varint(len(inner) << 1) + inner, producer, timestamp)
 
 
 def varint(n):

@@ -1,7 +1,7 @@
 """Floods three nodes that have a memory limit with each kind of state, and then kills and restarts them.
 
     bench/run memory                  all floods, one after the other, on nodes with 256 MiB
-    bench/run memory --only offsets   one flood
+    bench/run memory --only offsets   one flood, which then gets all of the memory
     bench/run memory --one-small      only the last node has the limit
 
 Fails if a node exits, if the health check does not name the flooding client, if a new application cannot start, or if
@@ -25,26 +25,22 @@ from harness.paths import HarnessError, free_port, wait_until
 
 from .. import brokers, clusters, machine
 from ..inputs import frames
-from ..inputs.floods import FLOODS, PARTITIONS, TOPIC, TOPIC_PARTITIONS
+from ..inputs.floods import FLOODS, LEAKY_HOST, PARTITIONS, TOPIC, TOPIC_PARTITIONS
 from ..options import add_selection, add_shared
 from ..protocol import Connection, one_record
 from ..rounds import print_header, print_row
 from ..units import MIB
 
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "leader.imbalance.check.interval.seconds": 5}
-# State that is not replicated. A node without a limit gets these budgets, so that each flood ends.
-LOCAL_SHARES = {
-    "ottla.fetch.session.memory.max.bytes": 32,
-    "ottla.share.session.memory.max.bytes": 64,
-    "ottla.connection.memory.max.bytes": 16,
-}
+# A node without a memory limit gets this setting, so that the flood of connections ends.
+UNLIMITED_SETTINGS = {"max.connections": 4096}
 CONNECTIONS_PER_NODE = 8
 REJECTIONS_PER_CONNECTION = 5
-LEAKY_HOST = "127.0.0.2"
 MAX_LEAKED_CONNECTIONS = 5000
 UPLOADS = 400
 UPLOAD_BYTES = 900_000
 UPLOAD_SECONDS = 3
+HUGE_UPLOADS = 4
 
 
 class Application:
@@ -98,7 +94,7 @@ class Experiment:
         self.report("start")
         for name in self.options.only:
             self.report(name, self.flood(name))
-            self.expect_warning(FLOODS[name][2], "" if name == "schemas" else "client leaky")
+            self.expect_warning(FLOODS[name][2], LEAKY_HOST)
         with contextlib.ExitStack() as leaked:
             self.report("connections", self.leak_connections(leaked))
             self.expect_warning("connections", LEAKY_HOST)
@@ -137,7 +133,7 @@ class Experiment:
 
         def flood_node(node):
             created = rejections = 0
-            connection = self.connections.enter_context(Connection(node.port, client_id=f"leaky-{next(self.numbers)}"))
+            connection = self.connections.enter_context(Connection(node.port, client_id="leaky", source=LEAKY_HOST))
             while rejections < REJECTIONS_PER_CONNECTION:
                 if time.monotonic() > deadline:
                     raise HarnessError(f"{node} does not reject {kind}; one connection has created {created}")
@@ -154,6 +150,8 @@ class Experiment:
         leader, topic = self.running[0], f"uploads-{next(self.numbers)}"
         self.cluster.create_topic_led_by(leader, topic, 1)
         frame = frames.produce(topic, one_record(bytes(UPLOAD_BYTES)))
+        # This is nearly the largest request that the node accepts. Its batch is invalid, so nothing is stored.
+        huge_frame = frames.produce(topic, one_record() + bytes(self.options.limit_mib * MIB * 3 // 16 - 1000))
 
         def send():
             with Connection(leader.port) as connection:
@@ -162,7 +160,13 @@ class Experiment:
                     time.sleep(UPLOAD_SECONDS / 10)
                 return connection.receive(24 + len(topic)).endswith(b"\0\0")
 
-        acknowledged = sum(self.established.check_during([send] * UPLOADS))
+        def send_huge():
+            with Connection(leader.port) as connection:
+                connection.socket.sendall(huge_frame)
+                connection.receive(4)
+            return 0
+
+        acknowledged = sum(self.established.check_during([send] * UPLOADS + [send_huge] * HUGE_UPLOADS))
         if acknowledged < UPLOADS:
             raise HarnessError(f"only {acknowledged} of {UPLOADS} uploads were acknowledged")
         return acknowledged
@@ -197,7 +201,7 @@ def estimated_bytes(node):
 
 def add_options(parser):
     add_selection(parser, "--only", FLOODS)
-    add_shared(parser, timeout=180)
+    add_shared(parser, timeout=400)
     parser.add_argument("--limit-mib", type=int, default=256, help="memory limit of each node's cgroup")
     parser.add_argument("--one-small", action="store_true", help="limit only the last node's memory")
     parser.add_argument("--lag-monitor", action="store_true", help="keep the lag monitor running")
@@ -212,7 +216,7 @@ def run(options):
         for node in cluster.nodes:
             node.flags = ("--registry-port", str(free_port()))
             if options.one_small and node is not cluster.nodes[-1]:
-                node.settings |= {name: options.limit_mib * MIB // divisor for name, divisor in LOCAL_SHARES.items()}
+                node.settings |= UNLIMITED_SETTINGS
                 continue
             node.launcher = stack.enter_context(machine.memory_cgroup(f"{node}-{os.getpid()}", options.limit_mib * MIB))
         stack.enter_context(cluster).wait()

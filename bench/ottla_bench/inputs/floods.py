@@ -4,10 +4,10 @@ A flood takes a node, a connection to it and a unique number. It sends one reque
 item that the request tries to create.
 """
 
+import contextlib
+import http.client
 import json
 import struct
-import urllib.error
-import urllib.request
 
 from harness.connection import array, string
 
@@ -19,6 +19,7 @@ TOPIC_PARTITIONS = 100
 PARTITIONS = 6  # of each group and each new topic
 SESSION_TIMEOUT_MS = 30 * 60 * 1000
 NO_SESSION = -1
+LEAKY_HOST = "127.0.0.2"
 
 
 def producer_ids(node, connection, number):
@@ -92,21 +93,31 @@ def configs(_node, connection, number):
     return struct.unpack_from(">8xh", connection.call(49, 0, array([entity + changes]) + b"\0"))
 
 
+def topic_configs(_node, connection, number):
+    """Topics with 60 KB of configs each."""
+    name = string(unique_name(number))
+    replicas = string(",".join(f"{index}:1" for index in range(4500)))
+    entries = array(string(f"{side}.replication.throttled.replicas") + replicas for side in ("leader", "follower"))
+    body = array([name + struct.pack(">ihi", 1, 3, 0) + entries]) + struct.pack(">i?", 30000, False)
+    return struct.unpack_from(">h", connection.call(19, 2, body), 8 + len(name))
+
+
 def schemas(node, _connection, number):
     """One subject per schema, which is a record with ten fields."""
     fields = [{"name": f"field{index}", "type": "string"} for index in range(10)]
     body = json.dumps({"schema": json.dumps({"type": "record", "name": f"Record{number}", "fields": fields})})
-    url = f"http://{node.address('registry')}/subjects/{unique_name(number)}/versions"
-    try:
-        urllib.request.urlopen(urllib.request.Request(url, body.encode(), {"Content-Type": "application/json"})).close()
-    except urllib.error.HTTPError as error:
-        return [error.code]
-    return [0]
+    registry = http.client.HTTPConnection(node.address("registry"), source_address=(LEAKY_HOST, 0))
+    with contextlib.closing(registry):
+        registry.request(
+            "POST", f"/subjects/{unique_name(number)}/versions", body, {"Content-Type": "application/json"}
+        )
+        status = registry.getresponse().status
+    return [0 if status == 200 else status]
 
 
 def unique_name(number):
-    """Returns a name that is as long as a UUID, and as unordered."""
-    return f"{number:036}"[::-1]
+    """Returns a name that is as long as a UUID, and as unordered. A node cannot reclaim such a transactional id."""
+    return f"x{number:035}"[::-1]
 
 
 def sized(data):
@@ -128,9 +139,8 @@ def partition_errors(response, row_format, count):
     return [code for (code,) in struct.iter_unpack(row_format, rows)]
 
 
-# Each flood, with the code that rejects it and the budget that it fills.
+# Each flood, with the code that rejects it and the kind of state that it creates.
 FLOODS = {
-    # These come first, because a client with too many producer ids gets no transactional ids either.
     "transactional_ids": (transactional_ids, 15, "transactional_ids"),
     "producer_ids": (producer_ids, 19, "producer_ids"),
     "group_members": (group_members, 15, "group_members"),
@@ -138,6 +148,7 @@ FLOODS = {
     "offsets": (offsets, 15, "offsets"),
     "fetch_sessions": (fetch_sessions, NO_SESSION, "fetch_sessions"),
     "share_sessions": (share_sessions, 133, "share_sessions"),
+    "topic_configs": (topic_configs, 44, "configs"),
     "configs": (configs, 44, "configs"),
     "schemas": (schemas, 422, "schemas"),
     "partitions": (partitions, 44, "partitions"),
