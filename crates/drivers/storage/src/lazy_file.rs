@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 
 use crate::journal::{Journal, JournaledFile, Tail};
 use crate::open_files::Slot;
+use crate::verified_ranges::VerifiedRanges;
 use crate::{Disk, DiskFile, FileMode, OpenFiles};
 
 /// The resources shared by the logs of a log directory.
@@ -16,6 +17,8 @@ pub(crate) struct Shared {
     pub(crate) disk: Arc<dyn Disk>,
     /// Shared across all log directories.
     pub(crate) open_files: Arc<OpenFiles>,
+    /// Shared across all log directories.
+    pub(crate) verified: Arc<VerifiedRanges>,
     pub(crate) journal: Arc<Journal>,
 }
 
@@ -121,7 +124,12 @@ mod tests {
         let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1));
         disk.create_dir_all(Path::new("/d0")).unwrap();
         let journal = Journal::absent(&disk, Path::new("/d0"), JournalConfig::NONE, 0);
-        Shared { disk, open_files: OpenFiles::new(FileLimits { cached, retained: 1 }), journal }
+        Shared {
+            disk,
+            open_files: OpenFiles::new(FileLimits { cached, retained: 1 }),
+            verified: Arc::default(),
+            journal,
+        }
     }
 
     #[test]

@@ -29,6 +29,7 @@ mod segment;
 mod segment_memory;
 mod slice;
 pub mod stopped;
+mod verified_ranges;
 
 #[cfg(unix)]
 pub use disk::RealDisk;

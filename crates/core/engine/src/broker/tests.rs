@@ -10,6 +10,7 @@ mod idle_followers;
 mod list_offsets;
 mod log_start;
 mod probes;
+mod read_ahead;
 mod reassignments;
 mod stalled_partitions;
 mod strays;
@@ -255,7 +256,7 @@ fn fetch_is_fenced_if_leader_epoch_changes_during_its_disk_read() {
     let Some(DiskJob::Read(ticket, ..)) = f.cluster.node.jobs.pop() else { panic!("the log has records") };
     assert_eq!(f.cluster.reassign("orders", Some(vec![1, 2])), 0);
     let records = Records::Memory(Bytes::from_static(b"batch"));
-    let read = ReadSlice { records, next_offset: Offset::new(1), first_timestamp: None, aborted: vec![] };
+    let read = ReadSlice::new(records, Offset::new(1), None);
     f.report(DiskReport::Read(ticket, vec![Ok(read)]));
     let Some(ResponseBody::Fetch(response)) = f.cluster.node.take_response(id) else {
         panic!("the fetch must not be parked")

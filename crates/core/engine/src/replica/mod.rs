@@ -56,7 +56,7 @@ use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Uuid};
-use ottla_protocol::log::{DerivedState, LogConfig, LogId};
+use ottla_protocol::log::{DerivedState, LogConfig, LogId, Verification};
 
 use crate::config::{ThrottledReplicas, TopicConfig};
 use crate::interface::effect::Effects;
@@ -250,9 +250,13 @@ impl Replica {
         self.availability.is_corrupt()
     }
 
-    /// Returns whether the records from `offset` on were appended so recently that a read need not verify them.
-    pub(crate) fn is_recent(&self, offset: Offset, now: Mono) -> bool {
-        self.tail.is_recent(offset, now)
+    /// Returns how a read that starts at `offset` verifies its batches.
+    pub(crate) fn verification(&self, offset: Offset, now: Mono) -> Verification {
+        if self.tail.is_recent(offset, now) {
+            Verification::Skipped
+        } else {
+            Verification::Shared { now_us: now.as_micros() }
+        }
     }
 
     /// Returns the size of the partition's replica set.

@@ -133,9 +133,27 @@ pub struct LogRead {
     pub at_least_one: bool,
     /// Also list the aborted transactions that overlap the range (KIP-98).
     pub with_aborted: bool,
-    /// Whether the batches were appended so recently that they are still in memory. Other batches are verified before
-    /// they are returned, which costs a copy.
-    pub is_recent: bool,
+    /// Whether the batches are verified before they are returned, which costs a copy.
+    pub verification: Verification,
+}
+
+/// Whether a read verifies its batches (ADR 0019).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verification {
+    /// It verifies all of them.
+    Required,
+    /// It verifies those that no other such read has verified [recently](Self::RECENT_MS).
+    Shared {
+        /// When the read was issued, in µs on the node's monotonic clock.
+        now_us: u64,
+    },
+    /// It verifies none, because they were appended [recently](Self::RECENT_MS).
+    Skipped,
+}
+
+impl Verification {
+    /// For how long batches that were appended or verified are assumed to stay in the page cache, in ms.
+    pub const RECENT_MS: u32 = 1000;
 }
 
 /// The result of a read.
@@ -150,6 +168,17 @@ pub struct ReadSlice {
     pub first_timestamp: Option<Timestamp>,
     /// The overlapping aborted transactions, in marker order. Empty unless `with_aborted` was set.
     pub aborted: Vec<AbortedTransaction>,
+    /// Whether the batches follow some that a read with [`Verification::Shared`] has verified recently. The reader is
+    /// then likely to ask for the next ones soon.
+    pub is_sequential: bool,
+}
+
+impl ReadSlice {
+    /// Returns a slice without aborted transactions, for a read that is not known to be sequential.
+    #[must_use]
+    pub const fn new(records: Records, next_offset: Offset, first_timestamp: Option<Timestamp>) -> Self {
+        Self { records, next_offset, first_timestamp, aborted: Vec::new(), is_sequential: false }
+    }
 }
 
 /// An aborted transaction, as listed in a Fetch response.

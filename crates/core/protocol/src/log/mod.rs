@@ -29,7 +29,7 @@ pub use id::LogId;
 pub use job::{
     AbortedTransaction, AppendReport, CleanReport, CleanerStats, FlushReport, LOST_DIRECTORY, LogClean, LogDirUsage,
     LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch, ReadSlice, RemovalReason,
-    RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset,
+    RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset, Verification,
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};

@@ -18,6 +18,11 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 #[cfg(not(target_family = "wasm"))]
 #[must_use]
 pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
+    // Setting up a digest costs about as much as the checksum of a small batch.
+    if crc == 0 {
+        return crc32c(bytes);
+    }
+
     let mut digest = crc_fast::Digest::new_with_init_state(crc_fast::CrcAlgorithm::Crc32Iscsi, (!crc).into());
     digest.update(bytes);
     u32::try_from(digest.finalize()).expect("the algorithm's width is 32 bits")

@@ -4,7 +4,7 @@
 mod flushes;
 mod log_queue;
 
-use ottla_protocol::log::DiskJob;
+use ottla_protocol::log::{DiskJob, Verification};
 use parking_lot::Mutex;
 
 pub use flushes::{FlushGroup, FlushRequest, Flushes};
@@ -14,6 +14,6 @@ pub use log_queue::{LogQueue, LogQueues, Queued};
 /// for its disk, because they may have left the page cache since.
 pub fn require_verification(job: &mut DiskJob) {
     if let DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) = job {
-        reads.iter_mut().for_each(|read| read.is_recent = false);
+        reads.iter_mut().for_each(|read| read.verification = Verification::Required);
     }
 }

@@ -6,7 +6,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_engine::Mono;
-use ottla_protocol::log::DiskJob;
+use ottla_protocol::log::{DiskJob, Verification};
 
 /// An append up to this size is usually only a copy into the page cache, which is cheaper than waking another thread.
 const MAX_INLINE_APPEND_BYTES: usize = 256 * 1024;
@@ -79,7 +79,8 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         }
         // Do not read inline on a congested disk, because a blocked append may be holding the index's lock.
         DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) => {
-            (is_fast && reads.len() <= MAX_INLINE_READS && reads.iter().all(|read| read.is_recent)).then_some(0)
+            let is_lookup = reads.iter().all(|read| read.verification == Verification::Skipped);
+            (is_fast && is_lookup && reads.len() <= MAX_INLINE_READS).then_some(0)
         }
         DiskJob::Open(_)
         | DiskJob::LoadRecords { .. }

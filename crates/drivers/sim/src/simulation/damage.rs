@@ -145,7 +145,9 @@ impl Simulation {
     fn damage_replica(&mut self, at: usize, log: LogId, below: Offset) {
         let machine = &self.machines[at];
         let random = &mut self.damage.random;
-        if machine.started_at().is_some_and(|at| self.now < at + AGE_US) {
+        // What a node has just read is still in the page cache, which hides damage on the disk.
+        let last_read = machine.started_at().max(machine.backlog_read_at.get(&log).copied());
+        if last_read.is_some_and(|at| self.now < at + AGE_US) {
             return;
         }
         let Some((disk, dir)) = machine.files_of(log) else { return };

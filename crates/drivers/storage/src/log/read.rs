@@ -9,14 +9,14 @@
 //! - [`StorageErrorKind::Corrupt`](ottla_protocol::log::StorageErrorKind::Corrupt), if the data is missing or corrupt.
 //!
 //! [`Log::locate`] provides this guarantee. It inspects only the first batch header and the headers near the end of the
-//! range. Unless the batches were appended moments ago, [`Log::verify`] then checks all of them, and ends the range
-//! before any damage.
+//! range. Unless the batches were appended or [verified](crate::verified_ranges) moments ago, [`Log::verify`] then
+//! checks all of them, and ends the range before any damage.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{LogRead, ReadSlice, StorageError};
+use ottla_protocol::log::{LogRead, ReadSlice, StorageError, Verification};
 use ottla_protocol::records::{HEADER_BYTES, Records};
 
 use super::transaction_check::TransactionCheck;
@@ -25,7 +25,8 @@ use crate::FileSlice;
 use crate::damage::gap_batch;
 use crate::error::corrupt;
 use crate::index::AbortedEntry;
-use crate::segment::{BatchCursor, BatchInfo, Boundary, Segment, Verifier};
+use crate::segment::{BatchCursor, BatchInfo, Boundary, Segment, Trust, Verifier};
+use crate::verified_ranges::{Claim, VerifiedEnd, Wanted};
 
 /// Maximum number of offsets that one batch can span.
 const MAX_BATCH_OFFSETS: u32 = i32::MAX.unsigned_abs();
@@ -84,39 +85,68 @@ impl Log {
             Located::Batches(segment, range) => (segment, range),
             Located::Gap(next_offset) => {
                 let records = Records::Memory(gap_batch(&(read.from..next_offset), None));
-                return Ok(ReadSlice { records, next_offset, first_timestamp: None, aborted: Vec::new() });
+                return Ok(ReadSlice::new(records, next_offset, None));
             }
             Located::Nothing(time) => {
-                return Ok(ReadSlice {
-                    records: Records::EMPTY,
-                    next_offset: read.from,
-                    first_timestamp: time,
-                    aborted: Vec::new(),
-                });
+                return Ok(ReadSlice::new(Records::EMPTY, read.from, time));
             }
         };
+
+        let claim = self.claim(read, &segment, &range);
         let mut transactions = TransactionCheck::default();
-        // An old batch with a damaged header may claim a recent offset, but the batch before it does not end there.
-        if !read.is_recent || range.start.next_offset != read.from || self.derived().has_damage() {
-            let end = self.verify(&segment, &mut range, read.with_aborted.then_some(&mut transactions))?;
+        if let Some(from) = self.first_unverified(read, &mut range, claim.as_ref()) {
+            let end = self.verify(&segment, &mut range, from, read.with_aborted.then_some(&mut transactions))?;
             let later = segments.get(segments.partition_point(|it| it.base < segment.base)..).unwrap_or_default();
             transactions.look_ahead(self, later, end, offsets.end)?;
         }
+
         let records = match to {
             Destination::Socket => slice(&segment, &range)?.into_records(&self.shared.open_files, &segment.read_handle),
             Destination::Memory => slice(&segment, &range)?.read_into_memory().map(Records::Memory),
         };
         let records = segment.check_read(records, segment.path())?;
+
         let aborted =
             if read.with_aborted { aborted_in(&segments, read.from, range.next_offset) } else { Ok(Vec::new()) };
         // The result of a read that overlaps a truncation or a removal is not evidence of damage.
-        let aborted = if self.changes() == changes {
-            self.check_aborted(&mut transactions, read.from, aborted)
-        } else {
-            aborted
-        }?;
+        let is_unchanged = self.changes() == changes;
+        let aborted = if is_unchanged { self.check_aborted(&mut transactions, read.from, aborted) } else { aborted }?;
         let aborted = aborted.into_iter().map(AbortedEntry::to_transaction).collect();
-        Ok(ReadSlice { records, next_offset: range.next_offset, first_timestamp: range.time, aborted })
+
+        let Range { end, next_offset, time, .. } = range;
+        let is_sequential = claim.as_ref().is_some_and(|claim| claim.is_sequential);
+        if is_unchanged && let Some(claim) = claim {
+            claim.complete(VerifiedEnd { position: end, next_offset });
+        }
+        Ok(ReadSlice { records, next_offset, first_timestamp: time, aborted, is_sequential })
+    }
+
+    /// Lets a read share its verification with others, unless the log shows any sign of damage.
+    fn claim(&self, read: &LogRead, segment: &Segment, range: &Range) -> Option<Claim<'_>> {
+        let Verification::Shared { now_us } = read.verification else { return None };
+        if self.derived().has_damage() || segment.trust() != Trust::Trusted {
+            return None;
+        }
+
+        let bytes = range.start.position..range.end;
+        let wanted = Wanted { segment: segment.version(), bytes, with_transactions: read.with_aborted, now_us };
+        Some(self.shared.verified.claim(&wanted))
+    }
+
+    /// Returns where a read must start to verify `range`, or `None` if it need not.
+    fn first_unverified(&self, read: &LogRead, range: &mut Range, claim: Option<&Claim<'_>>) -> Option<Boundary> {
+        // An old batch with a damaged header may claim a recent offset, but the batch before it does not end there.
+        let is_recent = read.verification == Verification::Skipped && range.start.next_offset == read.from;
+        if is_recent && !self.derived().has_damage() {
+            return None;
+        }
+
+        let Some(verified) = claim.and_then(|claim| claim.verified_to) else { return Some(range.start) };
+        if verified.position == range.end {
+            // The offset may have come from the header of the next batch, which is not verified.
+            range.next_offset = verified.next_offset;
+        }
+        (verified.position < range.end).then_some(Boundary::new(verified.position, verified.next_offset))
     }
 
     /// Returns the aborted transactions that overlap remote records `[from, upper)` and have their marker in this log,
@@ -137,13 +167,21 @@ impl Log {
     /// `from` is within the log.
     pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
         let upper = self.offsets().end;
-        let read =
-            LogRead { log: self.id, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
+        let read = LogRead {
+            log: self.id,
+            from,
+            upper,
+            max_bytes,
+            at_least_one: true,
+            with_aborted: false,
+            verification: Verification::Required,
+        };
         self.with_segments(|| {
             let (offsets, segments) = self.offsets_and_segments_from(|_| from);
             match self.locate(&read, offsets.end, &segments)? {
                 Located::Batches(segment, mut range) => {
-                    self.verify(&segment, &mut range, None)?;
+                    let start = range.start;
+                    self.verify(&segment, &mut range, start, None)?;
                     segment.check_read(slice(&segment, &range)?.read_into_memory(), segment.path())
                 }
                 Located::Gap(next_offset) => Ok(gap_batch(&(from..next_offset), None)),
@@ -152,7 +190,8 @@ impl Log {
         })
     }
 
-    /// Verifies the batches of `range`, and shortens it to those before the first damage. Returns its end.
+    /// Verifies the batches of `range`, starting at `from`, and shortens it to those before the first damage. Returns
+    /// its end.
     ///
     /// For a `read_committed` reader, records the transactions in `transactions`. The range then also ends before a
     /// transactional batch whose outcome the transaction indexes may get wrong.
@@ -160,14 +199,15 @@ impl Log {
         &self,
         segment: &Segment,
         range: &mut Range,
+        from: Boundary,
         mut transactions: Option<&mut TransactionCheck>,
     ) -> Result<Boundary, StorageError> {
         let damage = self.derived().damage();
         let last_damage_end = damage.ranges.last().map_or(Offset::new(i64::MAX), |last| last.offsets.end);
         let uncertain_below = damage.rebuild_from.map_or(Offset::ZERO, |_| last_damage_end);
-        let mut verifier = Verifier::new(segment.file()?, self.expected(segment), range.start);
-        verifier.limit_read_ahead(range.end - range.start.position);
-        let mut end = range.start;
+        let mut verifier = Verifier::new(segment.file()?, self.expected(segment), from);
+        verifier.limit_read_ahead(range.end);
+        let mut end = from;
         while end.position < range.end {
             let checked =
                 verifier.next_batch().and_then(|batch| batch.ok_or_else(|| "the batch is missing".to_owned()));
@@ -215,7 +255,9 @@ impl Log {
             }
             if first.header.base_offset >= upper {
                 // Do not report a gap because of a damaged base offset.
-                self.verify(segment, &mut Range::of(&cursor, &first), None)?;
+                let mut range = Range::of(&cursor, &first);
+                let start = range.start;
+                self.verify(segment, &mut range, start, None)?;
                 break;
             }
             let Some(range) = self.range(segment, cursor, &first, read, upper)? else {

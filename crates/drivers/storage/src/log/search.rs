@@ -184,7 +184,7 @@ impl Search<'_> {
         let boundary = Boundary::new(first.position, cursor.previous_end);
         let mut verifier = Verifier::new(segment.file()?, self.log.expected(segment), boundary);
         // The result is usually before the next index entry.
-        verifier.limit_read_ahead(self.log.config().index_interval_bytes.into());
+        verifier.limit_read_ahead(first.position + u64::from(self.log.config().index_interval_bytes));
 
         let start = offsets.start.min(first.header.base_offset).max(self.start);
         let mut span = Span { offsets: start..offsets.start, newest: None };

@@ -48,6 +48,7 @@ use crate::files::names;
 use crate::journal::JournalConfig;
 use crate::log::{Destination, FutureLog, Log};
 use crate::segment::Shared;
+use crate::verified_ranges::VerifiedRanges;
 use crate::{Disk, FileLimits, OpenFiles};
 
 pub use start::{LogDirOwner, log_dir_owner};
@@ -102,6 +103,7 @@ type LogEntry = (Arc<LogDir>, Arc<Log>);
 pub struct LogManager {
     disk: Arc<dyn Disk>,
     open_files: Arc<OpenFiles>,
+    verified: Arc<VerifiedRanges>,
     cluster_id: String,
     /// The directories in `log.dirs`, followed by the metadata log directory if it is not one of them.
     log_dirs: Vec<Arc<LogDir>>,
@@ -173,6 +175,7 @@ impl LogManager {
         Self {
             disk,
             open_files,
+            verified: Arc::default(),
             cluster_id,
             log_dirs: log_dirs.into_iter().map(Arc::new).collect(),
             data_dir_count,
@@ -209,6 +212,7 @@ impl LogManager {
         Shared {
             disk: Arc::clone(&self.disk),
             open_files: Arc::clone(&self.open_files),
+            verified: Arc::clone(&self.verified),
             journal: Arc::clone(&log_dir.journal),
         }
     }

@@ -93,11 +93,10 @@ impl Run {
             size_bytes += header.size_bytes;
             next_offset = Some(header.next_offset());
         }
-        Some(ReadSlice {
-            records: Records::Memory(self.bytes.slice(start..start + size_bytes as usize)),
-            next_offset: next_offset?,
-            first_timestamp: rest.first()?.first_timestamp(),
-            aborted: Vec::new(),
-        })
+        Some(ReadSlice::new(
+            Records::Memory(self.bytes.slice(start..start + size_bytes as usize)),
+            next_offset?,
+            rest.first()?.first_timestamp(),
+        ))
     }
 }

@@ -61,10 +61,10 @@ impl RemoteStorage {
             // The topic was compacted before it was tiered.
             let gap = read.from..upper.min(read.from.checked_add(i32::MAX.unsigned_abs()).unwrap_or(upper));
             let records = Records::Memory(gap_batch(&gap, None));
-            return Ok(ReadSlice { records, next_offset: gap.end, first_timestamp, aborted: Vec::new() });
+            return Ok(ReadSlice::new(records, gap.end, first_timestamp));
         }
         let records = Records::Memory(segment.bytes(start.bytes..end.bytes).await?);
-        Ok(ReadSlice { records, next_offset: end.next_offset, first_timestamp, aborted: Vec::new() })
+        Ok(ReadSlice::new(records, end.next_offset, first_timestamp))
     }
 
     /// Returns the aborted transactions that overlap `offsets`. Their markers may be in later segments of either tier.

@@ -47,6 +47,8 @@ pub(crate) const MAX_RELATIVE_OFFSET: i64 = i32::MAX as i64;
 /// it.
 #[derive(Debug)]
 pub(crate) struct Segment {
+    /// See [`Segment::version`].
+    id: u64,
     shared: Shared,
     dir: PathBuf,
     /// The base offset, which is also the file name. No batch in the segment is below it.
@@ -124,6 +126,7 @@ impl Segment {
         }
         let file = LazyFile::create(shared, path.clone()).context("create", &path)?;
         Ok(Self {
+            id: shared.verified.next_segment_id(),
             shared: shared.clone(),
             dir: dir.to_owned(),
             base,
@@ -156,6 +159,7 @@ impl Segment {
         let txn_index = TransactionIndex::load(shared, dir, base).context("open the transaction index of", &path)?;
         let state = SegmentState { size_bytes, next_offset, newest: Newest::Unread, ..SegmentState::empty(base) };
         let segment = Self {
+            id: shared.verified.next_segment_id(),
             shared: shared.clone(),
             dir: dir.to_owned(),
             base,

@@ -61,13 +61,13 @@ pub(crate) struct BatchScanner {
     end: u64,
     window: Vec<u8>,
     window_start: u64,
-    /// The read size for verifying CRCs.
-    read_ahead_bytes: usize,
+    /// The position beyond which CRCs are verified with small reads.
+    read_ahead_end: u64,
 }
 
 impl BatchScanner {
     pub(crate) fn new(file: Arc<dyn DiskFile>, position: u64, end: u64) -> Self {
-        Self { file, position, end, window: Vec::new(), window_start: 0, read_ahead_bytes: CHECKSUM_READ_BYTES }
+        Self { file, position, end, window: Vec::new(), window_start: 0, read_ahead_end: end }
     }
 
     /// Continues the scan at `position`.
@@ -75,16 +75,21 @@ impl BatchScanner {
         self.position = position;
     }
 
-    /// Reads at most about `len_bytes` ahead when verifying CRCs.
-    pub(super) fn limit_read_ahead(&mut self, len_bytes: u64) {
-        let len_bytes = usize::try_from(len_bytes).unwrap_or(usize::MAX).saturating_add(HEADER_READ_BYTES);
-        self.read_ahead_bytes = len_bytes.min(CHECKSUM_READ_BYTES);
+    /// Reads little beyond file position `end` when verifying CRCs.
+    pub(super) const fn limit_read_ahead(&mut self, end: u64) {
+        self.read_ahead_end = end;
+    }
+
+    /// Returns the read size for verifying the CRCs at `position`.
+    fn read_ahead_bytes(&self, position: u64) -> usize {
+        let ahead = usize::try_from(self.read_ahead_end.saturating_sub(position)).unwrap_or(usize::MAX);
+        ahead.saturating_add(HEADER_READ_BYTES).min(CHECKSUM_READ_BYTES)
     }
 
     /// Returns a range of the file.
     pub(super) fn read(&mut self, range: Range<u64>) -> io::Result<&[u8]> {
         let len = usize::try_from(range.end - range.start).map_err(io::Error::other)?;
-        self.bytes(range.start, len, self.read_ahead_bytes)
+        self.bytes(range.start, len, self.read_ahead_bytes(range.start))
     }
 
     /// Returns the position of the next batch.
@@ -105,7 +110,7 @@ impl BatchScanner {
 
     /// Like `next_header`, for a caller that is going to verify the batch.
     pub(super) fn next_with_read_ahead(&mut self) -> io::Result<Step> {
-        self.step(self.read_ahead_bytes)
+        self.step(self.read_ahead_bytes(self.position))
     }
 
     /// Verifies the CRC of the batch in `step`.
@@ -159,7 +164,7 @@ impl BatchScanner {
             let window_end = self.window_start + self.window.len() as u64;
             let to = if (self.window_start..window_end).contains(&at) { end.min(window_end) } else { end };
             let len = usize::try_from(to - at).unwrap_or(usize::MAX).min(CHECKSUM_READ_BYTES);
-            crc = crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes)?);
+            crc = crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes(at))?);
             at += len as u64;
         }
         Ok(crc)

@@ -7,6 +7,7 @@ use ottla_protocol::log::StorageError;
 
 use super::{BatchCursor, BatchInfo, Newest, Segment, SegmentState, TrustEvent};
 use crate::error::{IoResultExt, into_fatal};
+use crate::verified_ranges::SegmentVersion;
 
 impl Segment {
     /// Returns the state that the segment would have after truncation to the start of the batch that contains `offset`.
@@ -52,6 +53,11 @@ impl Segment {
     /// Returns a number that changes with every truncation, after the segment's size has been lowered.
     pub(crate) fn truncations(&self) -> u64 {
         self.truncations.load(Ordering::Acquire)
+    }
+
+    /// Returns a value that is the same only as long as the segment's batches are, apart from appends.
+    pub(crate) fn version(&self) -> SegmentVersion {
+        SegmentVersion { id: self.id, truncations: self.truncations() }
     }
 
     /// Restores an earlier state, removing the later batches (durably) and their index entries.

@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{
-    CleanReport, CleanerStats, CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, StorageError, StorageErrorKind,
+    CleanReport, CleanerStats, CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, StorageError,
+    StorageErrorKind, Verification,
 };
 use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch, RecordHeader, RecordIter, batches};
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
@@ -389,7 +390,7 @@ fn slice_stays_readable_after_compaction(harness: &Harness) {
         max_bytes: 5000,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let slice = node.read(&read(0)).unwrap();
     let before = bases(&bytes(&slice.records));

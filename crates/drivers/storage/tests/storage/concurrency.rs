@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery};
+use ottla_protocol::log::{CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, Verification};
 use ottla_storage::{CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, LogManager, MemDisk};
 
 use crate::support::*;
@@ -246,7 +246,7 @@ fn concurrent_operations_are_unaffected_by_truncation() {
                 max_bytes: 3000,
                 at_least_one: true,
                 with_aborted: true,
-                is_recent: false,
+                verification: Verification::Required,
             };
             let slice = node.read(&read).unwrap();
             let mut next = None;

@@ -4,7 +4,7 @@
 use std::io::IoSlice;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind};
+use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind, Verification};
 use ottla_protocol::records::{BatchBuilder, BatchError, BatchView, ProducerBatch, batches};
 use ottla_storage::{FileMode, LogManager, MemDisk};
 
@@ -145,7 +145,7 @@ fn read_error(node: &LogManager, from: i64) -> StorageErrorKind {
         max_bytes: 1,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     node.read(&read).unwrap_err().kind
 }
@@ -240,8 +240,15 @@ fn assert_reads_progress(node: &LogManager, state: &LogState, context: &str) {
     let upper = state.log_end_offset;
     for from in (state.log_start_offset.get()..upper.get()).take(100).map(Offset::new) {
         for max_bytes in [1, 400, 1 << 20] {
-            let read =
-                LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
+            let read = LogRead {
+                log: LOG,
+                from,
+                upper,
+                max_bytes,
+                at_least_one: true,
+                with_aborted: false,
+                verification: Verification::Required,
+            };
             match node.read(&read) {
                 Ok(slice) => {
                     let progresses =

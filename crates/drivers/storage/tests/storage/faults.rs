@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, LogOpen, LogRead, LogWrite, StorageErrorKind};
+use ottla_protocol::log::{LogConfig, LogId, LogOpen, LogRead, LogWrite, StorageErrorKind, Verification};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
 
 use crate::support::*;
@@ -228,7 +228,7 @@ fn data_lost_by_lying_syncs_is_reported() {
                     max_bytes: 1 << 20,
                     at_least_one: true,
                     with_aborted: true,
-                    is_recent: false,
+                    verification: Verification::Required,
                 };
                 let _ = node.read(&read);
                 append(&node, vec![batch(state.log_end_offset.get(), &[1, 2])]).unwrap();

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ottla_protocol::ids::{PartitionId, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
 
 use crate::support::*;
@@ -88,7 +88,7 @@ fn read_job_stops_once_it_exceeds_its_limit() {
         max_bytes: u32::MAX,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let size_bytes = node.read(&read).unwrap().records.size_bytes() as u64;
     for (max_bytes, expected) in [(0, 1), (2 * size_bytes - 1, 2), (2 * size_bytes, 3), (u64::MAX, 10)] {

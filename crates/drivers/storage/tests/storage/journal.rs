@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, LogRead, StorageErrorKind};
+use ottla_protocol::log::{LogConfig, LogId, LogRead, StorageErrorKind, Verification};
 use ottla_protocol::records::Records;
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, JournalConfig, MemDisk, Operation};
 
@@ -26,7 +26,7 @@ fn read_from(node: &ottla_storage::LogManager, mut from: i64, end: i64) -> Vec<i
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: false,
-            is_recent: false,
+            verification: Verification::Required,
         };
         let slice = node.read(&read).unwrap();
         found.extend(bases(&bytes(&slice.records)));
@@ -82,7 +82,7 @@ fn slice_stays_readable_after_the_log_is_deleted(harness: &Harness) {
         max_bytes: 1 << 20,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let slice: Records = node.read(&read).unwrap().records;
     for n in 20..200 {
@@ -193,7 +193,7 @@ fn recreated_topic_keeps_its_records_at_any_journal_position() {
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: false,
-            is_recent: false,
+            verification: Verification::Required,
         };
         assert_eq!(bytes(&after_crash.read(&read).unwrap().records)[21..], batch(0, &[9, 9]).bytes[21..]);
     }

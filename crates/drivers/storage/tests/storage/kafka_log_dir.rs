@@ -4,7 +4,7 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, LogRead, LogSearch, LogState, OffsetQuery};
+use ottla_protocol::log::{LogConfig, LogId, LogRead, LogSearch, LogState, OffsetQuery, Verification};
 use ottla_storage::{Disk, FileMode, LogManager, MemDisk, RealDisk};
 
 use crate::support::*;
@@ -82,7 +82,7 @@ fn check(node: &LogManager, state: &LogState) {
         max_bytes: 1 << 20,
         at_least_one: true,
         with_aborted: true,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let aborted = node.read(&read).unwrap().aborted;
     assert_eq!(aborted.iter().map(|aborted| aborted.first_offset).collect::<Vec<_>>(), [at(30), at(37)]);

@@ -3,7 +3,7 @@
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
     CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, SequenceCheck,
-    StorageErrorKind, StrayId, StrayPart,
+    StorageErrorKind, StrayId, StrayPart, Verification,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
@@ -93,7 +93,7 @@ fn reads_are_whole_batches_within_bounds(harness: &Harness) {
             max_bytes: size - 1,
             at_least_one: false,
             with_aborted: false,
-            is_recent: false,
+            verification: Verification::Required,
         };
         assert_eq!(node.read(&none).unwrap().records.size_bytes(), 0);
         for count in 1..=5 {
@@ -112,7 +112,7 @@ fn reads_are_whole_batches_within_bounds(harness: &Harness) {
         max_bytes: 1 << 30,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let is_held = matches!(node.read(&complete).unwrap().records, Records::External(_));
     assert_eq!(
@@ -234,7 +234,7 @@ fn aborted_transactions_are_listed(harness: &Harness) {
                 max_bytes: 1,
                 at_least_one: true,
                 with_aborted: true,
-                is_recent: false,
+                verification: Verification::Required,
             };
             let mut found: Vec<_> = Vec::new();
             let slice = node.read(&read).unwrap();
@@ -351,7 +351,7 @@ fn deleted_log_is_removed_after_the_delete_delay(harness: &Harness) {
         max_bytes: 1000,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let held = node.read(&complete).unwrap().records;
     node.delete(LOG).unwrap();

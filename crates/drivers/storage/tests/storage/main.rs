@@ -34,6 +34,7 @@ mod page_cache;
 mod postponed_rolls;
 mod real_full_disk;
 mod reserve;
+mod shared_verification;
 mod stopped;
 mod support;
 mod takeover;

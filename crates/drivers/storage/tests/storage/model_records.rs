@@ -8,7 +8,7 @@ use bytes::Bytes;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{
     CleanupPolicy, EpochCache, LogConfig, LogRead, LogState, OffsetQuery, PendingBatch, ProducerTable, StorageError,
-    StorageErrorKind, TimestampAndOffset,
+    StorageErrorKind, TimestampAndOffset, Verification,
 };
 use ottla_protocol::records::{Compression, ProducerBatch, patch};
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
@@ -331,7 +331,15 @@ impl Model {
     }
 
     fn read(&self, from: Offset, upper: Offset, max_bytes: u32, at_least_one: bool) -> Outcome {
-        let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one, with_aborted: true, is_recent: false };
+        let read = LogRead {
+            log: LOG,
+            from,
+            upper,
+            max_bytes,
+            at_least_one,
+            with_aborted: true,
+            verification: Verification::Required,
+        };
         let found = self.manager().read(&read).unwrap();
         let bytes = bytes(&found.records);
         let candidates = || self.live_batches().filter(|stored| stored.next() > from && stored.base() < upper);

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ottla_protocol::ids::{ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
     AbortedTransaction, CleanupPolicy, LogClean, LogConfig, LogId, LogMove, LogOpen, LogRead, LogRepair, LogScrub,
-    LogState, MoveReport, MoveStep, PendingBatch, StorageError, StorageErrorKind,
+    LogState, MoveReport, MoveStep, PendingBatch, StorageError, StorageErrorKind, Verification,
 };
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
@@ -79,7 +79,7 @@ impl Node {
                 max_bytes: 1,
                 at_least_one: true,
                 with_aborted: true,
-                is_recent: false,
+                verification: Verification::Required,
             };
             self.manager.read(&read).map(|slice| (bytes(&slice.records), slice.aborted)).unwrap()
         };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
 use ottla_protocol::records::Records;
 use ottla_storage::{FileLimits, JournalConfig, LogManager, LogManagerConfig, OpenFiles};
 
@@ -29,7 +29,7 @@ fn first_records(log: LogId, count: i64) -> LogRead {
         max_bytes: 1000,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::io::IoSliceMut;
 
-use ottla_protocol::log::{LogConfig, LogRead};
+use ottla_protocol::log::{LogConfig, LogRead, Verification};
 use ottla_protocol::records::Records;
 use ottla_storage::{FileSlice, JournalConfig};
 use rustix::io::{Errno, ReadWriteFlags, preadv2};
@@ -43,7 +43,7 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
             max_bytes,
             at_least_one: true,
             with_aborted: false,
-            is_recent: false,
+            verification: Verification::Required,
         };
         let slice = node.read(&read).unwrap();
         next = slice.next_offset;

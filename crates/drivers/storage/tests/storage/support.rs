@@ -10,7 +10,7 @@ use ottla_protocol::ids::{
 };
 use ottla_protocol::log::{
     AppendReport, LogConfig, LogId, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch,
-    StorageError, TimestampAndOffset,
+    StorageError, TimestampAndOffset, Verification,
 };
 use ottla_protocol::records::{
     BatchBuilder, BatchHeader, BatchView, Compression, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult,
@@ -261,7 +261,7 @@ pub(crate) fn read(node: &LogManager, from: i64, upper: i64, max_bytes: u32) -> 
         max_bytes,
         at_least_one: true,
         with_aborted: false,
-        is_recent: false,
+        verification: Verification::Required,
     };
     let slice = node.read(&read).unwrap();
     (bases(&bytes(&slice.records)), slice.next_offset.get())

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{
-    CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, ProducerExpiration, StorageError,
+    CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, ProducerExpiration, StorageError, Verification,
 };
 use ottla_protocol::records::{
     BatchBuilder, BatchView, ControlType, EndTxn, NewRecord, ProducerBatch, TransactionResult, batches, end_txn_batch,
@@ -210,8 +210,15 @@ fn read_committed(node: &LogManager, from: i64, upper: i64, max_bytes: u32) -> R
     let mut from = at(from);
     let upper = at(upper);
     while from < upper {
-        let read =
-            LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: true, is_recent: false };
+        let read = LogRead {
+            log: LOG,
+            from,
+            upper,
+            max_bytes,
+            at_least_one: true,
+            with_aborted: true,
+            verification: Verification::Required,
+        };
         let mut slice = node.read(&read).unwrap();
         let mut aborting = BTreeSet::new();
         for view in batches(&bytes(&slice.records)).map(Result::unwrap) {

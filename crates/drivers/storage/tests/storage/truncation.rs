@@ -3,7 +3,7 @@
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use ottla_protocol::log::{
     AbortedTransaction, AppendedBatch, CleanupPolicy, DiskJob, DiskReport, LogClean, LogConfig, LogId, LogRead,
-    LogState, OffsetQuery, PendingBatch, StorageErrorKind, TimestampAndOffset,
+    LogState, OffsetQuery, PendingBatch, StorageErrorKind, TimestampAndOffset, Verification,
 };
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{FaultPlan, FileMode, LogManager, MemDisk};
@@ -82,7 +82,7 @@ fn observe(node: &LogManager) -> Observed {
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: true,
-            is_recent: false,
+            verification: Verification::Required,
         };
         node.read(&read).unwrap().aborted
     };

@@ -11,7 +11,9 @@ use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
-use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRead, LogRepair, ReadSlice, StorageError, Ticket};
+use ottla_protocol::log::{
+    DamagedRange, DiskJob, LogId, LogRead, LogRepair, ReadSlice, StorageError, Ticket, Verification,
+};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
 use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
@@ -236,7 +238,15 @@ fn remote_read(replica: &Replica, range: &DamagedRange) -> Option<LogRead> {
     let upper = range.offsets.end;
     replica.lineage()?.contiguous_from(from).next()?;
     let max_bytes = u32::try_from(MAX_FETCH_BYTES).expect("the constant is small");
-    Some(LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false })
+    Some(LogRead {
+        log,
+        from,
+        upper,
+        max_bytes,
+        at_least_one: true,
+        with_aborted: false,
+        verification: Verification::Required,
+    })
 }
 
 fn fetch_request(replica: &Replica, range: &DamagedRange, replica_epoch: i64) -> FetchRequest {

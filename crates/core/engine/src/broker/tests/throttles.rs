@@ -48,7 +48,7 @@ impl Fixture {
         self.cluster.node.send(17, request);
         let Some(DiskJob::Read(ticket, ..)) = self.cluster.node.jobs.pop() else { return false };
         let records = Records::Memory(Bytes::from(vec![0; 3000]));
-        let read = ReadSlice { records, next_offset: Offset::new(1), first_timestamp: None, aborted: vec![] };
+        let read = ReadSlice::new(records, Offset::new(1), None);
         self.report(DiskReport::Read(ticket, vec![Ok(read)]));
         true
     }

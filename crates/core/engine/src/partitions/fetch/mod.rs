@@ -16,6 +16,7 @@ mod followers;
 mod idle;
 mod partition;
 mod plan;
+mod read_ahead;
 mod readers;
 mod remote;
 mod request;
@@ -317,6 +318,7 @@ impl Fetches {
     fn finish(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
         let mut fetch = self.pending.remove(&id).expect("a request is finished only once");
         fetch.trim();
+        fetch.read_ahead(replicas, cx);
         // The lag monitor reads a whole batch for each timestamp, which would show as bursts of consumer traffic.
         if fetch.requester.follower.is_none() && !fetch.requester.is_local() && !fetch.reader.is_lag_monitor() {
             fetch.report(id, cx);

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
+use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind, Verification};
 
 use super::followers::Follower;
 use super::partition::{PartitionLookup, Redirect};
@@ -76,15 +76,7 @@ impl Fetch {
                 continue;
             }
             let replica = view.replicas.get(found.log).expect("the lookup has found the replica");
-            let read = LogRead {
-                log: found.log,
-                from: found.from,
-                upper: found.bound,
-                max_bytes: slot.request.max_bytes.min(u32::try_from(self.max_bytes).unwrap_or(u32::MAX)),
-                at_least_one: true,
-                with_aborted: requester.isolation == Isolation::ReadCommitted && requester.follower.is_none(),
-                is_recent: replica.is_recent(found.from, now),
-            };
+            let read = requester.log_read(&slot.request, found, self.max_bytes, replica.verification(found.from, now));
             if replica.is_remote(found.from) {
                 let upper = found.bound.min(replica.local_log_start_offset());
                 slot.remote_read = Some(Box::new(LogRead { upper, ..read }));
@@ -119,6 +111,25 @@ impl Fetch {
 }
 
 impl FetchRequester {
+    /// Returns the read for one partition of a request whose whole response is limited to `max_bytes`.
+    pub(super) fn log_read(
+        &self,
+        request: &PartitionRequest,
+        found: &PartitionLookup,
+        max_bytes: u64,
+        verification: Verification,
+    ) -> LogRead {
+        LogRead {
+            log: found.log,
+            from: found.from,
+            upper: found.bound,
+            max_bytes: request.max_bytes.min(u32::try_from(max_bytes).unwrap_or(u32::MAX)),
+            at_least_one: true,
+            with_aborted: self.isolation == Isolation::ReadCommitted && self.follower.is_none(),
+            verification,
+        }
+    }
+
     /// Validates the request for one partition and returns the partition's current offsets.
     pub(super) fn look_up(&self, request: &PartitionRequest, view: View<'_>) -> Result<PartitionLookup, ErrorCode> {
         let viewer = if self.follower.is_some() || self.is_repair { Viewer::Broker } else { Viewer::Client };

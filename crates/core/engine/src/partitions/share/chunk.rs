@@ -208,7 +208,7 @@ mod tests {
         });
         let records = Bytes::from(batches.collect::<Vec<_>>().concat()).into();
         let aborted = [AbortedTransaction { producer_id: ProducerId::new(1), first_offset: Offset::new(2) }].into();
-        let read = ReadSlice { records, next_offset: Offset::new(8), first_timestamp: None, aborted };
+        let read = ReadSlice { aborted, ..ReadSlice::new(records, Offset::new(8), None) };
         let holes: Vec<_> =
             Chunk::parse(Offset::ZERO, true, read).unwrap().holes().map(|it| (it.start.get(), it.end.get())).collect();
         assert_eq!(holes, [(2, 3), (4, 5)]);

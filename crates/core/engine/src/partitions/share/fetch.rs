@@ -356,7 +356,7 @@ fn plan_read(
         max_bytes: u32::try_from(bytes).unwrap_or(u32::MAX).min(MAX_CHUNK_BYTES),
         at_least_one: true,
         with_aborted: settings.is_read_committed,
-        is_recent: replica.is_recent(from, now),
+        verification: replica.verification(from, now),
     }
 }
 

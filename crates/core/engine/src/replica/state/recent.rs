@@ -5,11 +5,12 @@
 //! reads an old one, and the broker then finds the damage.
 
 use ottla_protocol::ids::Offset;
+use ottla_protocol::log::Verification;
 
 use crate::primitives::time::Mono;
 
 /// A record is recent for at most this long, and for at least half as long.
-const RECENT_MS: i64 = 1000;
+const RECENT_MS: i64 = Verification::RECENT_MS as i64;
 
 /// When two appends stop being recent, and their base offsets. The older one is first.
 #[derive(Debug, Default)]

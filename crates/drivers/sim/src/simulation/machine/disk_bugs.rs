@@ -119,7 +119,7 @@ impl Machine {
                     if result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Corrupt) {
                         let records = Records::EMPTY;
                         let next_offset = read.from;
-                        *result = Ok(ReadSlice { records, next_offset, first_timestamp: None, aborted: Vec::new() });
+                        *result = Ok(ReadSlice::new(records, next_offset, None));
                     }
                 }
             }

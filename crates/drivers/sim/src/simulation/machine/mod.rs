@@ -34,7 +34,7 @@ use ottla_engine::node::Node;
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, Verification};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{FlushGroup, Flushes, LogQueues};
@@ -217,6 +217,8 @@ pub(crate) struct Machine {
     pub(super) resets: Vec<(LogId, i64)>,
     /// The logs that the node deleted, each with this machine's index and the time.
     pub(super) deleted_replicas: Vec<(usize, LogId, u64)>,
+    /// When older records of each log were last read, which loads them into the page cache.
+    pub(super) backlog_read_at: OrdMap<LogId, u64>,
     elections: Vec<i32>,
     /// The disputes that the node has reported, and the simulation has not taken yet.
     disputes: Vec<Dispute>,
@@ -270,6 +272,7 @@ impl Machine {
             retention_ends: OrdMap::new(),
             resets: Vec::new(),
             deleted_replicas: Vec::new(),
+            backlog_read_at: OrdMap::new(),
             elections: Vec::new(),
             disputes: Vec::new(),
             anomalies: Vec::new(),
@@ -563,6 +566,10 @@ impl Machine {
                 }
                 if let DiskJob::Delete(log) = job {
                     self.deleted_replicas.push((self.at, log, now));
+                }
+                if let DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) = &job {
+                    let shared = reads.iter().filter(|read| matches!(read.verification, Verification::Shared { .. }));
+                    self.backlog_read_at.extend(shared.map(|read| (read.log, now)));
                 }
                 self.queue_job(now, job);
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
-    CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogOpen, LogRead, ReadSlice, Ticket, Tiering,
+    CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogOpen, LogRead, ReadSlice, Ticket, Tiering, Verification,
 };
 use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::batches;
@@ -146,8 +146,15 @@ impl Simulation {
         while from < plan.offsets.end {
             let upper = plan.offsets.end;
             let max_bytes = 1 << 20;
-            let read =
-                LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: true, is_recent: false };
+            let read = LogRead {
+                log,
+                from,
+                upper,
+                max_bytes,
+                at_least_one: true,
+                with_aborted: true,
+                verification: Verification::Required,
+            };
             let slice = if from < state.local_log_start_offset {
                 let job = Arc::clone(&storage).execute(RemoteJob::Read(read, plan.lineage.clone()));
                 let found = at_once(job);

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{EpochCache, LogRead};
+use ottla_protocol::log::{EpochCache, LogRead, Verification};
 use ottla_protocol::records::batches;
 use ottla_protocol::remote::LogBackup;
 
@@ -156,7 +156,7 @@ pub(super) fn read_batches(log: &Log, mut offsets: Range<Offset>, max_bytes: u64
             max_bytes: u32::try_from(max_bytes - bytes.len() as u64).unwrap_or(u32::MAX),
             at_least_one: bytes.is_empty(),
             with_aborted: false,
-            is_recent: false,
+            verification: Verification::Required,
         };
         let slice = log.read(&read, Destination::Memory)?;
         let Some(batches) = slice.records.in_memory().filter(|batches| !batches.is_empty()) else { break };

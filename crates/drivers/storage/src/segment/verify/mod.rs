@@ -121,9 +121,9 @@ impl Verifier {
         Self { scanner, expected, at: from, has_failed_read: false }
     }
 
-    /// Limits the read-ahead, for a scan that is going to end after about `len_bytes`.
-    pub(crate) fn limit_read_ahead(&mut self, len_bytes: u64) {
-        self.scanner.limit_read_ahead(len_bytes);
+    /// Limits the read-ahead, for a scan that is likely to end at file position `end`.
+    pub(crate) const fn limit_read_ahead(&mut self, end: u64) {
+        self.scanner.limit_read_ahead(end);
     }
 
     /// Returns the position after the last item.

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{
     AbortedTransaction, CleanupPolicy, LogClean, LogConfig, LogRead, LogRepair, LogScrub, LogState, OffsetQuery,
-    StorageError, StorageErrorKind,
+    StorageError, StorageErrorKind, Verification,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, ProducerBatch, TransactionResult, batches};
 use ottla_storage::{CrashKind, Disk as _, FileMode, LogManager, MemDisk};
@@ -180,7 +180,15 @@ impl Replica {
     fn read_bytes(&self, offset: i64, max_bytes: u32, with_aborted: bool) -> Result<Read, StorageError> {
         let from = at(offset);
         let upper = at(END);
-        let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted, is_recent: false };
+        let read = LogRead {
+            log: LOG,
+            from,
+            upper,
+            max_bytes,
+            at_least_one: true,
+            with_aborted,
+            verification: Verification::Required,
+        };
         self.node().read(&read).map(|slice| (bytes(&slice.records), slice.aborted))
     }
 
@@ -188,8 +196,15 @@ impl Replica {
     pub(super) fn read_recent(&self, offset: i64) -> Result<Bytes, StorageError> {
         let from = at(offset);
         let upper = at(END);
-        let read =
-            LogRead { log: LOG, from, upper, max_bytes: 1, at_least_one: true, with_aborted: false, is_recent: true };
+        let read = LogRead {
+            log: LOG,
+            from,
+            upper,
+            max_bytes: 1,
+            at_least_one: true,
+            with_aborted: false,
+            verification: Verification::Skipped,
+        };
         self.node().read(&read).map(|slice| bytes(&slice.records))
     }
 

@@ -2,7 +2,7 @@
 
 use std::io::IoSlice;
 
-use ottla_protocol::log::StorageErrorKind;
+use ottla_protocol::log::{StorageErrorKind, Verification};
 use ottla_storage::{FaultPlan, FileMode};
 
 use super::*;
@@ -149,7 +149,7 @@ fn read_uses_only_the_index_entries_near_its_range() {
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: true,
-            is_recent: false,
+            verification: Verification::Required,
         };
         log.node.read(&read).map(|slice| slice.aborted.iter().map(|it| it.first_offset.get()).collect::<Vec<_>>())
     };

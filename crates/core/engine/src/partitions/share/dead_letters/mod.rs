@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::extension::problem::{Awaited, ShareProblem};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
+use ottla_protocol::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification};
 use ottla_protocol::messages::ResponseBody;
 
 use super::partition::DEAD_LETTER_ALARM_FAILURES;
@@ -120,7 +120,15 @@ impl Shares {
         let log = key.log;
         let max_bytes = MAX_READ_BYTES;
         let ticket = cx.tickets.next();
-        let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
+        let read = LogRead {
+            log,
+            from,
+            upper,
+            max_bytes,
+            at_least_one: true,
+            with_aborted: false,
+            verification: Verification::Required,
+        };
         cx.effects.push(replica.load(ticket, read));
         self.dead_letters.reads.insert(ticket, job);
     }

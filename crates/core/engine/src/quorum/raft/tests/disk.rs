@@ -8,7 +8,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, Uuid};
 use ottla_protocol::log::{
     AppendReport, DerivedStateWriter, DiskJob, DiskReport, EpochCache, FlushReport, LogId, LogRead, LogState, LogWrite,
     OffsetQuery, ProducerTable, ReadSlice, SnapshotBytes, StartupScan, StorageError, StorageErrorKind,
-    TimestampAndOffset,
+    TimestampAndOffset, Verification,
 };
 use ottla_protocol::records::{BatchView, EndTxn, Records, end_txn_coordinator_epoch, patch};
 
@@ -135,7 +135,15 @@ impl Disk {
     pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Bytes {
         let log = LogId::METADATA;
         let upper = self.end();
-        let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
+        let read = LogRead {
+            log,
+            from,
+            upper,
+            max_bytes,
+            at_least_one: true,
+            with_aborted: false,
+            verification: Verification::Required,
+        };
         self.read(&read).records.in_memory().unwrap().clone()
     }
 
@@ -158,7 +166,7 @@ impl Disk {
             out.extend_from_slice(batch);
             next_offset = header.next_offset();
         }
-        ReadSlice { records: Records::Memory(out.freeze()), next_offset, first_timestamp: time, aborted: Vec::new() }
+        ReadSlice::new(Records::Memory(out.freeze()), next_offset, time)
     }
 
     pub(crate) fn find(&self, query: OffsetQuery, upper: Offset) -> Option<TimestampAndOffset> {
