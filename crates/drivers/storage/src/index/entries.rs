@@ -12,6 +12,8 @@ use crate::{DiskFile, FileMode};
 
 /// Buffered entries are written once they reach this size.
 const BUFFER_BYTES: usize = 4096;
+/// A search reads its last candidates at once, because that many bytes cost little more than one system call.
+const SEARCH_BYTES: usize = 4096;
 /// Read size for validating the file.
 const CHECK_BYTES: usize = 64 << 10;
 
@@ -268,17 +270,62 @@ impl<const N: usize> Entries<N> {
     }
 
     /// Binary search, like `slice::partition_point`.
-    pub(crate) fn partition_point(&self, mut predicate: impl FnMut(&[u8; N]) -> bool) -> io::Result<usize> {
+    pub(crate) fn partition_point(&self, predicate: impl Fn(&[u8; N]) -> bool) -> io::Result<usize> {
+        Ok(self.last_where(predicate)?.map_or(0, |(at, _)| at + 1))
+    }
+
+    /// Returns the last entry that satisfies `predicate`, and its index. Those that do must precede all others.
+    pub(crate) fn last_where(&self, predicate: impl Fn(&[u8; N]) -> bool) -> io::Result<Option<(usize, [u8; N])>> {
+        let last_of = |entries: &[[u8; N]], first: usize| {
+            let at = entries.partition_point(&predicate).checked_sub(1)?;
+            Some((first + at, entries[at]))
+        };
+
         // Most lookups are near the end of the log, so check the buffered entries first.
-        if self.buffered.first().is_some_and(&mut predicate) {
-            return Ok(self.written + self.buffered.partition_point(&mut predicate));
+        if self.buffered.first().is_some_and(&predicate) {
+            return Ok(last_of(&self.buffered, self.written));
         }
+
+        let mut found = None;
         let mut low = 0;
         let mut high = self.written;
-        while low < high {
+        while (high - low) * N > SEARCH_BYTES {
             let middle = usize::midpoint(low, high);
-            if predicate(&self.get(middle)?) { low = middle + 1 } else { high = middle }
+            let entry = self.get(middle)?;
+            if predicate(&entry) {
+                found = Some((middle, entry));
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
         }
-        Ok(low)
+
+        if low == high {
+            return Ok(found);
+        }
+        Ok(last_of(&self.chunk(low, (high - low) * N)?, low).or(found))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Disk as _, MemDisk};
+
+    #[test]
+    fn a_search_finds_every_entry_in_the_file_and_in_the_buffer() {
+        let per_read = u32::try_from(SEARCH_BYTES / 4).unwrap();
+        for (written, buffered) in [(0, 0), (0, 2), (1, 0), (per_read, 1), (per_read + 1, 0), (5 * per_read + 7, 3)] {
+            let mut all: Vec<_> = (0..written + buffered).map(u32::to_be_bytes).collect();
+            let in_memory = all.split_off(written as usize);
+            let file = MemDisk::new(1).open(Path::new("/index"), FileMode::Create).unwrap();
+            file.write_at(0, &[IoSlice::new(all.as_flattened())]).unwrap();
+            let entries = Entries { file: Some(file), written: all.len(), buffered: in_memory };
+
+            for count in 0..=written + buffered {
+                let found = entries.last_where(|entry| u32::from_be_bytes(*entry) < count).unwrap();
+                assert_eq!(found, count.checked_sub(1).map(|last| (last as usize, last.to_be_bytes())));
+            }
+        }
     }
 }

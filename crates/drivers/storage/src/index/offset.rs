@@ -47,26 +47,30 @@ impl OffsetIndex {
 
     /// Returns the batch position from the last entry whose offset is at or below `target`, or 0 if there is none.
     pub(crate) fn floor(&self, target: Offset) -> io::Result<u64> {
-        let relative = target.get() - self.base.get();
-        let entries = self.entries.snapshot()?;
-        let above = entries.partition_point(|entry| i64::from(decode(entry).0) <= relative)?;
-        above.checked_sub(1).map_or(Ok(0), |at| Ok(u64::from(decode(&entries.get(at)?).1)))
+        self.floor_of_both(target, u64::MAX)
+    }
+
+    /// Like [`Self::floor`], but the entry must also be at or before `position`.
+    pub(crate) fn floor_of_both(&self, target: Offset, position: u64) -> io::Result<u64> {
+        Ok(self.floor_entry(target.get() - self.base.get(), position)?.1.into())
     }
 
     /// Returns the largest indexed position at or before `position`, or 0 if there is none.
     pub(crate) fn floor_position(&self, position: u64) -> io::Result<u64> {
-        Ok(self.floor_entry(position)?.1.into())
+        Ok(self.floor_entry(i64::MAX, position)?.1.into())
     }
 
     /// Returns the offset of the last entry at or before `position`, or the base offset if there is none.
     pub(crate) fn floor_offset(&self, position: u64) -> io::Result<Offset> {
-        Ok(Offset::new(self.base.get() + i64::from(self.floor_entry(position)?.0)))
+        Ok(Offset::new(self.base.get() + i64::from(self.floor_entry(i64::MAX, position)?.0)))
     }
 
-    fn floor_entry(&self, position: u64) -> io::Result<(u32, u32)> {
-        let entries = self.entries.snapshot()?;
-        let above = entries.partition_point(|entry| u64::from(decode(entry).1) <= position)?;
-        above.checked_sub(1).map_or(Ok((0, 0)), |at| Ok(decode(&entries.get(at)?)))
+    fn floor_entry(&self, max_relative: i64, max_position: u64) -> io::Result<(u32, u32)> {
+        let found = self.entries.snapshot()?.last_where(|entry| {
+            let (relative, position) = decode(entry);
+            i64::from(relative) <= max_relative && u64::from(position) <= max_position
+        })?;
+        Ok(found.map_or((0, 0), |(_, entry)| decode(&entry)))
     }
 
     /// Returns the offset of the last entry.

@@ -76,9 +76,8 @@ impl TimeIndex {
 
     /// Returns the last entry whose timestamp is at or before `target`.
     pub(crate) fn floor(&self, target: Timestamp) -> io::Result<Option<TimeEntry>> {
-        let entries = self.entries.snapshot()?;
-        let above = entries.partition_point(|entry| self.decode(entry).timestamp <= target)?;
-        above.checked_sub(1).map(|at| Ok(self.decode(&entries.get(at)?))).transpose()
+        let found = self.entries.snapshot()?.last_where(|entry| self.decode(entry).timestamp <= target)?;
+        Ok(found.map(|(_, entry)| self.decode(&entry)))
     }
 
     /// Removes the entries at or above `offset`.

@@ -118,9 +118,8 @@ impl BatchCursor<'_> {
     /// Seeks forward to the last indexed batch that is at or before both `position` and `offset`.
     pub(crate) fn seek_near(&mut self, position: u64, offset: Offset) -> Result<(), StorageError> {
         let index = &self.segment.offset_index;
-        let by_position = self.segment.check_read(index.floor_position(position), index.file().path())?;
-        let by_offset = self.segment.check_read(index.floor(offset), index.file().path())?;
-        self.seek_to_position(by_position.min(by_offset), offset)
+        let indexed = self.segment.check_read(index.floor_of_both(offset, position), index.file().path())?;
+        self.seek_to_position(indexed, offset)
     }
 
     /// Seeks forward to a position from the index. A valid batch must start there, with a base offset at or below
