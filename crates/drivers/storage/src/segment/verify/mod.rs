@@ -111,6 +111,8 @@ pub struct Verifier {
     expected: Expected,
     at: Boundary,
     has_failed_read: bool,
+    /// The header that was parsed last. It is needed twice: as evidence about the batch before it, and for itself.
+    last_header: Option<BatchInfo>,
 }
 
 impl Verifier {
@@ -118,7 +120,7 @@ impl Verifier {
     #[must_use]
     pub fn new(file: Arc<dyn DiskFile>, expected: Expected, from: Boundary) -> Self {
         let scanner = BatchScanner::new(file, from.position, expected.size_bytes);
-        Self { scanner, expected, at: from, has_failed_read: false }
+        Self { scanner, expected, at: from, has_failed_read: false, last_header: None }
     }
 
     /// Limits the read-ahead, for a scan that is likely to end at file position `end`.
@@ -223,9 +225,16 @@ impl Verifier {
     }
 
     fn header_at(&mut self, position: u64) -> Result<BatchHeader, String> {
+        if let Some(last) = self.last_header.filter(|last| last.position == position) {
+            return Ok(last.header);
+        }
+
         self.scanner.seek(position);
         match self.scanner.next_with_read_ahead() {
-            Ok(Step::Batch { header, .. }) => Ok(header),
+            Ok(Step::Batch { header, .. }) => {
+                self.last_header = Some(BatchInfo { position, header });
+                Ok(header)
+            }
             Ok(Step::Corrupt { reason, .. }) => Err(reason.to_string()),
             Ok(Step::End) => Err("the file ends".to_owned()),
             Err(error) => Err(self.failed_read(&error)),
