@@ -8,46 +8,39 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_engine::Input;
+use ottla_engine::{Input, Mono};
 use ottla_protocol::log::DiskJob;
 use ottla_runtime::disk::{LogQueue, require_verification};
 
 use super::job::{self, InlineBudget};
-use super::work::Work;
+use super::work::{Batch, Work};
 use super::{Driver, InboxEntry, Pool};
 
 /// A job that has waited this long for a thread no longer counts on the page cache.
 const LONG_WAIT_US: u64 = 500_000;
 
-/// Jobs that one thread runs in order.
-struct Batch {
-    jobs: VecDeque<DiskJob>,
-    /// The queue that they were taken from, if they are ordered. The thread owns it until the jobs are reported.
-    log_queue: Option<Arc<LogQueue>>,
-    /// The index of their log directory, if they have only one.
-    log_dir: Option<usize>,
-}
-
 impl Driver {
-    /// Starts the unordered jobs of a step, and those in the log queues that this thread owns.
+    /// Starts the unordered jobs of a step, those in the log queues that this thread owns, and those left to it.
     pub(super) fn start_disk_jobs(self: &Arc<Self>, work: &mut Work) {
         let disk = self.congestion.state(self.clock.mono());
         let mut budget = InlineBudget::default();
         let mut inline = Vec::new();
+        let handed_over = std::mem::take(&mut work.handed_over);
         let ordered = work.log_queues.drain(..).filter_map(|log_queue| self.next_batch(log_queue));
         let unordered = work.jobs.drain(..).map(|job| self.batch_of(VecDeque::from([job]), None));
-        for batch in ordered.chain(unordered) {
+        for batch in handed_over.into_iter().chain(ordered).chain(unordered) {
             if budget.admit(&batch.jobs, disk) {
                 inline.push(batch);
             } else {
                 self.run_on_pool(batch);
             }
         }
+
         while let Some(log_dir) = inline.first().map(|batch| batch.log_dir) {
             let others = inline.extract_if(.., |batch| batch.log_dir != log_dir).collect();
             let batches = std::mem::replace(&mut inline, others);
             let driver = Arc::clone(self);
-            self.runtime.spawn(async move { driver.run_inline(batches) });
+            self.runtime.spawn(async move { driver.run_inline(log_dir, batches) });
         }
     }
 
@@ -73,10 +66,12 @@ impl Driver {
     /// Runs the batches of one log directory on this network thread, unless too few others would remain.
     ///
     /// The task must do nothing else first. A task that it wakes could run only on this thread, and so would hang too.
-    fn run_inline(self: &Arc<Self>, batches: Vec<Batch>) {
-        let Ok(permit) = self.inline_permits.try_acquire() else {
-            return batches.into_iter().for_each(|batch| self.run_on_pool(batch));
+    fn run_inline(self: &Arc<Self>, log_dir: Option<usize>, batches: Vec<Batch>) {
+        let now = self.clock.mono();
+        let Some(permit) = self.inline_runs.start(log_dir, now) else {
+            return batches.into_iter().for_each(|batch| self.run_elsewhere(batch, now));
         };
+
         let mut work = Work::default();
         let mut reports = Vec::new();
         for batch in batches {
@@ -84,9 +79,21 @@ impl Driver {
             reports.extend(results.map(InboxEntry::Input));
             work.log_queues.extend(batch.log_queue);
         }
-        drop(permit);
+        work.handed_over = self.inline_runs.finish(permit);
+
         self.housekeeper.schedule_if_needed(&self.storage);
         self.run_with(reports, work);
+    }
+
+    /// Leaves a cheap batch to a network thread that is running such batches, or else to a pool.
+    fn run_elsewhere(self: &Arc<Self>, batch: Batch, now: Mono) {
+        let rejected = match batch.log_dir {
+            Some(log_dir) if batch.may_wait_for_others() => self.inline_runs.hand_over(batch, log_dir, now).err(),
+            Some(_) | None => Some(batch),
+        };
+        if let Some(batch) = rejected {
+            self.run_on_pool(batch);
+        }
     }
 
     /// Runs a batch on a pool thread, and then its log queue's further jobs until the queue is empty. The log gives up

@@ -27,7 +27,7 @@ impl Driver {
         for (ticket, jobs) in work.checks.drain(..) {
             reports.extend(self.check(PendingChecks::new(ticket, jobs), Tier::Inline).map(InboxEntry::Input));
         }
-        if !work.log_queues.is_empty() || !work.jobs.is_empty() {
+        if !work.log_queues.is_empty() || !work.jobs.is_empty() || !work.handed_over.is_empty() {
             self.start_disk_jobs(work);
         }
         for (ticket, job) in work.remote_jobs.drain(..) {

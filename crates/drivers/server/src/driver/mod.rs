@@ -25,6 +25,7 @@ mod flush;
 pub(crate) mod histogram;
 mod holds;
 mod housekeeping;
+mod inline_runs;
 mod job;
 mod machine;
 mod pool;
@@ -55,7 +56,7 @@ use ottla_runtime::Inbox;
 use ottla_runtime::disk::{LogQueues, Queued};
 use ottla_storage::LogManager;
 use tokio::runtime::Handle;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 
 use crate::driver::histogram::Histogram;
 use crate::driver::remote::Remote;
@@ -64,10 +65,11 @@ use coalescer::Coalescer;
 use flush::Flusher;
 use holds::Holds;
 use housekeeping::Housekeeper;
+use inline_runs::InlineRuns;
 use job::Congestion;
 use pools::Pools;
 use timer::Timer;
-use work::Work;
+use work::{Batch, Work};
 
 pub(crate) use check::SchemaValidator;
 pub use clock::{Clock, wall};
@@ -129,8 +131,8 @@ pub struct Driver {
     housekeeper: Housekeeper,
     pools: Pools,
     congestion: Congestion,
-    /// Limits the network threads that run disk jobs to half of them, so that a hung disk cannot block them all.
-    inline_permits: Semaphore,
+    /// Allows half of the network threads to run disk jobs.
+    inline_runs: InlineRuns<Batch>,
     /// The number of jobs in all log queues.
     queued_jobs: CachePadded<AtomicUsize>,
     peers: Peers,
@@ -189,7 +191,7 @@ impl Driver {
             schema_validator: OnceLock::new(),
             flusher: Flusher::default(),
             congestion: Congestion::default(),
-            inline_permits: Semaphore::new(workers::count(cores) / 2),
+            inline_runs: InlineRuns::new(workers::count(cores) / 2),
             queued_jobs: CachePadded::default(),
             peers,
             security_sink: OnceLock::new(),

@@ -1,10 +1,11 @@
 //! The effects of a step, grouped by executor.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, Deferred, Denial, Response};
-use ottla_protocol::log::{DiskJob, Ticket};
+use ottla_protocol::log::{DiskJob, LogId, Ticket};
 use ottla_protocol::remote::RemoteJob;
 use ottla_runtime::disk::LogQueue;
 
@@ -32,6 +33,26 @@ pub(super) struct Work {
     pub(super) calls: Vec<Arc<Queue>>,
     /// The log queues that this thread owns.
     pub(super) log_queues: Vec<Arc<LogQueue>>,
+    /// The disk jobs that other threads have left to this one.
+    pub(super) handed_over: Vec<Batch>,
     /// The node's new state, if it changed.
     pub(super) state: Option<NodeState>,
+}
+
+/// Jobs that one thread runs in order.
+#[derive(Debug)]
+pub(super) struct Batch {
+    pub(super) jobs: VecDeque<DiskJob>,
+    /// The queue that they were taken from, if they are ordered. The thread owns it until the jobs are reported.
+    pub(super) log_queue: Option<Arc<LogQueue>>,
+    /// The index of their log directory, if they have only one.
+    pub(super) log_dir: Option<usize>,
+}
+
+impl Batch {
+    /// Returns whether the jobs may wait behind those of other logs in their log directory. Neither a read nor the
+    /// metadata log may, because they can go on while the kernel holds back the writer of another file.
+    pub(super) fn may_wait_for_others(&self) -> bool {
+        self.jobs.iter().all(|job| job.ordering_key().is_some_and(|log| log != LogId::METADATA))
+    }
 }
