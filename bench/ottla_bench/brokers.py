@@ -258,6 +258,9 @@ class Sink(Broker):
     def create_topic(self, topic, partitions=6, **configs):
         """Does nothing, because a sink accepts any topic."""
 
+    def segments(self, topic):
+        return list(self.data.glob(f"{topic}-*.log"))
+
     @staticmethod
     def prepare():
         cargo_build(paths.ROOT / "bench")
@@ -268,4 +271,4 @@ def sink(mode):
 
 
 KINDS = {"ottla": Ottla, "kafka": Kafka}
-SINKS = {f"sink-{mode}": sink(mode) for mode in ("discard", "append", "overwrite", "direct")}
+SINKS = {f"sink-{mode}": sink(mode) for mode in ("discard", "append", "verify", "overwrite", "direct")}

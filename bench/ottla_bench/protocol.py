@@ -8,6 +8,7 @@ from harness.connection import array, crc32c, string
 from harness.paths import HarnessError
 
 NO_PRODUCER = (-1, -1, -1)  # the producer id, epoch and sequence of a batch
+DISCARDED = memoryview(bytearray(256 * 1024))
 
 
 class Connection(connection.Connection):
@@ -15,6 +16,17 @@ class Connection(connection.Connection):
 
     def __init__(self, port, timeout=120, client_id="bench", source=""):
         super().__init__(port, timeout=timeout, client_id=client_id, source=source)
+
+    def call_and_discard(self, api, version, body):
+        """Like `call`, but returns only the length of the result, and allocates no memory for it."""
+        self.send(api, version, body)
+        size = remaining = int.from_bytes(self.receive(4), "big")
+        while remaining:
+            received = self.stream.readinto(DISCARDED[:remaining])
+            if not received:
+                raise ConnectionError("the node closed the connection")
+            remaining -= received
+        return size - 4
 
     def metadata(self):
         return self.call(3, 1, struct.pack(">i", 0))

@@ -78,9 +78,12 @@ class Connection:
 
     def call(self, api, version, body):
         """Returns the bytes of the response that follow the correlation ID."""
+        self.send(api, version, body)
+        return self.receive(int.from_bytes(self.receive(4), "big"))[4:]
+
+    def send(self, api, version, body):
         frame = struct.pack(">hhi", api, version, 1) + self.client_id + body
         self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-        return self.receive(int.from_bytes(self.receive(4), "big"))[4:]
 
     def exchange(self, api, version, body):
         return Cursor(self.call(api, version, body))

@@ -8,7 +8,9 @@ from functools import partial
 from .. import brokers
 from ..inputs.attacks import ATTACKS
 from ..units import MIB
-from . import events, groups, hostile, node, records
+from . import backlogs, events, groups, hostile, node, records
+
+READABLE_SINKS = ("sink-append", "sink-verify")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -18,7 +20,7 @@ class Cell:
     is_steady: bool = False
     # Whether the round begins before the broker is ready.
     includes_start: bool = False
-    # The sinks that can run it. All of them accept writes, but only `sink-append` serves fetches.
+    # The sinks that can run it. All of them accept writes, but only the `READABLE_SINKS` serve fetches.
     sinks: tuple = ()
     # The broker's configs, if the cell has its own process.
     settings: dict | None = None
@@ -37,10 +39,13 @@ def all_cells():
     for label, size in {"100B": 100, "1KiB": 1024, "10KiB": 10240, "1MiB": MIB}.items():
         cells[f"produce-{label}"] = steady(records.produce, tuple(brokers.SINKS), size=size)
     large_batches = {"record_bytes": 10240, "batch_bytes": 1_000_000, "mib": 1024}
-    cells["backlog-cached"] = steady(records.backlog, ("sink-append",), **large_batches)
-    cells["backlog-disk"] = steady(records.backlog, is_cached=False, **large_batches)
-    cells["backlog-small-batches"] = steady(records.backlog, record_bytes=250, batch_bytes=2000, mib=256)
-    cells["first-read"] = steady(records.first_read, ("sink-append",))
+    small_batches = {"record_bytes": 250, "batch_bytes": 2000, "mib": 256}
+    cells["backlog-cached"] = steady(backlogs.backlog, READABLE_SINKS, **large_batches)
+    cells["backlog-disk"] = steady(backlogs.backlog, READABLE_SINKS, is_cached=False, **large_batches)
+    cells["backlog-small-batches"] = steady(backlogs.backlog, READABLE_SINKS, **small_batches)
+    cells["backlog-librdkafka"] = steady(backlogs.with_librdkafka, READABLE_SINKS, **large_batches)
+    cells["seek"] = steady(backlogs.seek, READABLE_SINKS)
+    cells["first-read"] = steady(records.first_read, READABLE_SINKS)
     for codec in ("none", "lz4", "zstd", "snappy", "gzip"):
         cells[f"events-{codec}"] = steady(events.produce, codec=codec)
     cells["events-recompressed"] = steady(events.produce, compression_type="zstd")

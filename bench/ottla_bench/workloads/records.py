@@ -1,8 +1,6 @@
 """Workloads that produce and consume records."""
 
-import collections
 import json
-import os
 import subprocess
 import time
 
@@ -26,26 +24,6 @@ def produce(broker, seconds, size):
         "disk_mib_per_s": (machine.written_to_disk() - written_before) / MIB / metrics["seconds"],
         "rss_mib": broker.rss()[0] / MIB,
     }
-
-
-def backlog(broker, seconds, record_bytes, batch_bytes, mib, is_cached=True):
-    """Measures consumers that read a topic from its beginning, one after the other."""
-    broker.create_topic(TOPIC)
-    records = ("-n", mib * MIB // record_bytes)
-    batching = clients.properties(f"batch.size={batch_bytes}", "linger.ms=50")
-    clients.rdk("produce", broker, TOPIC, record_bytes, 200, *records, *clients.PRODUCER, *batching)
-    os.sync()
-    # Ottla does not verify the records of the last second.
-    time.sleep(1)
-    total = collections.Counter()
-    while total["seconds"] < seconds:
-        if not is_cached:
-            machine.evict_from_page_cache(broker.segments(TOPIC))
-        before = broker.cpu()
-        metrics = clients.rdk("consume", broker, TOPIC, record_bytes, 200, *records, *clients.BACKLOG)
-        del metrics["mode"]
-        total.update(metrics, broker_cpu=broker.cpu() - before)
-    return clients.per_gib(total, total["broker_cpu"])
 
 
 def first_read(broker, seconds):

@@ -217,7 +217,7 @@ fn checksum() {
     let cpu_used = cpu();
     let mut sum = 0;
     for _ in 0..4096 {
-        sum ^= crc32c::crc32c(std::hint::black_box(&block));
+        sum ^= crc_fast::crc32_iscsi(std::hint::black_box(&block));
     }
     std::hint::black_box(sum);
     report("CRC-32C, 1 MiB", 4.0 * GIB, started.elapsed().as_secs_f64(), cpu() - cpu_used);

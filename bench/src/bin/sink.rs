@@ -3,7 +3,8 @@
 //! Its results are upper bounds for any broker on this machine. It is measured with the same clients as Ottla and
 //! Kafka. The `discard` mode parses requests and drops the records. The other modes also verify the CRC and write the
 //! records: `append` through the page cache, `overwrite` into cached pages, and `direct` with 1 MiB `O_DIRECT` writes.
-//! The `append` mode also serves fetches, with plain `sendfile`.
+//! The `append` mode also serves fetches, with plain `sendfile`. So does `verify`, which first reads and checksums the
+//! bytes: the least that a broker must do to notice a damaged disk.
 //!
 //! Only old, non-flexible message versions are supported. Every client can still fall back to them.
 
@@ -19,20 +20,29 @@ use std::time::Duration;
 const PARTITIONS_DEFAULT: i32 = 6;
 const RECYCLED_BYTES: u64 = 64 << 20;
 const DIRECT_BLOCK: usize = 1 << 20;
+/// Small enough to stay in the CPU's cache between the read and the checksum.
+const VERIFY_BLOCK: usize = 128 << 10;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Mode {
     Discard,
     Append,
+    Verify,
     Overwrite,
     Direct,
+}
+
+impl Mode {
+    fn serves_fetches(self) -> bool {
+        matches!(self, Self::Append | Self::Verify)
+    }
 }
 
 struct Partition {
     file: Option<File>,
     next_offset: i64,
     end: u64,
-    /// `(base offset, position)` of each batch. Tracked only in `append` mode, which serves fetches.
+    /// `(base offset, position)` of each batch. Tracked only in the modes that serve fetches.
     batches: Vec<(i64, u64)>,
     direct: Vec<u8>,
 }
@@ -49,10 +59,11 @@ struct Sink {
 
 fn main() -> io::Result<()> {
     let mut arguments = std::env::args().skip(1);
-    let usage = "usage: sink discard|append|overwrite|direct DIR [--port N] [--partitions N]";
+    let usage = "usage: sink discard|append|verify|overwrite|direct DIR [--port N] [--partitions N]";
     let mode = match arguments.next().as_deref() {
         Some("discard") => Mode::Discard,
         Some("append") => Mode::Append,
+        Some("verify") => Mode::Verify,
         Some("overwrite") => Mode::Overwrite,
         Some("direct") => Mode::Direct,
         _ => return Err(io::Error::other(usage)),
@@ -95,6 +106,7 @@ fn serve(sink: &Sink, mut stream: TcpStream) -> io::Result<()> {
     // The buffer lets one system call read a small request and its length.
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut frame = Vec::new();
+    let mut block = vec![0; VERIFY_BLOCK];
     loop {
         let mut length = [0u8; 4];
         reader.read_exact(&mut length)?;
@@ -138,7 +150,7 @@ fn serve(sink: &Sink, mut stream: TcpStream) -> io::Result<()> {
             }
             1 => {
                 request.string()?;
-                fetch(sink, &mut request, version, correlation, &mut stream)?;
+                fetch(sink, &mut request, version, correlation, &mut stream, &mut block)?;
             }
             other => return Err(io::Error::other(format!("unsupported API key {other}"))),
         }
@@ -207,7 +219,7 @@ fn store(sink: &Sink, topic: &str, partition: i32, records: &[u8]) -> io::Result
         return Err(io::Error::other("not a record batch"));
     }
     let stored = u32::from_be_bytes(records[17..21].try_into().map_err(io::Error::other)?);
-    if crc32c::crc32c(&records[21..]) != stored {
+    if crc_fast::crc32_iscsi(&records[21..]) != stored {
         return Err(io::Error::other("CRC"));
     }
     let count = i64::from(i32::from_be_bytes(records[23..27].try_into().map_err(io::Error::other)?)) + 1;
@@ -220,13 +232,13 @@ fn store(sink: &Sink, topic: &str, partition: i32, records: &[u8]) -> io::Result
     prefix[12..16].copy_from_slice(&0i32.to_be_bytes());
     match sink.mode {
         Mode::Discard => {}
-        Mode::Append => write_at(log.file.as_ref(), position, &prefix, &records[16..])?,
+        Mode::Append | Mode::Verify => write_at(log.file.as_ref(), position, &prefix, &records[16..])?,
         Mode::Overwrite => write_at(log.file.as_ref(), position % RECYCLED_BYTES, &prefix, &records[16..])?,
         Mode::Direct => write_direct(&mut log, &prefix, &records[16..])?,
     }
     log.end += records.len() as u64;
     log.next_offset += count;
-    if sink.mode == Mode::Append {
+    if sink.mode.serves_fetches() {
         log.batches.push((base, position));
         drop(log);
         if std::mem::take(&mut *sink.appended.0.lock().map_err(|_| io::Error::other("poisoned"))?) {
@@ -316,6 +328,7 @@ fn fetch(
     version: i16,
     correlation: i32,
     stream: &mut TcpStream,
+    block: &mut [u8],
 ) -> io::Result<()> {
     let _replica = request.i32()?;
     let max_wait = request.i32()?;
@@ -367,6 +380,9 @@ fn fetch(
             let log = log.lock().map_err(|_| io::Error::other("poisoned"))?;
             log.file.as_ref().ok_or_else(|| io::Error::other("no file"))?.try_clone()?
         };
+        if sink.mode == Mode::Verify {
+            checksum(&file, position, length, block)?;
+        }
         let mut at = position;
         let mut left = length;
         while left > 0 {
@@ -378,6 +394,17 @@ fn fetch(
         }
     }
     stream.write_all(&pending)
+}
+
+/// Reads and checksums a range in blocks. Leaves out the parsing of batches, and so has nothing to compare with.
+fn checksum(file: &File, position: u64, length: u64, block: &mut [u8]) -> io::Result<()> {
+    let end = position + length;
+    for at in (position..end).step_by(block.len()) {
+        let size = block.len().min((end - at) as usize);
+        file.read_exact_at(&mut block[..size], at)?;
+        std::hint::black_box(crc_fast::crc32_iscsi(&block[..size]));
+    }
+    Ok(())
 }
 
 type Range = (Arc<Mutex<Partition>>, u64, u64, i64);
