@@ -15,7 +15,8 @@ use ottla_protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
 };
 use ottla_protocol::log::{
-    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind, Verification};
+    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind, Verification,
+};
 use ottla_protocol::records::{
     BatchBuilder, BatchError, BatchView, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult, batches,
     end_txn_batch,
@@ -211,7 +212,15 @@ fn read_many(node: &LogManager, state: &LogState, max_bytes: u32, gaps: bool) {
 /// allowed only for corruption below the recovery point, and for damage that recovery has reported.
 fn read(node: &LogManager, state: &LogState, from: Offset, max_bytes: u32) -> Option<(Bytes, Offset)> {
     let upper = state.log_end_offset;
-    let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false, verification: Verification::Required };
+    let read = LogRead {
+        log: LOG,
+        from,
+        upper,
+        max_bytes,
+        at_least_one: true,
+        with_aborted: false,
+        verification: Verification::Required,
+    };
     // The transaction index has no checksum, so this read is only checked for panics.
     let _ = node.read(&LogRead { with_aborted: true, ..read });
     let slice = match node.read(&read) {
