@@ -53,6 +53,8 @@ jobs:
             prefix: .ci/as-root
           - xtask: incidents
             prefix: .ci/as-root
+          - xtask: instructions
+            apt: valgrind
           - xtask: rustdoc msrv
           - xtask: macos
           - xtask: portable

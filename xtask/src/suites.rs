@@ -9,7 +9,9 @@ use anyhow::Result;
 
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
-use crate::tools::{CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ};
+use crate::tools::{
+    CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, VALGRIND, XZ,
+};
 use crate::workspace::Workspace;
 use crate::{imports, lints, web};
 
@@ -97,6 +99,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, OPENSSL, PYTHON]),
         Step::pytest("incidents", "30 minutes of random faults and operator commands, two at a time")
             .needs(&[CC, PYTHON]),
+        Step::new("instructions", "common requests take at most 5% more instructions than before", instructions)
+            .needs(&[CC, PYTHON, VALGRIND]),
         Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
         Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
@@ -181,6 +185,10 @@ fn pipeline(workspace: &Workspace) -> Result<()> {
         workspace.command(workspace.root.join("examples/pipeline/run"), args).env("OTTLA_BINARY", &ottla).run()?;
     }
     Ok(())
+}
+
+fn instructions(workspace: &Workspace) -> Result<()> {
+    workspace.command("bench/run", &["instructions"]).run()
 }
 
 fn fuzz(workspace: &Workspace) -> Result<()> {

@@ -40,6 +40,7 @@ pub(crate) const PYTHON: Tool =
 pub(crate) const JAVA: Tool = Tool::new("a JDK, 17 or later", ("javac", &["-version"]), "default-jdk-headless");
 pub(crate) const MAVEN: Tool = Tool::new("Maven", ("mvn", &["--version"]), "maven");
 pub(crate) const GO: Tool = Tool::new("Go", ("go", &["version"]), "golang-go");
+pub(crate) const VALGRIND: Tool = Tool::new("Valgrind", ("valgrind", &["--version"]), "valgrind");
 pub(crate) const KCAT: Tool = Tool::new("kcat", ("kcat", &["-V"]), "kcat");
 pub(crate) const OPENSSL: Tool =
     Tool::new("OpenSSL 3 or later", ("sh", &["-c", "openssl version | grep -q '^OpenSSL [3-9]'"]), "openssl");
