@@ -1,6 +1,6 @@
 """Draws the results of `scale`. Requires matplotlib.
 
-    bench/run plot-scale target/bench/scale.json --out docs/scale.svg
+    bench/run plot-scale target/bench/scale.json --out bench/results/scale.svg
     bench/run plot-scale ottla.json kafka.json --metrics cpu_us_per_write,rest_cpu_percent --out scale.svg
 
 Each point is the median of its rounds. Metrics that were not measured are left out.
@@ -13,9 +13,10 @@ import statistics
 
 from harness.paths import HarnessError
 
+from .. import charts
 from ..options import add_selection
 
-BROKERS = {"ottla": ("Ottla", "#0072b2", "o"), "kafka": ("Apache Kafka", "#d55e00", "s")}
+BROKERS = {"ottla": ("Ottla", charts.COLORS[0], "o"), "kafka": ("Apache Kafka", charts.COLORS[1], "s")}
 TITLES = {
     "cpu_us_per_write": "Broker CPU per write (µs)",
     "writes_per_s": "Writes per second",
@@ -65,19 +66,14 @@ def add_options(parser):
 
 
 def run(options):
-    # Imported here, so that the other subcommands need only the standard library.
-    from matplotlib import pyplot
-
     samples = [sample for path in options.results for sample in json.loads(path.read_text())]
     metrics = [name for name in options.metrics if any(name in sample["results"] for sample in samples)]
     if not metrics:
         raise HarnessError("the results contain none of --metrics")
-    # Use fixed element IDs and omit the date, so that the same results produce an identical file.
-    pyplot.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "scale", "font.size": 9})
     columns = min(len(metrics), COLUMNS)
     rows = math.ceil(len(metrics) / COLUMNS)
-    figure = pyplot.figure(figsize=(3.3 * columns, 2.7 * rows), layout="constrained")
+    figure = charts.pyplot().figure(figsize=(3.3 * columns, 2.7 * rows), layout="constrained")
     for index, metric in enumerate(metrics, 1):
         draw(figure.add_subplot(rows, columns, index), samples, metric)
     figure.axes[0].legend()
-    figure.savefig(options.out, metadata={"Date": None})
+    charts.save(figure, options.out)
