@@ -1,5 +1,5 @@
 //! Checks that imports point down: between the groups of crates, between sibling modules, and between the engine's
-//! layers as `ARCHITECTURE.md` lists them. Also checks that the files of the web pages do not form a cycle.
+//! layers as its `lib.rs` lists them. Also checks that the files of the web pages do not form a cycle.
 
 mod graph;
 mod source;
@@ -17,8 +17,8 @@ use crate::workspace::Workspace;
 
 /// The directories in `crates/`, from top to bottom.
 const GROUPS: [&str; 3] = ["apps", "drivers", "core"];
-/// The heading in `ARCHITECTURE.md` of the table that lists the engine's modules from top to bottom.
-const ENGINE_HEADING: &str = "### Inside the engine";
+/// The heading in the engine's `lib.rs` of the list of its modules, from top to bottom.
+const ENGINE_HEADING: &str = "//! # Modules";
 
 pub(crate) fn check(workspace: &Workspace) -> Result<()> {
     let mut problems = Vec::new();
@@ -35,9 +35,9 @@ pub(crate) fn check(workspace: &Workspace) -> Result<()> {
             let graph = Graph::new(&read_crate(&dir.join("src"))?);
             problems.extend(graph.cycles().into_iter().map(|cycle| format!("{name} has an import cycle:\n{cycle}")));
             if name == "engine" {
-                let page = fs::read_to_string(workspace.root.join("ARCHITECTURE.md"))?;
+                let page = fs::read_to_string(dir.join("src/lib.rs"))?;
                 let found = graph.layer_violations(&layers(&page));
-                problems.extend(found.into_iter().map(|it| format!("engine, by the table in ARCHITECTURE.md: {it}")));
+                problems.extend(found.into_iter().map(|it| format!("engine, by the list in its lib.rs: {it}")));
             }
             names.push(name);
         }
@@ -65,11 +65,11 @@ fn read_crate(src: &Path) -> Result<BTreeMap<ModulePath, Source>> {
     Ok(modules)
 }
 
-/// Returns the row of each module in the first column of the engine's table.
+/// Returns the position of each module in the engine's list, whose items start with a module's name.
 fn layers(page: &str) -> BTreeMap<&str, usize> {
     let section = page.split_once(ENGINE_HEADING).map_or("", |(_, section)| section);
-    let rows = section.lines().skip_while(|line| !line.starts_with('|')).map_while(|line| line.split('|').nth(1));
-    rows.enumerate().flat_map(|(row, cell)| cell.split('`').skip(1).step_by(2).map(move |name| (name, row))).collect()
+    let items = section.lines().filter_map(|line| line.strip_prefix("//! - `")?.split_once('`'));
+    items.enumerate().map(|(position, (name, _))| (name, position)).collect()
 }
 
 #[cfg(test)]
@@ -123,11 +123,15 @@ mod tests {
     }
 
     #[test]
-    fn imports_must_follow_a_complete_table() {
+    fn imports_must_follow_a_complete_list() {
         let graph = graph(&[("", "mod a;\nmod b;\nmod c;"), ("a", "use crate::b::B;"), ("b", ""), ("c", "")]);
-        let check = |rows: &str| graph.layer_violations(&layers(&format!("{ENGINE_HEADING}\n\nText.\n\n{rows}\n")));
-        assert_eq!(check("| `a` | `b` |\n| `b`, `c` | |"), [""; 0]);
-        assert_eq!(check("| `b`, `c` | |\n| `a` | |"), ["a uses b, which is above it"]);
-        assert_eq!(check("| `a` | |\n| `b`, `d` | |"), ["c is not listed", "d does not exist"]);
+        let check = |names: &[&str]| {
+            let items: String = names.iter().map(|name| format!("//! - `{name}` is a module, like `a`.\n")).collect();
+            graph.layer_violations(&layers(&format!("{ENGINE_HEADING}\n//!\n//! Text.\n//!\n{items}")))
+        };
+
+        assert_eq!(check(&["a", "b", "c"]), [""; 0]);
+        assert_eq!(check(&["b", "c", "a"]), ["a uses b, which is above it"]);
+        assert_eq!(check(&["a", "b", "d"]), ["c is not listed", "d does not exist"]);
     }
 }

@@ -4,6 +4,9 @@
 //! Each command is a module with its arguments and a `run` function, listed in `command`. The function receives a
 //! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
 //! determines the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
+//!
+//! The commands share `output`, `units`, and a `watchdog` that explains a wait. `demo` has the clients of `ottla start
+//! --demo`, and `fault` the client of the fault API.
 
 mod client;
 mod client_args;

@@ -10,6 +10,14 @@
 //! The node decides who may use each route. Routes unknown to the node require DESCRIBE on the cluster.
 //!
 //! The console reads and changes the cluster as a Kafka client with the identity of its user (ADR 0018).
+//!
+//! # Modules
+//!
+//! - `page` serves the embedded bundle.
+//! - `api` has one module per page.
+//! - `simulations` gives each simulation a throttled thread, and keeps it from crashing the node.
+//! - `live` has the real cluster's state.
+//! - `standalone` is `ottla console`.
 #![forbid(unsafe_code)]
 
 mod api;

@@ -4,6 +4,22 @@
 //! The command line and the web console use this crate. It has no terminal code. Results implement `Serialize`, and a
 //! value that could not be measured is `None`, never 0. An operation that changes the cluster has two steps. First, a
 //! pure function computes a plan that the user can review. Then the plan is executed.
+//!
+//! # Modules
+//!
+//! - Reports: `topics`, `groups`, `transactions`, `brokers`, `quorum`, `skew` and `throughput`. `responsive` leaves
+//!   silent brokers out of them.
+//! - Health: `health`, `group_health` and `problems` collect the facts that `ottla-health` judges. `diagnostics` and
+//!   `activity` read what the brokers have recorded.
+//! - Consumers and records: `lag`, `seek`, `records`, `record_status` and `dead_letters`.
+//! - Replicas and nodes: `reassign`, `healing`, `maintenance`, `removal`, `elections`, `log_dirs` and `voters`.
+//! - Settings: `configs`, `quotas`, `acls` and `access`. `contents` plans, applies and exports the file of `ottla
+//!   apply`.
+//! - Safeguards: `impact` says what a change deletes, `undo` whether that can be undone, and `migration` what blocks a
+//!   takeover.
+//! - REST clients: `registry` and `connect`, on top of `rest`.
+//!
+//! `activity`, `diagnostics`, `group_health`, `problems` and `throughput` use Ottla's extensions of the protocol.
 #![warn(missing_docs)]
 
 pub mod abort;

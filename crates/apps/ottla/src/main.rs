@@ -1,4 +1,10 @@
 //! The `ottla` command-line tool.
+//!
+//! The commands that connect to a cluster are in `ottla-cli`. This crate has those that run a node or need its files:
+//!
+//! - `start` runs nodes. `secure` creates the files of `--secure`, and `test_mode` and `fault_api` serve `--test`.
+//! - `restore`, `restore_topic` and `backup` work on a `store`. `recover` recovers a lost quorum.
+//! - `console` and `sim` run the web console and the simulator.
 
 mod backup;
 mod banner;

@@ -4,6 +4,9 @@
 //! The module and its host share one UTF-8 buffer. The host calls [`ottla_resize`], writes a request to
 //! [`ottla_buffer`], calls [`ottla_handle`], and reads [`ottla_length`] bytes of reply from [`ottla_buffer`]. A panic
 //! traps and leaves its message in the buffer; the instance must not be used after that.
+//!
+//! To keep the download small, the module has no compression codecs, regular expressions, random workloads, reports,
+//! streams groups or descriptions of properties. Its only schema format is Avro, without logical types or tags.
 #![allow(unsafe_code, reason = "exports need unmangled names; the ottla_ prefix prevents symbol collisions")]
 
 use std::cell::RefCell;

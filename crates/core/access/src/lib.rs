@@ -2,6 +2,15 @@
 //!
 //! The broker uses this crate to enforce the rules, and the CLI commands use it to explain them. The crate has no I/O,
 //! clock or source of randomness.
+//!
+//! ACLs are evaluated only here.
+//!
+//! # Modules
+//!
+//! - `principal` identifies a user, and `owner` who is accountable for a resource.
+//! - `acl` has the ACLs, their index and the authorizer.
+//! - `scram` has the credentials.
+//! - `quota` has the precedence of quotas, and the token buckets.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

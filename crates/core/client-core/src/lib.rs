@@ -6,6 +6,13 @@
 //!
 //! The clients behave like Apache Kafka's Java clients, and each type documents its differences. Two-phase commit
 //! (KIP-939) is not supported. TLS and SASL are the driver's task.
+//!
+//! # Modules
+//!
+//! - `producer` has the partitioner, the accumulator, the sender, idempotence and transactions.
+//! - `consumer` has both group protocols, the assignors, the fetcher and commits. `share` is the share consumer.
+//! - `admin` is the admin client. It shares `requests` and `description` with `ottla-lag`.
+//! - `network` and `metadata` are below all of them.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

@@ -2,6 +2,40 @@
 //!
 //! A driver feeds [`Input`]s to a [`Node`] and executes the [`Effect`]s that it returns. The same inputs always produce
 //! the same effects.
+//!
+//! The metadata image changes only by replaying metadata records, and a write is complete only when the driver reports
+//! it.
+//!
+//! # Modules
+//!
+//! From top to bottom. `cargo xtask check imports` reads this list, and fails if a module imports one above it.
+//!
+//! - `node` is the entry point of every request. It authorizes requests, routes inputs, and passes requests and
+//!   responses between the roles.
+//! - `quorum_recovery` decides whether a lost quorum may be recovered from one node, and builds the snapshot that does
+//!   it (ADR 0041).
+//! - `restore` turns the metadata of a backup into the first snapshot of a new cluster, and limits the offsets of
+//!   groups to the restored records.
+//! - `broker` is the broker role. It registers, applies committed metadata to its replicas and fetches from leaders. It
+//!   also schedules compaction, the scrubber, repairs, moves between log directories and the work on remote storage,
+//!   and detects stalls (ADR 0032). Each of these is a component that owns its state, and only the router connects
+//!   them.
+//! - `controller` manages topics, brokers, configs, ACLs, users and quotas. It runs unclean recovery (ADR 0009) and
+//!   self-healing (ADR 0034). It is active only while this node leads the quorum.
+//! - `partitions` serves the requests on partition logs: produce, fetch (ADR 0016), queries, and share-partitions (ADR
+//!   0023).
+//! - `coordinators` has the group, transaction and share coordinators, and the runtime that they share (ADR 0013).
+//! - `replica` is one partition replica: its offsets, acknowledgements, flushes and high watermark. A leader tracks the
+//!   ISR, and a follower truncates and appends (ADR 0030, ADR 0031).
+//! - `describe` has the handlers that only read the metadata image.
+//! - `context` is what every handler receives: the time, timers, in-flight requests and effects.
+//! - `budget` decides whether a client may add state to the memory pool (ADR 0033).
+//! - `quorum` is a member of the KRaft quorum, and builds the metadata image from committed records.
+//! - `api` has one descriptor per API: its listeners, route, cost, quota, permissions, splitting and error response.
+//! - `metadata` is the metadata image, with the configs and features that follow from it.
+//! - `interface` is what the engine exchanges with its driver: inputs, effects, requests to other nodes, and events.
+//! - `config` validates the properties that the protocol crate defines, and resolves them into typed settings.
+//! - `primitives` has small types and algorithms without Kafka state.
 #![no_std]
 #![forbid(unsafe_code)]
 

@@ -3,6 +3,13 @@
 //! A group's offsets are on its coordinator and the log end offsets are on the partition leaders, so no single broker
 //! has all the inputs. A [`Collection`] gathers them with standard Kafka requests, which a driver sends (ADR 0012). The
 //! [`Collector`] keeps what later collections need. Every number that could not be measured is `None`, never 0.
+//!
+//! # Modules
+//!
+//! - `collector` takes a measurement through its `steps`, with one `query` per broker. It does not retry.
+//! - `measurement` is the result, and its redaction.
+//! - `tracker` derives lag from successive measurements, and `commits` their trends.
+//! - `verdict` is the diagnosis.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

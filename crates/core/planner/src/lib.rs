@@ -3,6 +3,13 @@
 //! [`plan`] is a pure function of a [`Layout`] and its [`Goals`]. The active controller runs it to heal the cluster,
 //! and the commands run it to drain, remove and balance brokers. [`Stop`] and [`check_removal`] decide whether the
 //! cluster can do without a broker. Brokers are identified by their `node.id`.
+//!
+//! # Modules
+//!
+//! - `layout` and `goals` are the input, and `outcome` is the result.
+//! - `evacuation`, `replication`, `disks`, `racks`, `spread` and `leaders` each pursue one goal, on a `draft`.
+//! - `healing` decides what self-healing leaves alone, and what its goals are.
+//! - `stop` and `removal` decide whether the cluster can do without a broker.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

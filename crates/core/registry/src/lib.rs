@@ -7,6 +7,8 @@
 //! handle the request again.
 //!
 //! [`validation`] checks produced records against the registered schemas.
+//!
+//! `request` declares the parameters and fields of each operation. Stored schema text is never reformatted (ADR 0014).
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

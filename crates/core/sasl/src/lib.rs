@@ -1,6 +1,9 @@
 //! The SASL mechanisms PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628) for clients and servers.
 //!
 //! The crate has no I/O and no clock. Callers carry the messages, fetch tokens and key sets, and pass in the time.
+//!
+//! `server` and `client` have the two sides of each mechanism, and `jaas` parses `sasl.jaas.config` and JAAS files.
+//! Secrets never appear in errors or in `Debug` output.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

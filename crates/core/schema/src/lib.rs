@@ -5,6 +5,12 @@
 //!
 //! Nothing here performs I/O: a schema sees only the [`Reference`]s that the caller provides. Schemas and payloads are
 //! untrusted, so every function bounds its recursion and its work (see [`limits`]).
+//!
+//! # Modules
+//!
+//! - `avro`, `protobuf` and `json_schema` each parse, print and compare schemas, and convert payloads.
+//! - `logical` has the JSON shapes of decimals, dates and times, and `connect` the JSON of Kafka Connect.
+//! - `tags` has the tags on records and fields.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 #![cfg_attr(target_family = "wasm", allow(dead_code, reason = "some shared code serves only the omitted formats"))]

@@ -4,6 +4,12 @@
 //! records of all brokers, and [`Timeline::build`] links them to their causes and folds them into incidents.
 //!
 //! The explorer uses the same ids, levels and names of events.
+//!
+//! # Modules
+//!
+//! - `history` has the records of one node.
+//! - `causes` links them. A cause that is not known is marked as a guess.
+//! - `incident` folds them, `sentences` describes them, and `timeline` is the result.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

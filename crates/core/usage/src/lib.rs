@@ -2,6 +2,15 @@
 //!
 //! A broker shows its [`Tracker`] every request and response, so clients need no change. A reader collects one
 //! [`Report`] per broker, and [merges](merge()) their clients. These are facts: `ottla-health` judges them.
+//!
+//! The crate has no I/O or timers. Its memory is bounded, whatever names clients choose.
+//!
+//! # Modules
+//!
+//! - `tracker` has the clients of one broker. `request`, `activity` and `topics` are what it counts, and `logins` has
+//!   the failed ones.
+//! - `catalog` compares a client with the present topics.
+//! - `merge` combines the reports of all brokers.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

@@ -3,6 +3,12 @@
 //! Each client is configured with a [`Builder`], through typed methods or Kafka's property names, and runs one
 //! background task on the current tokio runtime. A failed call returns an [`Error`], which indicates whether to retry,
 //! to abort the transaction or to give up.
+//!
+//! # Design
+//!
+//! The clients are futures over the state machines of `ottla-client-core`. `driver` gives each client one lock and one
+//! task, which sending a record does not by itself wake. `transport` sets up TCP, TLS and SASL for every outgoing Kafka
+//! connection, including those of a node.
 #![warn(missing_docs)]
 
 pub mod admin;

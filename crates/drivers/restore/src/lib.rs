@@ -2,6 +2,14 @@
 //!
 //! This crate connects the engine's rules for the metadata with the storage's logs and backups. It has no runtime,
 //! clock or files of its own, so the simulator runs the same restores as `ottla restore`.
+//!
+//! It never changes the backup that it restores.
+//!
+//! # Modules
+//!
+//! - `store` lists, chooses and deletes backups.
+//! - `plan` reads a restore point, and `run` writes the logs and the metadata of a node from it.
+//! - `topic` has the batches, configs and group offsets of one topic (ADR 0028).
 
 mod error;
 mod plan;

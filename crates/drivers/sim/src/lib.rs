@@ -1,5 +1,12 @@
 //! Deterministic simulation: the production engine and storage run under a virtual clock, on disks that lose writes,
 //! tear them and fail. One seed determines the whole run.
+//!
+//! # Modules
+//!
+//! - `simulation` has the clock, the machines, the network, the faults and the injected bugs. Its `features` are what a
+//!   seed enables, and `manual` is the explorer's interface.
+//! - `client` has the workloads.
+//! - `history` records what they see, and `checkers` judge it.
 #![allow(
     clippy::wildcard_enum_match_arm,
     reason = "each checker and client handles only some operations and responses"

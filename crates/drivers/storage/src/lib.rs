@@ -10,6 +10,21 @@
 //! Apart from [`RealDisk`], the crate uses no clock, threads or randomness; `clippy.toml` enforces this. Time is passed
 //! in as an argument. All methods take `&self`. The caller serializes the appends to each log, while reads and flushes
 //! may run concurrently.
+//!
+//! The files have Kafka's formats, bit for bit. Only producer snapshots have a trailer.
+//!
+//! # Modules
+//!
+//! From top to bottom:
+//!
+//! - `remote` has tiered storage (ADR 0025) and backups (ADR 0026).
+//! - `manager` has the log directories: their reserve for metadata, moves between them (ADR 0022), the deleted logs
+//!   that are kept for the backup (ADR 0037), and the check before a takeover.
+//! - `log` appends, reads, searches, recovers, truncates and compacts one log, and applies retention. Its `bounds`
+//!   record what it contains (ADR 0030), and its `damage` module scans and repairs it (ADR 0019).
+//! - `segment`, `index` and `files` are the files of a log. `verified_ranges` lets reads share a verification.
+//! - `journal` takes the appends that will be flushed (ADR 0004).
+//! - `disk` is the file system, real or simulated (ADR 0002).
 
 pub mod coverage;
 pub mod damage;

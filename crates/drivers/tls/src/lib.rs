@@ -2,6 +2,13 @@
 //!
 //! [`ServerTls`] and [`ClientTls`] turn properties into `rustls` configurations. This crate reads files, but opens no
 //! sockets and starts no threads: the caller runs the handshakes and decides when to reload.
+//!
+//! # Modules
+//!
+//! - `server` and `client` build the configurations, from the PEM, PKCS#12 and JKS files that `stores` reads.
+//! - `trust` and `version1` verify certificates, and `mapping` turns their names into principals.
+//! - `reload` notices changed files. A failed reload keeps the previous configuration.
+//! - `generate` is the certificate authority of `--secure`.
 
 #![warn(missing_docs)]
 
