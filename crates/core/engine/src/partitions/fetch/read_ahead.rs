@@ -1,7 +1,7 @@
 //! Verifies the next range of a reader that is catching up, while it receives and processes the present one.
 //!
 //! That is an ordinary read, whose result nobody waits for. The reader's next fetch then shares its verification (ADR
-//! 0019). As every such read follows a completed fetch, a reader has at most two in flight.
+//! 0019). A completed fetch starts at most one such read, which queues for the disk like the fetch itself.
 
 use alloc::vec::Vec;
 
