@@ -169,39 +169,47 @@ fn fields(client: &Client) -> [(&str, Cell); 11] {
 }
 
 fn writes_table(client: &Client) -> Table {
-    let rows = client.produces.iter().map(|it| {
-        let idempotence = match (it.is_idempotent, it.is_transactional) {
+    let rows = client.produces.iter().map(|usage| {
+        let idempotence = match (usage.is_idempotent, usage.is_transactional) {
             (true, true) => "transactional",
             (true, false) => "yes",
             (false, _) => "no",
         };
         [
-            (&it.topic).into(),
-            Cell::count(rounded(it.records_per_second)),
-            Cell::bytes(rounded(it.bytes_per_second)),
-            Cell::count(it.records),
-            it.bytes.checked_div(it.batches).map(Cell::bytes).into(),
-            Cell::list(&it.acks),
+            (&usage.topic).into(),
+            Cell::count(rounded(usage.records_per_second)),
+            Cell::bytes(rounded(usage.bytes_per_second)),
+            Cell::count(usage.records),
+            usage.bytes.checked_div(usage.batches).map(Cell::bytes).into(),
+            Cell::list(&usage.acks),
             idempotence.into(),
-            Cell::list(&it.compression),
-            age(it.last_used_ms),
+            Cell::list(&usage.compression),
+            age(usage.last_used_ms),
         ]
     });
     Table::new(["WRITES", "RECORDS/S", "BYTES/S", "RECORDS", "MEAN-BATCH", "ACKS", "IDEMPOTENT", "CODEC", "LAST"], rows)
 }
 
 fn reads_table(client: &Client) -> Table {
-    let rows = client.consumes.iter().map(|it| {
-        let isolation = it.is_read_committed.map(|it| if it { "read_committed" } else { "read_uncommitted" });
-        let rate = Cell::bytes(rounded(it.bytes_per_second));
-        [(&it.topic).into(), rate, Cell::bytes(it.bytes), isolation.into(), age(it.last_used_ms)]
+    let rows = client.consumes.iter().map(|usage| {
+        let isolation = usage
+            .is_read_committed
+            .map(|is_read_committed| if is_read_committed { "read_committed" } else { "read_uncommitted" });
+        let rate = Cell::bytes(rounded(usage.bytes_per_second));
+        [(&usage.topic).into(), rate, Cell::bytes(usage.bytes), isolation.into(), age(usage.last_used_ms)]
     });
     Table::new(["READS", "BYTES/S", "BYTES", "ISOLATION", "LAST"], rows)
 }
 
 fn errors_table(client: &Client) -> Table {
-    let rows = client.errors.iter().map(|it| {
-        [(&it.error).into(), (&it.api).into(), it.topic.as_ref().into(), Cell::count(it.count), age(it.last_seen_ms)]
+    let rows = client.errors.iter().map(|error| {
+        [
+            (&error.error).into(),
+            (&error.api).into(),
+            error.topic.as_ref().into(),
+            Cell::count(error.count),
+            age(error.last_seen_ms),
+        ]
     });
     Table::new(["ERROR", "API", "TOPIC", "COUNT", "LAST"], rows)
 }

@@ -60,9 +60,9 @@ pub(crate) async fn run(args: ConnectorArgs, cx: &Context) -> Result<()> {
 }
 
 fn report(connectors: &[Connector]) -> Report {
-    let rows = connectors.iter().map(|it| {
-        let tasks = Cell::list(it.tasks.iter().map(|task| &task.status.state));
-        [(&it.name).into(), (&it.r#type).into(), (&it.status.state).into(), tasks]
+    let rows = connectors.iter().map(|connector| {
+        let tasks = Cell::list(connector.tasks.iter().map(|task| &task.status.state));
+        [(&connector.name).into(), (&connector.r#type).into(), (&connector.status.state).into(), tasks]
     });
     let table = Table::new(["NAME", "TYPE", "STATE", "TASKS"], rows);
     Report::new("Connector", connectors).table(table).if_empty("No connectors.")

@@ -196,7 +196,8 @@ fn report(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Qu
         new_value,
     });
     let rows = items.clone().map(|Change { key, old_value, new_value }| {
-        let [old, new] = [old_value, new_value].map(|it| it.map_or_else(|| "(not set)".into(), |it| cell(key, it)));
+        let [old, new] =
+            [old_value, new_value].map(|value| value.map_or_else(|| "(not set)".into(), |number| cell(key, number)));
         [key.into(), old, new]
     });
     Report::new("QuotaChange", items).table(Table::new(["QUOTA", "OLD", "NEW"], rows))

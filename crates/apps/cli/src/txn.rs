@@ -98,10 +98,16 @@ pub(crate) async fn run(args: TxnArgs, cx: &Context) -> Result<()> {
 async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
     let mut listing = transactions::list(&cx.responsive_admin().await?).await?;
     listing.items.retain(|it| !args.open || it.open_ms.is_some());
-    let rows = listing.items.iter().map(|it| {
-        let open_for = it.open_ms.map(Cell::millis).into();
-        let partitions = Cell::partitions(&it.partitions);
-        [(&it.transactional_id).into(), (&it.state).into(), it.producer_id.into(), open_for, partitions]
+    let rows = listing.items.iter().map(|transaction| {
+        let open_for = transaction.open_ms.map(Cell::millis).into();
+        let partitions = Cell::partitions(&transaction.partitions);
+        [
+            (&transaction.transactional_id).into(),
+            (&transaction.state).into(),
+            transaction.producer_id.into(),
+            open_for,
+            partitions,
+        ]
     });
     let table = Table::new(["ID", "STATE", "PRODUCER", "OPEN-FOR", "PARTITIONS"], rows);
     let report = Report::new("Transaction", &listing.items).table(table).with_warnings(&listing.warnings);
@@ -175,13 +181,13 @@ fn details(transaction: &Transaction) -> Report {
 }
 
 fn open_transactions(open: &[OpenTransaction]) -> Report {
-    let rows = open.iter().map(|it| {
+    let rows = open.iter().map(|transaction| {
         [
-            (*it.topic).into(),
-            it.partition.into(),
-            it.first_offset.into(),
-            it.producer_id.into(),
-            it.idle_ms.map(Cell::millis).into(),
+            (*transaction.topic).into(),
+            transaction.partition.into(),
+            transaction.first_offset.into(),
+            transaction.producer_id.into(),
+            transaction.idle_ms.map(Cell::millis).into(),
         ]
     });
     Report::new("OpenTransaction", open)

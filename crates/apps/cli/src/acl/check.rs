@@ -187,10 +187,10 @@ fn fixes(authorizer: &Authorizer, mut acls: Acls, action: &Action<'_>) -> Vec<St
 }
 
 fn report(verdicts: &[Verdict]) -> Report {
-    let row = |it: &Verdict| {
-        let result = if it.is_allowed { Cell::from("allowed").good() } else { Cell::from("denied").bad() };
-        let [operation, kind] = [it.operation, it.resource_type].map(|name| spelling(name).into());
-        [result, operation, kind, (&it.resource_name).into(), (&it.reason).into()]
+    let row = |verdict: &Verdict| {
+        let result = if verdict.is_allowed { Cell::from("allowed").good() } else { Cell::from("denied").bad() };
+        let [operation, kind] = [verdict.operation, verdict.resource_type].map(|name| spelling(name).into());
+        [result, operation, kind, (&verdict.resource_name).into(), (&verdict.reason).into()]
     };
     let table = Table::new(["RESULT", "OPERATION", "RESOURCE", "NAME", "REASON"], verdicts.iter().map(row));
     let report = Report::new("AclCheck", verdicts).table(table);

@@ -90,8 +90,8 @@ pub(super) async fn move_replicas(args: MoveArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let dirs = log_dirs::read(&admin, broker).await?;
     let target = log_dirs::find(&dirs, &to)?;
-    let is_selected = |it: &TopicPartition| {
-        *it.topic == *topic && (partitions.is_empty() || partitions.contains(&it.partition.get()))
+    let is_selected = |replica: &TopicPartition| {
+        *replica.topic == *topic && (partitions.is_empty() || partitions.contains(&replica.partition.get()))
     };
     if !dirs.iter().flat_map(|it| it.replica_bytes.keys()).any(is_selected) {
         return Err(Error::new(Exit::NotFound, format!("broker {broker} has no such replica of topic \"{topic}\"")));
@@ -128,8 +128,8 @@ impl Options {
             set_throttle(self.throttle).await?;
         }
         let mut by_target = BTreeMap::<&str, Vec<TopicPartition>>::new();
-        for it in moves {
-            by_target.entry(&it.to).or_default().push(it.topic_partition());
+        for dir_move in moves {
+            by_target.entry(&dir_move.to).or_default().push(dir_move.topic_partition());
         }
         for (path, partitions) in by_target {
             admin.alter_replica_log_dirs(NodeId::new(broker), path, &partitions).await?;
@@ -157,13 +157,13 @@ async fn follow(cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> 
         let mut copied_bytes = 0;
         let mut running = 0;
         let mut failed = Vec::new();
-        for it in moves {
+        for dir_move in moves {
             // While it is copied, a replica is listed in both directories.
-            let name = it.topic_partition();
+            let name = dir_move.topic_partition();
             let size_in = |dir: &LogDir| dir.replica_bytes.get(&name).copied();
-            let copy_bytes = dirs.iter().filter(|dir| dir.path == it.to).find_map(size_in);
-            let is_elsewhere = dirs.iter().any(|dir| dir.path != it.to && size_in(dir).is_some());
-            copied_bytes += copy_bytes.unwrap_or(0).min(it.size_bytes);
+            let copy_bytes = dirs.iter().filter(|dir| dir.path == dir_move.to).find_map(size_in);
+            let is_elsewhere = dirs.iter().any(|dir| dir.path != dir_move.to && size_in(dir).is_some());
+            copied_bytes += copy_bytes.unwrap_or(0).min(dir_move.size_bytes);
             running += usize::from(is_elsewhere && copy_bytes.is_some());
             failed.extend((is_elsewhere && copy_bytes.is_none()).then_some(name));
         }

@@ -62,9 +62,10 @@ async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &C
     if args.no_wait {
         return cx.print(&report(&Maintenance { is_active: true, ..state }));
     }
-    let state = wait(cx, admin, id, |it| {
-        let leaders = (it.leaders > 0).then(|| format!("it still leads {}", plural(it.leaders, "partition")));
-        it.waiting_for.first().cloned().or(leaders)
+    let state = wait(cx, admin, id, |progress| {
+        let leaders =
+            (progress.leaders > 0).then(|| format!("it still leads {}", plural(progress.leaders, "partition")));
+        progress.waiting_for.first().cloned().or(leaders)
     });
     let state = state.await?;
     // Another operator may have begun at the same time.
@@ -84,8 +85,8 @@ async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &C
 async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: &Context) -> Result<()> {
     let id = args.broker;
     if !args.no_wait {
-        let pending = |it: &Maintenance| match it.replicas_behind {
-            _ if it.is_known && !it.is_up => Some("it is not running".to_owned()),
+        let pending = |progress: &Maintenance| match progress.replicas_behind {
+            _ if progress.is_known && !progress.is_up => Some("it is not running".to_owned()),
             0 => None,
             count => Some(format!("it is catching up on {}", plural(count, "partition"))),
         };

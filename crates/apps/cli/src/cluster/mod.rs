@@ -120,20 +120,20 @@ async fn quorum(cx: &Context) -> Result<Report> {
         ("Epoch", quorum.leader_epoch.into()),
         ("High watermark", quorum.high_watermark.into()),
     ];
-    let rows = quorum.replicas.iter().map(|it| {
-        let role = match it.role {
+    let rows = quorum.replicas.iter().map(|replica| {
+        let role = match replica.role {
             Role::Leader => "leader",
             Role::Follower => "follower",
             Role::Observer => "observer",
         };
         [
-            it.node.into(),
+            replica.node.into(),
             role.into(),
-            it.log_end_offset.into(),
-            it.lag_records.map(Cell::count).into(),
-            it.last_fetch_ms_ago.map(Cell::millis).into(),
-            if it.is_behind() { Cell::from("behind").warn() } else { Cell::from("ok").good() },
-            it.directory_id.as_ref().into(),
+            replica.log_end_offset.into(),
+            replica.lag_records.map(Cell::count).into(),
+            replica.last_fetch_ms_ago.map(Cell::millis).into(),
+            if replica.is_behind() { Cell::from("behind").warn() } else { Cell::from("ok").good() },
+            replica.directory_id.as_ref().into(),
         ]
     });
     let table = Table::new(["NODE", "ROLE", "END", "LAG", "LAST-FETCH", "STATUS", "DIRECTORY"], rows);

@@ -164,9 +164,14 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
         ("Owner", owner.into()),
         ("Can cost", cost.map(|cost| cost.to_string()).into()),
     ];
-    let rows = entry.synonyms.iter().enumerate().map(|(index, it)| {
+    let rows = entry.synonyms.iter().enumerate().map(|(index, synonym)| {
         let effect = if index == 0 { Cell::from("applies").good() } else { "overridden".into() };
-        [it.source.name().into(), (&it.name).into(), readable(&it.name, it.value.as_deref()), effect]
+        [
+            synonym.source.name().into(),
+            (&synonym.name).into(),
+            readable(&synonym.name, synonym.value.as_deref()),
+            effect,
+        ]
     });
     let report = Report::new("ConfigExplanation", [explanation])
         .fields(fields)

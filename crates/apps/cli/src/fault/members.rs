@@ -13,7 +13,8 @@ pub(super) const STABLE: &str = "Stable";
 /// Removes the members that have `client_id`, or all. Returns their ids.
 pub(super) async fn evict(admin: &Admin, id: &str, client_id: Option<&str>) -> Result<Vec<String>> {
     let group = describe(admin, id).await?;
-    let selected = group.members.iter().filter(|it| client_id.is_none_or(|client_id| client_id == it.client_id));
+    let selected =
+        group.members.iter().filter(|member| client_id.is_none_or(|client_id| client_id == member.client_id));
     let members = Vec::from_iter(selected.map(|it| it.id.clone()));
     if members.is_empty() {
         let suffix = client_id.map(|it| format!(" with the client id {it}")).unwrap_or_default();
@@ -28,7 +29,8 @@ pub(super) async fn evict(admin: &Admin, id: &str, client_id: Option<&str>) -> R
 pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>) -> Result<String> {
     let group = describe(admin, id).await?;
     let offsets = offsets(admin, id, group.group_type).await?;
-    let selected = Vec::from_iter(offsets.into_keys().filter(|it| topic.is_none_or(|topic| topic == &*it.topic)));
+    let selected =
+        Vec::from_iter(offsets.into_keys().filter(|partition| topic.is_none_or(|topic| topic == &*partition.topic)));
     if selected.is_empty() {
         return Err(Error::usage(format!("the group {id} has no such offsets")));
     }

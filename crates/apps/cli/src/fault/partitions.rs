@@ -35,7 +35,7 @@ pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node:
     }
     let leader = candidates
         .into_iter()
-        .find(|it| node.map_or(Some(*it) != state.leader, |id| id == it.get()))
+        .find(|candidate| node.map_or(Some(*candidate) != state.leader, |id| id == candidate.get()))
         .ok_or_else(|| {
             let broker = node.map_or("another node".to_owned(), |id| format!("node {id}"));
             Error::usage(format!("this needs {broker} to be running, and to have or get the records of {partition}"))
@@ -79,12 +79,14 @@ pub(super) async fn delete_records(
     offset: Option<u64>,
 ) -> Result<String> {
     let described = admin.describe_topic(topic).await?;
-    let selected = described.topic_partitions().filter(|it| partition.is_none_or(|index| index == it.partition.get()));
+    let selected =
+        described.topic_partitions().filter(|name| partition.is_none_or(|index| index == name.partition.get()));
     let offset = Offset::new(offset.map_or(HIGH_WATERMARK, |it| it.try_into().unwrap_or(i64::MAX)));
     let mut starts = Vec::new();
     let mut results = admin.delete_records(Vec::from_iter(selected.map(|it| (it, offset)))).await;
-    let shorter =
-        results.iter().filter(|(_, it)| it.as_ref().is_err_and(|it| it.code() == Some(ErrorCode::OffsetOutOfRange)));
+    let shorter = results
+        .iter()
+        .filter(|(_, result)| result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::OffsetOutOfRange)));
     let shorter = Vec::from_iter(shorter.map(|(partition, _)| (partition.clone(), Offset::new(HIGH_WATERMARK))));
     results.extend(admin.delete_records(shorter).await);
     for (partition, start) in results {

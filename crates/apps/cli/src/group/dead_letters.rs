@@ -115,20 +115,20 @@ async fn redrive(letters: &DeadLetters, confirm: Confirm, cx: &Context) -> Resul
 }
 
 fn report(letters: &DeadLetters, rows: usize) -> Report {
-    let items = letters.items.iter().map(|it| Item {
+    let items = letters.items.iter().map(|letter| Item {
         topic: &letters.topic,
-        partition: it.partition,
-        offset: it.offset,
-        timestamp_ms: it.timestamp_ms,
-        source_topic: it.source.as_ref().map(|source| &*source.partition.topic),
-        source_partition: it.source.as_ref().map(|source| source.partition.partition.get()),
-        source_offset: it.source.as_ref().map(|source| source.offset),
-        delivery_count: it.delivery_count,
-        message: it.message.as_deref(),
-        status: it.status,
-        is_handled: it.is_handled,
-        key_text: it.key_text(),
-        value_text: it.value_text(),
+        partition: letter.partition,
+        offset: letter.offset,
+        timestamp_ms: letter.timestamp_ms,
+        source_topic: letter.source.as_ref().map(|source| &*source.partition.topic),
+        source_partition: letter.source.as_ref().map(|source| source.partition.partition.get()),
+        source_offset: letter.source.as_ref().map(|source| source.offset),
+        delivery_count: letter.delivery_count,
+        message: letter.message.as_deref(),
+        status: letter.status,
+        is_handled: letter.is_handled,
+        key_text: letter.key_text(),
+        value_text: letter.value_text(),
     });
     let header = ["SOURCE", "TIME", "DELIVERIES", "STATUS", "KEY", "VALUE", "REASON"];
     Report::new("DeadLetter", items)

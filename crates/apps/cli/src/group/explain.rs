@@ -96,8 +96,11 @@ fn headline(lag: &GroupLag, is_caught_up: bool) -> String {
 }
 
 fn fields(finding: &Finding) -> impl Iterator<Item = (&str, Cell)> {
-    let rates = finding.rates.map(|it| {
-        format!("{:.0} records/s consumed, {:.0} records/s produced", it.consumed_per_second, it.produced_per_second)
+    let rates = finding.rates.map(|rates| {
+        format!(
+            "{:.0} records/s consumed, {:.0} records/s produced",
+            rates.consumed_per_second, rates.produced_per_second
+        )
     });
     let fields = [
         ("Verdict", finding.verdict.map(|it| verdict(Some(it)))),

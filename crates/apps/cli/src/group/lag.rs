@@ -172,16 +172,16 @@ fn details(lag: &GroupLag) -> Report {
 }
 
 fn partitions(lag: &GroupLag) -> Table {
-    let partitions = lag.partitions.iter().map(|it| {
+    let partitions = lag.partitions.iter().map(|partition| {
         [
-            (*it.partition.topic).into(),
-            it.partition.partition.get().into(),
-            it.committed.map(Offset::get).into(),
-            it.bounds.map(|bounds| bounds.high_watermark.get()).into(),
-            it.records.map(Cell::count).into(),
-            it.age_ms.map(Cell::millis).into(),
-            it.owner.as_ref().map(|owner| &owner.client_id).into(),
-            verdict(it.conclusive_verdict()),
+            (*partition.partition.topic).into(),
+            partition.partition.partition.get().into(),
+            partition.committed.map(Offset::get).into(),
+            partition.bounds.map(|bounds| bounds.high_watermark.get()).into(),
+            partition.records.map(Cell::count).into(),
+            partition.age_ms.map(Cell::millis).into(),
+            partition.owner.as_ref().map(|owner| &owner.client_id).into(),
+            verdict(partition.conclusive_verdict()),
         ]
     });
     Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "OWNER", "VERDICT"], partitions)
@@ -189,28 +189,28 @@ fn partitions(lag: &GroupLag) -> Table {
 
 /// Adds the partitions of a share group, and the members that hold records.
 fn with_share_partitions(report: Report, lag: &GroupLag) -> Report {
-    let partitions = lag.partitions.iter().map(|it| {
-        let count = |count: fn(&Delivery) -> Option<u64>| it.delivery().and_then(count).map(Cell::count).into();
+    let partitions = lag.partitions.iter().map(|partition| {
+        let count = |count: fn(&Delivery) -> Option<u64>| partition.delivery().and_then(count).map(Cell::count).into();
         [
-            (*it.partition.topic).into(),
-            it.partition.partition.get().into(),
-            it.committed.map(Offset::get).into(),
-            it.bounds.map(|bounds| bounds.high_watermark.get()).into(),
-            it.records.map(Cell::count).into(),
-            it.age_ms.map(Cell::millis).into(),
-            count(|it| Some(it.in_flight_records)),
-            count(|it| Some(it.delayed_records)),
-            count(|it| it.redeliveries),
-            verdict(it.conclusive_verdict()),
+            (*partition.partition.topic).into(),
+            partition.partition.partition.get().into(),
+            partition.committed.map(Offset::get).into(),
+            partition.bounds.map(|bounds| bounds.high_watermark.get()).into(),
+            partition.records.map(Cell::count).into(),
+            partition.age_ms.map(Cell::millis).into(),
+            count(|delivery| Some(delivery.in_flight_records)),
+            count(|delivery| Some(delivery.delayed_records)),
+            count(|delivery| delivery.redeliveries),
+            verdict(partition.conclusive_verdict()),
         ]
     });
     let header =
         ["TOPIC", "PARTITION", "START", "END", "LAG", "BEHIND", "IN-FLIGHT", "DELAYED", "REDELIVERIES", "VERDICT"];
-    let holders = lag.partitions.iter().flat_map(|it| {
-        it.delivery().into_iter().flat_map(|delivery| &delivery.holders).map(|holder| {
+    let holders = lag.partitions.iter().flat_map(|partition| {
+        partition.delivery().into_iter().flat_map(|delivery| &delivery.holders).map(|holder| {
             [
                 holder_name(lag, holder).into(),
-                it.partition.to_string().into(),
+                partition.partition.to_string().into(),
                 Cell::count(holder.records),
                 holder.first_offset.into(),
                 Cell::millis(holder.lock_expires_in_ms),

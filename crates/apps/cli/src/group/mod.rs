@@ -83,9 +83,15 @@ pub(crate) async fn run(args: GroupArgs, cx: &Context) -> Result<()> {
 
 async fn list(cx: &Context) -> Result<Report> {
     let groups = groups::list(&cx.responsive_admin().await?).await?;
-    let rows = groups.items.iter().map(|it| {
-        let state = it.state.as_deref().map(state).into();
-        [(&it.group).into(), state, (&it.group_type).into(), (&it.protocol_type).into(), it.coordinator.into()]
+    let rows = groups.items.iter().map(|group| {
+        let state = group.state.as_deref().map(state).into();
+        [
+            (&group.group).into(),
+            state,
+            (&group.group_type).into(),
+            (&group.protocol_type).into(),
+            group.coordinator.into(),
+        ]
     });
     let table = Table::new(["GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR"], rows);
     let report = Report::new("Group", &groups.items).table(table);

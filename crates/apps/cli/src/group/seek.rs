@@ -130,13 +130,13 @@ async fn exact_targets(
 }
 
 fn preview(plan: &[Seek]) -> Report {
-    let rows = plan.iter().map(|it| {
-        let [replayed, skipped, lag] = [it.replayed_records, it.skipped_records, it.lag_records].map(Cell::count);
+    let rows = plan.iter().map(|seek| {
+        let [replayed, skipped, lag] = [seek.replayed_records, seek.skipped_records, seek.lag_records].map(Cell::count);
         [
-            (*it.topic).into(),
-            it.partition.into(),
-            it.committed_offset.into(),
-            it.new_offset.into(),
+            (*seek.topic).into(),
+            seek.partition.into(),
+            seek.committed_offset.into(),
+            seek.new_offset.into(),
             replayed,
             skipped,
             lag,

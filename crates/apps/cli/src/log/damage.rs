@@ -66,10 +66,10 @@ pub(super) fn repair(args: &RepairArgs, cx: &Context) -> Result<()> {
             .hint("to repair the other logs, name their partition directories"));
     }
     if ranges.len() > 1 || !selected.is_empty() {
-        let contains = |it: &DamagedRange<'_>, offset| {
-            (it.first_offset..=it.last_offset.unwrap_or(it.first_offset)).contains(offset)
+        let contains = |range: &DamagedRange<'_>, offset| {
+            (range.first_offset..=range.last_offset.unwrap_or(range.first_offset)).contains(offset)
         };
-        ranges.retain(|it| selected.iter().any(|offset| contains(it, offset)));
+        ranges.retain(|range| selected.iter().any(|offset| contains(range, offset)));
     }
     if ranges.is_empty() || ranges.iter().any(|it| it.partition != ranges[0].partition) {
         return Err(Error::new(Exit::Unsafe, "select the ranges of one partition to give up; nothing was changed")
@@ -138,17 +138,17 @@ fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>
         progress.set_position(done);
     }
     drop(progress);
-    let rows = ranges.iter().map(|it| {
-        let last = it.last_offset.map_or("unknown".into(), Cell::from);
+    let rows = ranges.iter().map(|range| {
+        let last = range.last_offset.map_or("unknown".into(), Cell::from);
         [
-            it.partition.into(),
-            it.first_offset.into(),
+            range.partition.into(),
+            range.first_offset.into(),
             last,
-            (&it.file).into(),
-            it.position.into(),
-            Cell::bytes(it.size_bytes),
-            it.valid_records.into(),
-            (&it.reason).into(),
+            (&range.file).into(),
+            range.position.into(),
+            Cell::bytes(range.size_bytes),
+            range.valid_records.into(),
+            (&range.reason).into(),
         ]
     });
     let table = Table::new(["PARTITION", "FIRST", "LAST", "FILE", "POSITION", "SIZE", "VALID-RECORDS", "REASON"], rows);

@@ -43,9 +43,9 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let election = if args.unclean { Election::Unclean } else { Election::Preferred };
     let is_selected = |partition: &_| selected.as_ref().is_none_or(|set| set.contains(partition));
     let Listing { items: plan, warnings } = elections::plan(&admin.metadata().await?, election, is_selected);
-    let rows = plan.iter().map(|it| {
-        let new_leader = it.new_leader.map_or_else(|| Cell::from("chosen by the controller"), Cell::from);
-        [(*it.topic).into(), it.partition.into(), it.leader.into(), new_leader]
+    let rows = plan.iter().map(|election| {
+        let new_leader = election.new_leader.map_or_else(|| Cell::from("chosen by the controller"), Cell::from);
+        [(*election.topic).into(), election.partition.into(), election.leader.into(), new_leader]
     });
     let report = Report::new("Election", &plan).table(Table::new(["TOPIC", "PARTITION", "LEADER", "NEW-LEADER"], rows));
     let if_empty = if args.unclean { "No partition is offline." } else { "No leader to elect." };

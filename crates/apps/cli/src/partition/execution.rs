@@ -129,11 +129,19 @@ fn throttled(plan: &Plan, bytes_per_second: Option<u64>) -> Plan {
 }
 
 pub(super) fn moves_table(moves: &[Move]) -> Table {
-    let rows = moves.iter().map(|it| {
-        let copied = if it.copies_data() { it.size_bytes.map(Cell::bytes) } else { None };
-        let rate = it.throttle_bytes_per_second.map(Cell::bytes);
-        let [from, to] = [&it.from, &it.to].map(Cell::list);
-        [(*it.topic).into(), it.partition.into(), from, to, copied.into(), rate.into(), it.reason.as_ref().into()]
+    let rows = moves.iter().map(|planned| {
+        let copied = if planned.copies_data() { planned.size_bytes.map(Cell::bytes) } else { None };
+        let rate = planned.throttle_bytes_per_second.map(Cell::bytes);
+        let [from, to] = [&planned.from, &planned.to].map(Cell::list);
+        [
+            (*planned.topic).into(),
+            planned.partition.into(),
+            from,
+            to,
+            copied.into(),
+            rate.into(),
+            planned.reason.as_ref().into(),
+        ]
     });
     Table::new(["TOPIC", "PARTITION", "FROM", "TO", "SIZE", "THROTTLE/S", "REASON"], rows)
 }
@@ -141,10 +149,10 @@ pub(super) fn moves_table(moves: &[Move]) -> Table {
 fn loads_table(plan: &Plan) -> Table {
     let change =
         |[before, after]: [String; 2]| Cell::from(if before == after { after } else { format!("{before} -> {after}") });
-    let loads = plan.brokers.iter().map(|it| {
-        let replicas = change([it.replicas_before, it.replicas_after].map(|count| count.to_string()));
-        let leaders = change([it.leaders_before, it.leaders_after].map(|count| count.to_string()));
-        [it.broker.into(), replicas, leaders, change([it.bytes_before, it.bytes_after].map(format_bytes))]
+    let loads = plan.brokers.iter().map(|load| {
+        let replicas = change([load.replicas_before, load.replicas_after].map(|count| count.to_string()));
+        let leaders = change([load.leaders_before, load.leaders_after].map(|count| count.to_string()));
+        [load.broker.into(), replicas, leaders, change([load.bytes_before, load.bytes_after].map(format_bytes))]
     });
     Table::new(["BROKER", "REPLICAS", "LEADERS", "SIZE"], loads)
 }

@@ -221,7 +221,7 @@ async fn running_moves(cx: &Context, topics: &[String]) -> Result<Vec<Move>> {
     let admin = cx.admin().await?;
     let selected = partitions_of(cx, topics).await?;
     let mut moves = Move::list_running(&admin, &admin).await?;
-    moves.retain(|it| selected.is_none() || topics.iter().any(|topic| **topic == *it.topic));
+    moves.retain(|planned| selected.is_none() || topics.iter().any(|topic| **topic == *planned.topic));
     Ok(moves)
 }
 

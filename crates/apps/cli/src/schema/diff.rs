@@ -111,15 +111,15 @@ fn compare(old: &Side, new: &Side, direction: Direction) -> Result<Vec<Incompati
         Direction::Backward => "BACKWARD",
         Direction::Forward => "FORWARD",
     };
-    let convert = |it: ottla_schema::Incompatibility| Incompatibility {
+    let convert = |found: ottla_schema::Incompatibility| Incompatibility {
         version: old.version,
         direction: direction.to_owned(),
-        rule: it.rule.to_owned(),
-        path: it.path,
-        description: it.description,
-        old: it.old,
-        new: it.new,
-        fix: it.fix,
+        rule: found.rule.to_owned(),
+        path: found.path,
+        description: found.description,
+        old: found.old,
+        new: found.new,
+        fix: found.fix,
     };
     Ok(found.into_iter().map(convert).collect())
 }

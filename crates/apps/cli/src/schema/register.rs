@@ -125,16 +125,16 @@ pub(crate) async fn register_or_explain(
 pub(super) fn explain(report: Report, incompatibilities: &[Incompatibility], cx: &Context) -> Report {
     const HEADER: [&str; 8] = ["PATH", "RULE", "DIRECTION", "VERSION", "PROBLEM", "OLD", "NEW", "FIX"];
     const LABELS: [&str; 8] = ["Path", "Rule", "Direction", "Old version", "Problem", "Old", "New", "Fix"];
-    let rows = incompatibilities.iter().map(|it| {
+    let rows = incompatibilities.iter().map(|incompatibility| {
         [
-            Cell::from(&it.path).bad(),
-            Cell::from(&it.rule),
-            Cell::from(&it.direction),
-            Cell::from(it.version),
-            Cell::from(&it.description),
-            Cell::from(it.old.as_deref().unwrap_or("absent")),
-            Cell::from(it.new.as_deref().unwrap_or("absent")),
-            Cell::from(&it.fix),
+            Cell::from(&incompatibility.path).bad(),
+            Cell::from(&incompatibility.rule),
+            Cell::from(&incompatibility.direction),
+            Cell::from(incompatibility.version),
+            Cell::from(&incompatibility.description),
+            Cell::from(incompatibility.old.as_deref().unwrap_or("absent")),
+            Cell::from(incompatibility.new.as_deref().unwrap_or("absent")),
+            Cell::from(&incompatibility.fix),
         ]
     });
     if cx.format() == Format::Table {

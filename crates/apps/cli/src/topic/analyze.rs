@@ -66,16 +66,19 @@ fn report(analysis: &TopicAnalysis) -> Report {
         ("Tombstones", analysis.tombstone_share.map(Cell::percent).into()),
         ("Record size", format!("median {p50}, p99 {p99}, largest seen {max}").into()),
     ];
-    let keys = analysis.keys.iter().map(|it| {
+    let keys = analysis.keys.iter().map(|key| {
         [
-            it.key.as_ref().map(key_text).into(),
-            Cell::list(&it.partitions),
-            Cell::percent(it.share),
-            Cell::percent(it.byte_share),
+            key.key.as_ref().map(key_text).into(),
+            Cell::list(&key.partitions),
+            Cell::percent(key.share),
+            Cell::percent(key.byte_share),
         ]
     });
-    let buckets = sizes.buckets.iter().map(|it| {
-        [format!("{} to {}", format_bytes(it.from_bytes), format_bytes(it.to_bytes)).into(), Cell::percent(it.share)]
+    let buckets = sizes.buckets.iter().map(|bucket| {
+        [
+            format!("{} to {}", format_bytes(bucket.from_bytes), format_bytes(bucket.to_bytes)).into(),
+            Cell::percent(bucket.share),
+        ]
     });
     report
         .text(analysis.hot_partition.as_ref().map(headline).unwrap_or_default())

@@ -136,10 +136,10 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
             Err(error) => return Err(error),
         }
     }
-    let rows = found.iter().map(|it| {
-        let offsets = it.offsets.map(Cell::count);
-        let size = it.size_bytes.map(Cell::bytes);
-        [(*it.summary.name).into(), it.summary.partition_count.into(), offsets.into(), size.into()]
+    let rows = found.iter().map(|topic| {
+        let offsets = topic.offsets.map(Cell::count);
+        let size = topic.size_bytes.map(Cell::bytes);
+        [(*topic.summary.name).into(), topic.summary.partition_count.into(), offsets.into(), size.into()]
     });
     let table = Table::new(["TOPIC", "PARTITIONS", "OFFSETS", "SIZE"], rows);
     let report = Report::new("TopicDetails", &found).table(table);

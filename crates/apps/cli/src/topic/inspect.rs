@@ -88,8 +88,13 @@ pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> R
     let count =
         count.ok_or_else(|| Error::new(Exit::Failure, format!("topic \"{}\" has no partitions", args.topic)))?;
     let choices = partitions_of(args.key.as_encoded_bytes(), count);
-    let rows = choices.iter().map(|it| {
-        [it.partition.map_or("any".into(), Cell::from), it.algorithm.into(), it.hash.into(), it.clients.into()]
+    let rows = choices.iter().map(|choice| {
+        [
+            choice.partition.map_or("any".into(), Cell::from),
+            choice.algorithm.into(),
+            choice.hash.into(),
+            choice.clients.into(),
+        ]
     });
     cx.print(
         &Report::new("KeyPartition", &choices).table(Table::new(["PARTITION", "ALGORITHM", "HASH", "CLIENTS"], rows)),
@@ -122,13 +127,13 @@ fn details(topic: &TopicDetails) -> Report {
         Some((start, end)) => Cell::from(format!("{start} to {}", end - 1)),
         None => "none".into(),
     };
-    let tiers = topic.partitions.iter().filter(|it| it.local_log_start_offset.is_some()).map(|it| {
-        let remote = range(it.log_start_offset, it.uploaded_end_offset);
+    let tiers = topic.partitions.iter().filter(|it| it.local_log_start_offset.is_some()).map(|partition| {
+        let remote = range(partition.log_start_offset, partition.uploaded_end_offset);
         [
-            it.partition.into(),
+            partition.partition.into(),
             remote,
-            it.remote_size_bytes.map(Cell::bytes).into(),
-            range(it.local_log_start_offset, it.high_watermark),
+            partition.remote_size_bytes.map(Cell::bytes).into(),
+            range(partition.local_log_start_offset, partition.high_watermark),
         ]
     });
     Report::new("TopicDetails", [topic])

@@ -41,9 +41,9 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
     let partitions = super::select(&super::find_external(cx, &args.topic).await?, &args.partitions)?;
     let plan = plan_trim(&super::locate(cx, &partitions, args.before).await?)
         .map_err(|error| Error::usage(error.to_string()).hint("--before @latest deletes all records"))?;
-    let rows = plan.iter().map(|it| {
-        let [deleted, kept] = [it.deleted_records, it.kept_records].map(Cell::count);
-        [it.partition.into(), it.log_start_offset.into(), it.new_log_start_offset.into(), deleted, kept]
+    let rows = plan.iter().map(|trim| {
+        let [deleted, kept] = [trim.deleted_records, trim.kept_records].map(Cell::count);
+        [trim.partition.into(), trim.log_start_offset.into(), trim.new_log_start_offset.into(), deleted, kept]
     });
     let table = Table::new(["PARTITION", "START", "NEW-START", "DELETE", "KEEP"], rows);
     let impact = Impact::of_trim(&cx.responsive_admin().await?, &plan).await;
