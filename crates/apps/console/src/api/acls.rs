@@ -46,14 +46,14 @@ struct Denial {
 
 async fn list(user: User, _: NoQuery) -> Result<List<Acl>> {
     let acls = acls::list(user.admin(), None).await.needs("DESCRIBE on the cluster")?;
-    let acls = acls.into_iter().map(|it| Acl {
-        principal: it.principal,
-        host: it.host,
-        permission: it.permission.to_string(),
-        operation: it.operation.to_string(),
-        resource_type: it.resource_type.to_string(),
-        pattern_type: it.pattern_type.to_string(),
-        resource_name: it.resource_name,
+    let acls = acls.into_iter().map(|acl| Acl {
+        principal: acl.principal,
+        host: acl.host,
+        permission: acl.permission.to_string(),
+        operation: acl.operation.to_string(),
+        resource_type: acl.resource_type.to_string(),
+        pattern_type: acl.pattern_type.to_string(),
+        resource_name: acl.resource_name,
     });
     Ok(acls.collect())
 }
@@ -72,15 +72,15 @@ struct ParsedAcl(#[schemars(with = "Acl")] acl::Acl);
 impl TryFrom<Acl> for ParsedAcl {
     type Error = String;
 
-    fn try_from(it: Acl) -> Result<Self, String> {
+    fn try_from(json: Acl) -> Result<Self, String> {
         let acl = acl::Acl {
-            principal: acls::parse_principal(&it.principal)?.to_string(),
-            host: it.host,
-            permission: Permission::from_name(&it.permission).ok_or("unknown permission")?,
-            operation: Operation::from_name(&it.operation).ok_or("unknown operation")?,
-            resource_type: ResourceType::from_name(&it.resource_type).ok_or("unknown resource type")?,
-            pattern_type: PatternType::from_name(&it.pattern_type).ok_or("unknown pattern type")?,
-            resource_name: it.resource_name,
+            principal: acls::parse_principal(&json.principal)?.to_string(),
+            host: json.host,
+            permission: Permission::from_name(&json.permission).ok_or("unknown permission")?,
+            operation: Operation::from_name(&json.operation).ok_or("unknown operation")?,
+            resource_type: ResourceType::from_name(&json.resource_type).ok_or("unknown resource type")?,
+            pattern_type: PatternType::from_name(&json.pattern_type).ok_or("unknown pattern type")?,
+            resource_name: json.resource_name,
         };
         acls::command("add", &acl).ok_or("ACLs on this type of resource cannot be changed here")?;
         Ok(Self(acl))

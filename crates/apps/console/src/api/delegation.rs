@@ -75,10 +75,15 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
 /// order keeps users from bypassing a secured listener through an open internal one.
 fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     let config = &node.config;
-    let preference = |it: &&Listener| {
-        let is_mirrored = config.security.http.mirrored_listener.as_ref() == Some(&it.name);
-        let is_usable = has_login || !it.protocol.uses_sasl();
-        (has_login && it.protocol.uses_sasl(), is_mirrored, is_usable, it.name == config.replication.listener)
+    let preference = |listener: &&Listener| {
+        let is_mirrored = config.security.http.mirrored_listener.as_ref() == Some(&listener.name);
+        let is_usable = has_login || !listener.protocol.uses_sasl();
+        (
+            has_login && listener.protocol.uses_sasl(),
+            is_mirrored,
+            is_usable,
+            listener.name == config.replication.listener,
+        )
     };
     config.listeners.iter().filter(|it| !it.is_controller).rev().max_by_key(preference).ok_or_else(|| {
         ApiError::new(Code::Unsupported, "this node is only a controller, so it has no listener for clients")

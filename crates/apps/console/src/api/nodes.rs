@@ -36,9 +36,15 @@ struct HealingPlan {
 }
 
 impl From<&Recommendation> for HealingPlan {
-    fn from(it: &Recommendation) -> Self {
-        let moves = it.plan.moves.iter().take(MAX_LISTED_MOVES).cloned().collect();
-        Self { mode: it.mode, pause: it.pause.clone(), summary: it.summary(), obstacles: it.obstacles.clone(), moves }
+    fn from(recommendation: &Recommendation) -> Self {
+        let moves = recommendation.plan.moves.iter().take(MAX_LISTED_MOVES).cloned().collect();
+        Self {
+            mode: recommendation.mode,
+            pause: recommendation.pause.clone(),
+            summary: recommendation.summary(),
+            obstacles: recommendation.obstacles.clone(),
+            moves,
+        }
     }
 }
 

@@ -88,9 +88,9 @@ pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
     let mut requests = settings.clone().with(|it| it.inline_subschemas = true).into_generator();
     let mut responses = settings.for_serialize().into_generator();
     let mut paths = json!({});
-    for it in operations {
-        let method = if it.has_body() { "post" } else { "get" };
-        paths[format!("/{}", it.path)][method] = it.describe(&mut requests, &mut responses);
+    for operation in operations {
+        let method = if operation.has_body() { "post" } else { "get" };
+        paths[format!("/{}", operation.path)][method] = operation.describe(&mut requests, &mut responses);
     }
     let error = responses.subschema_for::<ErrorResponse>();
     json!({

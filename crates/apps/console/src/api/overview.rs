@@ -158,13 +158,13 @@ fn affected(metadata: &Metadata, health: &Health) -> Vec<AffectedPartition> {
         BTreeSet::from_iter(lagging.flat_map(|problem| &problem.subjects).filter_map(Subject::topic_partition));
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();
     let partitions = metadata.partitions().filter(|(name, it)| it.leader.is_none() || lagging.contains(name));
-    let mut affected = Vec::from_iter(partitions.map(|(name, it)| AffectedPartition {
+    let mut affected = Vec::from_iter(partitions.map(|(name, description)| AffectedPartition {
         topic: name.topic.to_string(),
-        partition: it.id.get(),
-        state: if it.leader.is_some() { PartitionState::UnderReplicated } else { PartitionState::Offline },
-        leader: it.leader.map(NodeId::get),
-        replicas: ids(&it.replicas),
-        isr: ids(&it.isr),
+        partition: description.id.get(),
+        state: if description.leader.is_some() { PartitionState::UnderReplicated } else { PartitionState::Offline },
+        leader: description.leader.map(NodeId::get),
+        replicas: ids(&description.replicas),
+        isr: ids(&description.isr),
     }));
     // Break ties by listing internal topics last, so that their many partitions do not crowd out the user's topics.
     affected.sort_by_key(|it| (it.leader.is_some(), it.isr.len(), it.topic.starts_with('_')));

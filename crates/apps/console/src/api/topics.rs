@@ -138,23 +138,23 @@ pub(super) async fn find_external(user: &User, name: &str) -> Result<TopicDescri
 }
 
 impl From<PartitionDetails> for Partition {
-    fn from(it: PartitionDetails) -> Self {
+    fn from(details: PartitionDetails) -> Self {
         Self {
-            partition: it.partition,
-            leader: it.leader,
-            leader_epoch: it.leader_epoch,
-            replicas: it.replicas,
-            isr: it.isr,
-            adding_replicas: it.adding_replicas,
-            state: it.state,
-            log_start_offset: it.log_start_offset.map(Int64),
-            local_log_start_offset: it.local_log_start_offset.map(Int64),
-            uploaded_end_offset: it.uploaded_end_offset.map(Int64),
-            last_stable_offset: it.last_stable_offset.map(Int64),
-            high_watermark: it.high_watermark.map(Int64),
-            offsets: it.offsets,
-            size_bytes: it.size_bytes,
-            remote_size_bytes: it.remote_size_bytes,
+            partition: details.partition,
+            leader: details.leader,
+            leader_epoch: details.leader_epoch,
+            replicas: details.replicas,
+            isr: details.isr,
+            adding_replicas: details.adding_replicas,
+            state: details.state,
+            log_start_offset: details.log_start_offset.map(Int64),
+            local_log_start_offset: details.local_log_start_offset.map(Int64),
+            uploaded_end_offset: details.uploaded_end_offset.map(Int64),
+            last_stable_offset: details.last_stable_offset.map(Int64),
+            high_watermark: details.high_watermark.map(Int64),
+            offsets: details.offsets,
+            size_bytes: details.size_bytes,
+            remote_size_bytes: details.remote_size_bytes,
         }
     }
 }

@@ -64,23 +64,23 @@ async fn list(user: User, _: NoQuery) -> Result<Transactions> {
     // Both have listed the transactional ids, so both may name the same missing broker.
     warnings.extend(Vec::from_iter(open.warnings.into_iter().filter(|it| !warnings.contains(it))));
     warnings.extend((offline > 0).then(|| format!("offline partitions that could not be checked: {offline}")));
-    let items = listed.items.into_iter().map(|it| Transaction {
-        transactional_id: it.transactional_id,
-        state: it.state,
-        producer_id: Int64(it.producer_id),
-        producer_epoch: it.producer_epoch,
-        timeout_ms: it.timeout_ms,
-        open_ms: it.open_ms,
-        partitions: it.partitions,
+    let items = listed.items.into_iter().map(|transaction| Transaction {
+        transactional_id: transaction.transactional_id,
+        state: transaction.state,
+        producer_id: Int64(transaction.producer_id),
+        producer_epoch: transaction.producer_epoch,
+        timeout_ms: transaction.timeout_ms,
+        open_ms: transaction.open_ms,
+        partitions: transaction.partitions,
     });
-    let open = open.items.into_iter().map(|it| OpenTransaction {
-        topic: it.topic,
-        partition: it.partition,
-        producer_id: Int64(it.producer_id),
-        first_offset: Int64(it.first_offset),
-        idle_ms: it.idle_ms,
-        status: it.status.name(),
-        transactional_id: it.status.transactional_id().map(ToString::to_string),
+    let open = open.items.into_iter().map(|transaction| OpenTransaction {
+        topic: transaction.topic,
+        partition: transaction.partition,
+        producer_id: Int64(transaction.producer_id),
+        first_offset: Int64(transaction.first_offset),
+        idle_ms: transaction.idle_ms,
+        status: transaction.status.name(),
+        transactional_id: transaction.status.transactional_id().map(ToString::to_string),
     });
     Ok(Transactions { items: items.collect(), open: open.collect(), warnings })
 }

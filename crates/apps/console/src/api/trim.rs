@@ -93,16 +93,16 @@ impl Change for TrimTopic {
             FirstKept::Offset(offset) => Position::Offset(offset.0),
         };
         let mut partitions = Vec::from_iter(find_external(user, &self.name).await?.topic_partitions());
-        partitions.retain(|it| self.partition.is_none_or(|index| index == it.partition.get()));
+        partitions.retain(|name| self.partition.is_none_or(|index| index == name.partition.get()));
         if partitions.is_empty() {
             return Err(ApiError::invalid(format!("topic \"{}\" has no such partition", self.name)));
         }
         let mut located = locate_all(user.admin(), &partitions, position).await?;
         if let Some(limits) = &self.at_most {
             let limits = BTreeMap::from_iter(limits.iter().map(|it| (it.partition, Offset::new(it.offset.0.max(0)))));
-            for (partition, it) in &mut located {
+            for (partition, trim) in &mut located {
                 let limit = limits.get(&partition.partition.get()).copied().unwrap_or(Offset::ZERO);
-                *it = it.at(it.offset(None).map_or(limit, |offset| offset.min(limit)));
+                *trim = trim.at(trim.offset(None).map_or(limit, |offset| offset.min(limit)));
             }
         }
         let plan = plan_trim(&located).map_err(|error| ApiError::invalid(error.to_string()))?;

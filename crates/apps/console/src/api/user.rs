@@ -131,9 +131,12 @@ impl User {
 
     fn locate_registry(&self) -> Result<Registry> {
         match (&self.api.backend, self.sender.clone()) {
-            (Backend::Remote(it), _) => {
-                Ok(Registry::locate(it.registry.as_deref(), &it.clients.bootstrap, &it.properties, CALL_TIMEOUT)?)
-            }
+            (Backend::Remote(remote), _) => Ok(Registry::locate(
+                remote.registry.as_deref(),
+                &remote.clients.bootstrap,
+                &remote.properties,
+                CALL_TIMEOUT,
+            )?),
             (Backend::Node(node), Some(sender)) if node.config.registry.listener.is_some() => {
                 Ok(Registry::in_process(Box::new(NodeRegistry { node: Arc::clone(node), sender })))
             }

@@ -26,9 +26,9 @@ struct ScramUser {
 async fn list(user: User, _: NoQuery) -> Result<List<ScramUser>> {
     let mut users = user.admin().describe_users(&[]).await.needs("DESCRIBE on the cluster")?;
     users.sort_by(|a, b| a.name.cmp(&b.name));
-    let users = users.into_iter().map(|it| ScramUser {
-        name: it.name,
-        mechanisms: it.credentials.iter().map(|(mechanism, _)| mechanism.name()).collect(),
+    let users = users.into_iter().map(|user| ScramUser {
+        name: user.name,
+        mechanisms: user.credentials.iter().map(|(mechanism, _)| mechanism.name()).collect(),
     });
     Ok(users.collect())
 }

@@ -51,7 +51,8 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
     let of_topic = lag.partitions.iter().filter(|lag| lag.topic_id == topic.topic.id);
     let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.partition, lag)).collect();
     // The drawing has one owner per partition, so it shows only the first of the members that share one.
-    let owners = BTreeMap::from_iter(members.iter().rev().flat_map(|it| it.assigned.iter().map(|id| (*id, &it.id))));
+    let owners =
+        BTreeMap::from_iter(members.iter().rev().flat_map(|member| member.assigned.iter().map(|id| (*id, &member.id))));
     let offsets = topic.partitions().map(|(id, _)| GroupOffset {
         owner: owners.get(&id.get()).map(|owner| (*owner).clone()),
         ..offset(id.get(), lags.get(&id).copied())

@@ -66,11 +66,11 @@ pub(super) async fn query(
     let watermarks = list(connection, &led, CONSUMER_REPLICA_ID, OffsetSpec::Latest).await?;
     let ends = list(connection, &led, DEBUGGING_REPLICA_ID, OffsetSpec::Latest).await?;
     let sampled_at = Instant::now();
-    let complete = ends.into_iter().filter_map(|(it, log_end)| {
-        let log_start = *starts.get(&it)?;
-        let high_watermark = *watermarks.get(&it)?;
+    let complete = ends.into_iter().filter_map(|(partition, log_end)| {
+        let log_start = *starts.get(&partition)?;
+        let high_watermark = *watermarks.get(&partition)?;
         let offsets = Offsets { log_start, high_watermark, log_end, rate: None, is_current: true, sampled_at };
-        Some(((metadata.topic_id(&it.topic)?, it.partition.get()), offsets))
+        Some(((metadata.topic_id(&partition.topic)?, partition.partition.get()), offsets))
     });
     Ok(complete.collect())
 }

@@ -63,7 +63,7 @@ impl GroupMonitor {
                 return this.record_from_node(measurement, only).await;
             }
             let mut groups = this.measure_as_client(sender.admin()).await?;
-            groups.items.retain(|it| only.as_ref().is_none_or(|only| **only == *it.group.id));
+            groups.items.retain(|item| only.as_ref().is_none_or(|only| **only == *item.group.id));
             Ok(groups)
         });
         Ok(redact(task.await.map_err(|_| shutting_down())??, user))
@@ -78,7 +78,8 @@ impl GroupMonitor {
     /// none, or if it lacks the only group.
     pub(super) fn periodic(&self, user: &User, only: Option<&str>) -> Option<(i64, Listing<GroupLag>)> {
         let (time_ms, all) = self.periodic.lock().clone()?;
-        let items = Vec::from_iter(all.items.iter().filter(|it| only.is_none_or(|id| *id == *it.group.id)).cloned());
+        let items =
+            Vec::from_iter(all.items.iter().filter(|item| only.is_none_or(|id| *id == *item.group.id)).cloned());
         let is_found = only.is_none() || !items.is_empty();
         is_found.then(|| (time_ms, redact(Listing { items, warnings: all.warnings.clone() }, user)))
     }

@@ -125,9 +125,9 @@ impl Change for ResetOffsets {
                 return Err(if undo.is_empty() { error } else { error.hint(hint) });
             }
         }
-        let undo = plan.iter().filter_map(Seek::undo).map(|(it, offset)| CommittedOffset {
-            topic: it.topic,
-            partition: it.partition.get(),
+        let undo = plan.iter().filter_map(Seek::undo).map(|(name, offset)| CommittedOffset {
+            topic: name.topic,
+            partition: name.partition.get(),
             offset: Int64(offset.get()),
         });
         Ok(ResetPlan {

@@ -153,12 +153,12 @@ impl GroupPartition {
 
 impl ShareDelivery {
     fn new(group: &GroupLag, delivery: &Delivery) -> Self {
-        let holders = delivery.holders.iter().map(|it| LockHolder {
-            member_id: Arc::clone(&it.member_id),
-            name: holder_name(group, it),
-            records: it.records,
-            first_offset: Int64(it.first_offset),
-            lock_expires_in_ms: it.lock_expires_in_ms,
+        let holders = delivery.holders.iter().map(|holder| LockHolder {
+            member_id: Arc::clone(&holder.member_id),
+            name: holder_name(group, holder),
+            records: holder.records,
+            first_offset: Int64(holder.first_offset),
+            lock_expires_in_ms: holder.lock_expires_in_ms,
         });
         Self {
             in_flight_records: delivery.in_flight_records,

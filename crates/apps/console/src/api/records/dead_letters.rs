@@ -140,10 +140,10 @@ impl From<DeadLetter> for DeadLetterRow {
         let value_text = letter.value_text();
         let DeadLetter { partition, offset, timestamp_ms, source, delivery_count, message, status, is_handled, .. } =
             letter;
-        let source = source.map(|it| DeadLetterSource {
-            topic: it.partition.topic,
-            partition: it.partition.partition.get(),
-            offset: Int64(it.offset),
+        let source = source.map(|source| DeadLetterSource {
+            topic: source.partition.topic,
+            partition: source.partition.partition.get(),
+            offset: Int64(source.offset),
         });
         let offset = Int64(offset);
         Self {

@@ -85,7 +85,9 @@ impl OffsetRange {
 
     /// Returns the offsets that a scan has to cover. Partitions without any are left out.
     pub(super) fn all(coverage: &[Coverage]) -> Vec<Self> {
-        let range = |it: &Coverage| Some(Self::new(it.partition, it.range.as_ref().filter(|it| !it.is_empty())?));
+        let range = |coverage: &Coverage| {
+            Some(Self::new(coverage.partition, coverage.range.as_ref().filter(|offsets| !offsets.is_empty())?))
+        };
         coverage.iter().filter_map(range).collect()
     }
 }
@@ -115,7 +117,7 @@ impl ScanRequest {
             (Some(offset), None, None) => at(Position::Offset(offset.0)),
             (None, Some(time_ms), None) => at(Position::Time(time_ms)),
             (None, None, Some(ranges)) => {
-                let selected = ranges.iter().filter(|it| self.partition.is_none_or(|only| only == it.partition));
+                let selected = ranges.iter().filter(|range| self.partition.is_none_or(|only| only == range.partition));
                 Origin::Ranges(selected.map(|it| (it.partition, it.start.0..it.end.0)).collect())
             }
             _ => return Err(ApiError::invalid("set at most one of offset, time_ms and ranges")),
