@@ -249,7 +249,10 @@ fn assign(group: &mut Group, to: &Name, partitions: &[i32], t_us: u64) {
 /// Removes the selected partitions from a member's assignment.
 fn release(group: &mut Group, member: &Name, t_us: u64, is_released: impl Fn(i32) -> bool) {
     if group.is_share {
-        return group.member_mut(member).into_iter().for_each(|it| it.assigned.retain(|it| !is_released(*it)));
+        return group
+            .member_mut(member)
+            .into_iter()
+            .for_each(|member| member.assigned.retain(|assigned| !is_released(*assigned)));
     }
     for at in group.offsets.iter_mut().filter(|at| at.owner.as_ref() == Some(member) && is_released(at.id)) {
         at.owner = None;

@@ -17,8 +17,9 @@ pub(super) fn apply<'a>(state: &mut State, event: &Event, content_of: impl Fn(Re
             state.group_mut(&spec.id)?.result.get_or_insert_with(|| empty(kind));
         }
         Processed { group, part, is_again, .. } => {
-            let is_aborted =
-                state.partition(part).is_some_and(|it| event.recs.iter().any(|rec| it.aborted.contains(rec)));
+            let is_aborted = state
+                .partition(part)
+                .is_some_and(|partition| event.recs.iter().any(|rec| partition.aborted.contains(rec)));
             let group = state.group_mut(group)?;
             let outcome = if *is_again && group.is_idempotent { Outcome::NotApplied } else { Outcome::Applied };
             let result = group.result.as_mut()?;

@@ -80,8 +80,8 @@ impl Recording {
                 self.latest(&subject, is!(HeartbeatMissed | ConnectionClosed | FaultInjected | BrokerStarted))
             }
             BrokerUnfenced { .. } => self.latest(&subject, is!(BrokerStarted | FaultCleared)),
-            ControllerElected { .. } | ControllerResigned { .. } => self.latest_notable(|it| {
-                matches!(it.node, Id::Controller(_)) && is!(FaultInjected | FaultCleared)(&it.detail)
+            ControllerElected { .. } | ControllerResigned { .. } => self.latest_notable(|earlier| {
+                matches!(earlier.node, Id::Controller(_)) && is!(FaultInjected | FaultCleared)(&earlier.detail)
             }),
             TopicConfigured { .. } | PartitionCreated { .. } => {
                 self.latest_command(&subject, |it| matches!(it, Command::Set { .. } | Command::Add(_)))
@@ -230,9 +230,9 @@ impl Recording {
         }
         let broker_cause =
             if let Request { to, .. } = last.detail { self.fault_between(&Id::Broker(to), &last.node) } else { None };
-        let dropped = self.latest_notable(|it| {
-            it.seq > last.seq
-                && matches!(&it.detail, MessageDropped { from, to, .. } if [from, to].contains(&&last.node))
+        let dropped = self.latest_notable(|earlier| {
+            earlier.seq > last.seq
+                && matches!(&earlier.detail, MessageDropped { from, to, .. } if [from, to].contains(&&last.node))
         });
         let partition_cause = self.latest(&last.subject(), is!(IsrShrunk | LeaderElected | PartitionOffline));
         match event.detail {

@@ -115,7 +115,7 @@ impl ScenarioRunner {
             return None;
         }
         let mut matching =
-            unseen.iter().filter(|it| filter.as_ref().is_some_and(|filter| filter.matches(it))).peekable();
+            unseen.iter().filter(|event| filter.as_ref().is_some_and(|filter| filter.matches(event))).peekable();
         if matching.peek().is_none() && !(is_tick && filter.is_none()) {
             return None;
         }

@@ -65,7 +65,7 @@ impl Simulation {
             Action::Send(name, options, count) => {
                 let provenance = if by == Author::You { Provenance::Manual } else { Provenance::Generated };
                 let options = SendOptions { provenance, ..options };
-                self.with_producer(&name, |it, cx| (0..count).for_each(|_| _ = it.send(&options, cx)));
+                self.with_producer(&name, |producer, cx| (0..count).for_each(|_| _ = producer.send(&options, cx)));
             }
             Action::AdminRequest(request) => self.send_admin_request(*request),
             Action::AddBroker => self.add_broker(),
@@ -85,7 +85,9 @@ impl Simulation {
             Action::Heal(faulty) => self.heal(faulty, by),
             Action::Drop(filter) => self.drop_message(filter, by),
             Action::Poll(id, count) => self.with_consumers(&id, |it, cx| it.request_poll(count, cx.now)),
-            Action::Process(id, count) => self.with_consumers(&id, |it, cx| (0..count).for_each(|_| it.process(cx))),
+            Action::Process(id, count) => {
+                self.with_consumers(&id, |consumer, cx| (0..count).for_each(|_| consumer.process(cx)))
+            }
             Action::Commit(id) => self.with_consumers(&id, |it, cx| it.commit(cx)),
             Action::Abort(id) => self.with_consumers(&id, |it, cx| it.abort(cx.now)),
             Action::Terminate(id, coordinator) => {

@@ -142,9 +142,9 @@ pub(super) fn alter_config(kind: ResourceType, name: &str, key: &str, value: Str
 /// Builds an ElectLeaders request for every partition that `of` covers.
 pub(super) fn elect_leaders(of: &Id, is_unclean: bool, state: &State) -> RequestBody {
     let selected = state.partitions().map(|(part, _)| part).filter(|part| of.contains(&Id::Partition(part.clone())));
-    let named = selected.map(|it| TopicPartitions {
-        topic: it.topic.to_string(),
-        partitions: vec![it.partition],
+    let named = selected.map(|name| TopicPartitions {
+        topic: name.topic.to_string(),
+        partitions: vec![name.partition],
         ..Default::default()
     });
     let election_type = is_unclean.into();
@@ -185,20 +185,28 @@ pub(super) fn assign_replicas(
 
 fn first_error(response: ResponseBody) -> Option<String> {
     let results: Vec<(i16, Option<String>)> = match response {
-        ResponseBody::CreateTopics(it) => it.topics.into_iter().map(|it| (it.error_code, it.error_message)).collect(),
-        ResponseBody::CreatePartitions(it) => {
-            it.results.into_iter().map(|it| (it.error_code, it.error_message)).collect()
+        ResponseBody::CreateTopics(response) => {
+            response.topics.into_iter().map(|topic| (topic.error_code, topic.error_message)).collect()
         }
-        ResponseBody::IncrementalAlterConfigs(it) => {
-            it.responses.into_iter().map(|it| (it.error_code, it.error_message)).collect()
+        ResponseBody::CreatePartitions(response) => {
+            response.results.into_iter().map(|result| (result.error_code, result.error_message)).collect()
         }
-        ResponseBody::ElectLeaders(it) => {
-            let partitions = it.replica_election_results.into_iter().flat_map(|it| it.partition_result);
-            partitions.map(|it| (it.error_code, it.error_message)).chain([(it.error_code, None)]).collect()
+        ResponseBody::IncrementalAlterConfigs(response) => {
+            response.responses.into_iter().map(|resource| (resource.error_code, resource.error_message)).collect()
         }
-        ResponseBody::AlterPartitionReassignments(it) => {
-            let partitions = it.responses.into_iter().flat_map(|it| it.partitions);
-            partitions.map(|it| (it.error_code, it.error_message)).chain([(it.error_code, it.error_message)]).collect()
+        ResponseBody::ElectLeaders(response) => {
+            let partitions = response.replica_election_results.into_iter().flat_map(|topic| topic.partition_result);
+            partitions
+                .map(|partition| (partition.error_code, partition.error_message))
+                .chain([(response.error_code, None)])
+                .collect()
+        }
+        ResponseBody::AlterPartitionReassignments(response) => {
+            let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
+            partitions
+                .map(|partition| (partition.error_code, partition.error_message))
+                .chain([(response.error_code, response.error_message)])
+                .collect()
         }
         ResponseBody::InitProducerId(it) => vec![(it.error_code, None)],
         _ => Vec::new(),

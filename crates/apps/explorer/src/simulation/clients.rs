@@ -79,9 +79,10 @@ impl Simulation {
         let displayed = GroupSpec { config: shown, ..spec.clone() };
         let before = self.recording.state().group(&name);
         let is_new_share_group = spec.is_share && before.is_none();
-        let keeps_clients = before.filter(|it| !it.is_share).is_none_or(|it| {
-            (&it.config, it.commit, it.is_static) == (&displayed.config, Some(displayed.commit), displayed.is_static)
-                && (it.is_transactional, it.schema) == (displayed.is_transactional, displayed.schema)
+        let keeps_clients = before.filter(|it| !it.is_share).is_none_or(|group| {
+            (&group.config, group.commit, group.is_static)
+                == (&displayed.config, Some(displayed.commit), displayed.is_static)
+                && (group.is_transactional, group.schema) == (displayed.is_transactional, displayed.schema)
         });
         let session_us = match config.group_protocol {
             _ if spec.is_share => self.cluster.micros("group.share.session.timeout.ms"),

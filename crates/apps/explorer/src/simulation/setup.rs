@@ -91,8 +91,8 @@ impl Simulation {
 
     fn set_up(&mut self, spec: &Spec) -> Result<(), RequestError> {
         (0..self.sim.machines()).for_each(|machine| self.boot(machine));
-        self.wait_until("the brokers to start", |it| {
-            it.recording.state().brokers.iter().all(|broker| !broker.is_fenced)
+        self.wait_until("the brokers to start", |simulation| {
+            simulation.recording.state().brokers.iter().all(|broker| !broker.is_fenced)
         })?;
         self.send_admin_request(admin::find_coordinator());
         self.wait_until("the group coordinators", |it| it.observer.has_coordinators())?;
@@ -120,8 +120,13 @@ impl Simulation {
         if compatibility != Compatibility::default() {
             self.call_registry(ADMIN_PROCESS, Call::Configure(compatibility));
         }
-        self.wait_until("Schema Registry", |it| {
-            it.recording.state().registry.iter().all(|it| it.leader.is_some() && it.compatibility == compatibility)
+        self.wait_until("Schema Registry", |simulation| {
+            simulation
+                .recording
+                .state()
+                .registry
+                .iter()
+                .all(|registry| registry.leader.is_some() && registry.compatibility == compatibility)
         })
     }
 

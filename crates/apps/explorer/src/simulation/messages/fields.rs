@@ -74,15 +74,24 @@ impl Decoded {
     /// Returns the body's `records` fields that are not null, in order.
     fn record_sets(&self) -> Vec<&Records> {
         match &self.body {
-            Body::Request { body: RequestBody::Produce(it), .. } => {
-                it.topic_data.iter().flat_map(|it| &it.partition_data).filter_map(|it| it.records.as_ref()).collect()
-            }
-            Body::Response(ResponseBody::Fetch(it)) => {
-                it.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref()).collect()
-            }
-            Body::Response(ResponseBody::ShareFetch(it)) => {
-                it.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref()).collect()
-            }
+            Body::Request { body: RequestBody::Produce(request), .. } => request
+                .topic_data
+                .iter()
+                .flat_map(|topic| &topic.partition_data)
+                .filter_map(|partition| partition.records.as_ref())
+                .collect(),
+            Body::Response(ResponseBody::Fetch(response)) => response
+                .responses
+                .iter()
+                .flat_map(|topic| &topic.partitions)
+                .filter_map(|partition| partition.records.as_ref())
+                .collect(),
+            Body::Response(ResponseBody::ShareFetch(response)) => response
+                .responses
+                .iter()
+                .flat_map(|topic| &topic.partitions)
+                .filter_map(|partition| partition.records.as_ref())
+                .collect(),
             _ => Vec::new(),
         }
     }
