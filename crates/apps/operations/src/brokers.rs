@@ -136,13 +136,16 @@ fn summarize(
     log_dirs: &Results<NodeId, Vec<LogDir>>,
 ) -> Vec<BrokerSummary> {
     let mut brokers = BTreeMap::<NodeId, BrokerSummary>::new();
-    for it in fenced.iter().chain(&metadata.brokers) {
-        let address = if it.host.contains(':') {
-            format!("[{}]:{}", it.host, it.port)
+    for broker in fenced.iter().chain(&metadata.brokers) {
+        let address = if broker.host.contains(':') {
+            format!("[{}]:{}", broker.host, broker.port)
         } else {
-            format!("{}:{}", it.host, it.port)
+            format!("{}:{}", broker.host, broker.port)
         };
-        brokers.insert(it.id, BrokerSummary { address: Some(address), rack: it.rack.clone(), ..Default::default() });
+        brokers.insert(
+            broker.id,
+            BrokerSummary { address: Some(address), rack: broker.rack.clone(), ..Default::default() },
+        );
     }
     for (_, partition) in metadata.partitions() {
         for replica in &partition.replicas {

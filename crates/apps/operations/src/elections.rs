@@ -38,16 +38,16 @@ pub fn plan(
     is_selected: impl Fn(&TopicPartition) -> bool,
 ) -> Listing<LeaderChange> {
     let is_unclean = election == Election::Unclean;
-    let needs_election = |it: &PartitionDescription| {
-        if is_unclean { it.leader.is_none() } else { it.leader.as_ref() != it.replicas.first() }
+    let needs_election = |partition: &PartitionDescription| {
+        if is_unclean { partition.leader.is_none() } else { partition.leader.as_ref() != partition.replicas.first() }
     };
     let candidates = metadata.partitions().filter(|(name, it)| is_selected(name) && needs_election(it));
     let (planned, skipped): (Vec<_>, Vec<_>) = candidates.partition(|(_, it)| is_unclean || can_elect_preferred(it));
-    let items = planned.into_iter().map(|(name, it)| LeaderChange {
+    let items = planned.into_iter().map(|(name, description)| LeaderChange {
         topic: name.topic,
-        partition: it.id.get(),
-        leader: it.leader.map(NodeId::get),
-        new_leader: if is_unclean { None } else { it.replicas.first().map(|node| node.get()) },
+        partition: description.id.get(),
+        leader: description.leader.map(NodeId::get),
+        new_leader: if is_unclean { None } else { description.replicas.first().map(|node| node.get()) },
     });
     let skipped = Vec::from_iter(skipped.into_iter().map(|(name, _)| name));
     let warning =

@@ -47,11 +47,11 @@ impl GroupSummary {
 pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     let (lists, metadata) = try_join(admin.list_groups(), admin.metadata()).await?;
     let Listing { items, warnings } = Listing::from_coordinators(lists, &metadata, OFFSETS_TOPIC)?;
-    let items = items.into_iter().map(|(coordinator, it)| GroupSummary {
-        group: it.id,
-        group_type: it.group_type,
-        protocol_type: it.protocol_type,
-        state: it.state,
+    let items = items.into_iter().map(|(coordinator, listing)| GroupSummary {
+        group: listing.id,
+        group_type: listing.group_type,
+        protocol_type: listing.protocol_type,
+        state: listing.state,
         coordinator: coordinator.get(),
     });
     let mut items: Vec<_> = items.collect();

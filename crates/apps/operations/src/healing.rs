@@ -108,8 +108,8 @@ impl Recommendation {
     #[must_use]
     pub fn summary(&self) -> Vec<String> {
         let mut sizes = BTreeMap::<&str, Vec<Option<u64>>>::new();
-        for it in &self.plan.moves {
-            sizes.entry(it.reason.as_deref().unwrap_or_default()).or_default().push(it.size_bytes);
+        for planned in &self.plan.moves {
+            sizes.entry(planned.reason.as_deref().unwrap_or_default()).or_default().push(planned.size_bytes);
         }
         let moves = sizes.into_iter().map(|(reason, sizes)| {
             let partitions = plural(sizes.len(), "partition");
@@ -155,8 +155,8 @@ fn brokers_to_relieve(layout: &ottla_planner::Layout, percent: u64) -> Vec<i32> 
 
 fn describe_obstacles(blocked: &[Blocked]) -> Vec<String> {
     let mut counts = BTreeMap::<_, usize>::new();
-    for it in blocked {
-        *counts.entry((it.broker, it.obstacle)).or_default() += 1;
+    for entry in blocked {
+        *counts.entry((entry.broker, entry.obstacle)).or_default() += 1;
     }
     let describe = |((broker, obstacle), count)| {
         let cause = match obstacle {

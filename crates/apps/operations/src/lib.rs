@@ -145,8 +145,8 @@ fn total(parts: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
 /// Returns the partition indexes of each topic.
 pub fn by_topic(partitions: impl IntoIterator<Item = TopicPartition>) -> BTreeMap<Arc<str>, Vec<i32>> {
     let mut topics = BTreeMap::<_, Vec<_>>::new();
-    for it in partitions {
-        topics.entry(it.topic).or_default().push(it.partition.get());
+    for name in partitions {
+        topics.entry(name.topic).or_default().push(name.partition.get());
     }
     topics
 }

@@ -110,7 +110,7 @@ pub fn plan(
     is_selected: impl Fn(&TopicPartition) -> bool,
 ) -> Result<Vec<DirMove>, Error> {
     let is_open = |it: &&LogDir| it.is_online && !it.is_cordoned && it.path != source.path;
-    let open = dirs.iter().filter(is_open).filter(|it| only.is_none_or(|only| only.path == it.path));
+    let open = dirs.iter().filter(is_open).filter(|dir| only.is_none_or(|only| only.path == dir.path));
     // Each directory with its remaining space, and its number of replicas.
     let mut targets = Vec::from_iter(open.map(|it| (it, disk_of(it).capacity_bytes(), it.replica_bytes.len())));
     let mut replicas = Vec::from_iter(source.replica_bytes.iter().filter(|(name, _)| is_selected(name)));

@@ -60,14 +60,14 @@ impl From<&Quorum> for QuorumStatus {
         // does not matter.
         let (end, now) = leader.map_or((None, None), |it| (it.log_end_offset, it.last_fetch));
         let ago = |time: Option<Timestamp>| Some(now?.get().saturating_sub(time?.get()).try_into().unwrap_or(0));
-        let status = |it: &QuorumReplica, role| ReplicaStatus {
-            node: it.id.get(),
+        let status = |replica: &QuorumReplica, role| ReplicaStatus {
+            node: replica.id.get(),
             role,
-            directory_id: it.directory_id.map(|id| id.to_string()),
-            log_end_offset: it.log_end_offset.map(Offset::get),
-            lag_records: end.zip(it.log_end_offset).map(|(end, own)| end.distance_from(own)),
-            last_fetch_ms_ago: ago(it.last_fetch),
-            caught_up_ms_ago: ago(it.last_caught_up),
+            directory_id: replica.directory_id.map(|id| id.to_string()),
+            log_end_offset: replica.log_end_offset.map(Offset::get),
+            lag_records: end.zip(replica.log_end_offset).map(|(end, own)| end.distance_from(own)),
+            last_fetch_ms_ago: ago(replica.last_fetch),
+            caught_up_ms_ago: ago(replica.last_caught_up),
         };
         let role = |it: &QuorumReplica| if it.id == quorum.leader { Role::Leader } else { Role::Follower };
         let voters = quorum.voters.iter().map(|it| status(it, role(it)));

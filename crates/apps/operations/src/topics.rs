@@ -239,26 +239,30 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     ];
     let warnings = errors.into_iter().filter_map(|(what, error)| Some(format!("cannot read all {what}: {}", error?)));
     let warnings = warnings.chain(conditions.warnings.iter().cloned()).collect();
-    let partitions = metadata.partitions().map(|(partition, it)| {
+    let partitions = metadata.partitions().map(|(partition, description)| {
         let bounds = bounds.get(&partition).and_then(|bounds| bounds.as_ref().ok());
         let offset_in = |offsets: &Results<_, Option<Offset>>| offsets.get(&partition)?.as_ref().ok()?.map(Offset::get);
         PartitionDetails {
-            partition: it.id.get(),
-            leader: it.leader.map(NodeId::get),
-            leader_epoch: it.leader_epoch.map(|epoch| epoch.get()),
-            state: conditions.state(&partition, it),
+            partition: description.id.get(),
+            leader: description.leader.map(NodeId::get),
+            leader_epoch: description.leader_epoch.map(|epoch| epoch.get()),
+            state: conditions.state(&partition, description),
             problems: conditions.problems.get(&partition).cloned().unwrap_or_default(),
-            replicas: ids(&it.replicas),
-            isr: ids(&it.isr),
-            adding_replicas: conditions.reassignments.get(&partition).map(|it| ids(&it.adding)).unwrap_or_default(),
-            log_start_offset: bounds.map(|it| it.log_start_offset.get()),
+            replicas: ids(&description.replicas),
+            isr: ids(&description.isr),
+            adding_replicas: conditions
+                .reassignments
+                .get(&partition)
+                .map(|reassignment| ids(&reassignment.adding))
+                .unwrap_or_default(),
+            log_start_offset: bounds.map(|bounds| bounds.log_start_offset.get()),
             local_log_start_offset: offset_in(&local_starts),
             uploaded_end_offset: offset_in(&last_uploaded).map(|last| last + 1),
-            last_stable_offset: bounds.map(|it| it.last_stable_offset.get()),
-            high_watermark: bounds.map(|it| it.high_watermark.get()),
-            offsets: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),
+            last_stable_offset: bounds.map(|bounds| bounds.last_stable_offset.get()),
+            high_watermark: bounds.map(|bounds| bounds.high_watermark.get()),
+            offsets: bounds.map(|bounds| bounds.high_watermark.distance_from(bounds.log_start_offset)),
             size_bytes: sizes.get(&partition).copied(),
-            remote_size_bytes: tiered_sizes.get(&partition).map(|it| it.remote_bytes),
+            remote_size_bytes: tiered_sizes.get(&partition).map(|sizes| sizes.remote_bytes),
         }
     });
     let partitions: Vec<_> = partitions.collect();

@@ -123,17 +123,18 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
     let is_complete = listed.warnings.is_empty() && described.values().all(Result::is_ok);
     warnings.extend(listed.warnings);
     let mut owners = BTreeMap::new();
-    for (id, it) in
-        described.iter().filter_map(|(id, it)| Some((id, it.as_ref().ok().filter(|it| is_open(&it.state))?)))
+    for (id, description) in described
+        .iter()
+        .filter_map(|(id, result)| Some((id, result.as_ref().ok().filter(|description| is_open(&description.state))?)))
     {
-        owners.extend(it.partitions.iter().map(|partition| ((partition, it.producer.id), id)));
+        owners.extend(description.partitions.iter().map(|partition| ((partition, description.producer.id), id)));
     }
     let unowned = open.iter().filter(|(partition, state)| !owners.contains_key(&(partition, state.producer.id)));
     let unowned: Vec<_> = unowned.map(|(partition, _)| partition.clone()).collect();
     let still_open = open_producers(admin, unowned).await.items;
     let items = open.iter().filter_map(|(partition, state)| {
-        let is_same = |(other, it): &(TopicPartition, ProducerState)| {
-            other == partition && it.transaction_start == state.transaction_start
+        let is_same = |(other, other_state): &(TopicPartition, ProducerState)| {
+            other == partition && other_state.transaction_start == state.transaction_start
         };
         let status = match owners.get(&(partition, state.producer.id)) {
             Some(id) => TransactionStatus::Open(id.as_str().into()),

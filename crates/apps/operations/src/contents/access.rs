@@ -114,7 +114,7 @@ impl Plan<'_> {
                 "the passwords of {names} can be compared only over a SCRAM login; --reset-passwords sets them anyway"
             ));
         }
-        for user in existing.into_iter().filter(|it| users.iter().all(|user| user.name != it.name)) {
+        for user in existing.into_iter().filter(|existing| users.iter().all(|user| user.name != existing.name)) {
             if scopes.contains(Kind::Users, &user.name) {
                 self.prune_user(user);
             }
@@ -191,7 +191,8 @@ impl Plan<'_> {
             admin.validate_quotas(&entity, &values).await.map_err(|error| self.failed(line, &task, error))?;
             for (key, value) in &values {
                 planned.set(entity.clone(), key.name(), *value);
-                let shown = [current.get(&entity, key.name()), *value].map(|it| it.map(|it| it.to_string()));
+                let shown =
+                    [current.get(&entity, key.name()), *value].map(|limit| limit.map(|number| number.to_string()));
                 self.show("quota", &entity.to_string(), Some(key.name()), shown);
             }
             self.push(line, task, Action::AlterQuotas { entity, values });

@@ -214,7 +214,8 @@ impl TryFrom<Value> for ConfigValue {
             Value::String(text) => Ok(Self(text)),
             Value::Bool(_) | Value::Number(_) => Ok(Self(value.to_string())),
             Value::Array(items) => {
-                let items: Result<Vec<_>, _> = items.into_iter().map(|it| Self::try_from(it).map(|it| it.0)).collect();
+                let items: Result<Vec<_>, _> =
+                    items.into_iter().map(|item| Self::try_from(item).map(|converted| converted.0)).collect();
                 Ok(Self(items?.join(",")))
             }
             Value::Null | Value::Object(_) => Err("expected a string, a number, a boolean or a list"),

@@ -122,11 +122,11 @@ impl DeadLetter {
         let has_copy = self.key.is_some() || self.value.is_some();
         // If the topic was re-created, another record may have the offset.
         let is_same_topic = self.source_topic_id.zip(topic_id).map(|(then, now)| then == now);
-        let is_source = |it: &Match| match (is_same_topic, has_copy) {
+        let is_source = |candidate: &Match| match (is_same_topic, has_copy) {
             (Some(false), _) => false,
-            (_, true) => (&it.record.key, &it.record.value) == (&self.key, &self.value),
+            (_, true) => (&candidate.record.key, &candidate.record.value) == (&self.key, &self.value),
             (Some(true), false) => true,
-            (None, false) => it.record.timestamp.get() <= self.timestamp_ms.saturating_add(CLOCK_SKEW_MS),
+            (None, false) => candidate.record.timestamp.get() <= self.timestamp_ms.saturating_add(CLOCK_SKEW_MS),
         };
         let Some(Match { record, transaction }) = found.filter(is_source) else {
             self.status = if has_copy { Status::Copy } else { Status::Missing };

@@ -201,7 +201,8 @@ impl Impact {
         partitions: &[TopicPartition],
         position: Position,
     ) -> Vec<Trim> {
-        let is_online = |it: &&TopicPartition| metadata.partition(it).is_some_and(|it| it.leader.is_some());
+        let is_online =
+            |name: &&TopicPartition| metadata.partition(name).is_some_and(|partition| partition.leader.is_some());
         let located = locate(admin, &Vec::from_iter(partitions.iter().filter(is_online).cloned()), position).await;
         let why = located.values().find_map(|it| Some(it.as_ref().err()?.to_string()));
         let located = BTreeMap::from_iter(located.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))));

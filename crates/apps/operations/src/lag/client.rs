@@ -109,8 +109,9 @@ impl LagClient {
             }
             let leader_deadline = *cluster.bounds_requested_at.get_or_insert_with(Instant::now) + self.detail_timeout();
             let is_awaited = |broker: NodeId| !self.admin.avoided_brokers().any(|it| it == broker);
-            let is_coordinator_moving = results.iter().any(|(id, it)| {
-                it.as_ref().is_err_and(Error::is_retriable) && coordinators[id].as_ref().is_ok_and(|it| is_awaited(*it))
+            let is_coordinator_moving = results.iter().any(|(id, result)| {
+                result.as_ref().is_err_and(Error::is_retriable)
+                    && coordinators[id].as_ref().is_ok_and(|coordinator| is_awaited(*coordinator))
             });
             let mut partitions = results.values().flatten().flat_map(|lag| &lag.partitions);
             let is_leader_moving =

@@ -84,8 +84,8 @@ pub fn holder_name(lag: &GroupLag, holder: &Holder) -> String {
 fn finding(partitions: &[&PartitionLag]) -> Finding {
     let owners = partitions.iter().filter_map(|it| it.owner.as_ref());
     let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.host)).collect();
-    let rates = partitions.iter().try_fold(Rates::default(), |total, it| {
-        let rates = Rates::from(it.advance?);
+    let rates = partitions.iter().try_fold(Rates::default(), |total, partition| {
+        let rates = Rates::from(partition.advance?);
         Some(Rates {
             consumed_per_second: total.consumed_per_second + rates.consumed_per_second,
             produced_per_second: total.produced_per_second + rates.produced_per_second,

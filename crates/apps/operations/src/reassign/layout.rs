@@ -97,8 +97,8 @@ impl Layout {
     pub(crate) async fn add_details(&mut self, admin: &Admin, partitions: Option<&[TopicPartition]>) {
         let admin = admin.limited_to(DETAIL_TIMEOUT);
         let (fenced, log_dirs) = join(admin.list_fenced_brokers(), admin.describe_log_dirs(partitions)).await;
-        for it in fenced.into_iter().flatten() {
-            self.inner.brokers.entry(it.id.get()).or_default().rack = it.rack;
+        for broker in fenced.into_iter().flatten() {
+            self.inner.brokers.entry(broker.id.get()).or_default().rack = broker.rack;
         }
         for (id, dirs) in log_dirs.iter().flatten() {
             for dir in dirs.iter().flatten().filter(|it| it.is_online) {

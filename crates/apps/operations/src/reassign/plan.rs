@@ -128,7 +128,7 @@ impl Plan {
     /// Returns the number of bytes that must be copied, or `None` if the size of a copied partition is unknown.
     #[must_use]
     pub fn copy_bytes(&self) -> Option<u64> {
-        crate::total(self.moves.iter().flat_map(|it| it.added().map(|_| it.size_bytes)))
+        crate::total(self.moves.iter().flat_map(|planned| planned.added().map(|_| planned.size_bytes)))
     }
 }
 

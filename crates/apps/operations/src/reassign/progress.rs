@@ -52,10 +52,11 @@ impl Progress {
         let mut progress = Self::new(moves, &running, &metadata, &log_dirs);
         // Read the rate of only one move, so that polling does not read the configs of every topic.
         let is_throttled = |it: &&Move| it.throttle_bytes_per_second.is_some();
-        if let Some(it) = moves.iter().filter(is_throttled).find(|it| running.contains_key(&it.topic_partition())) {
-            let rates = throttle::read_rates(&admin.limited_to(DETAIL_TIMEOUT), std::slice::from_ref(it)).await;
+        if let Some(planned) = moves.iter().filter(is_throttled).find(|it| running.contains_key(&it.topic_partition()))
+        {
+            let rates = throttle::read_rates(&admin.limited_to(DETAIL_TIMEOUT), std::slice::from_ref(planned)).await;
             progress.throttle_bytes_per_second =
-                rates.unwrap_or_default().pop().flatten().or(it.throttle_bytes_per_second);
+                rates.unwrap_or_default().pop().flatten().or(planned.throttle_bytes_per_second);
         }
         Ok(progress)
     }
@@ -67,16 +68,16 @@ impl Progress {
         log_dirs: &Results<NodeId, Vec<LogDir>>,
     ) -> Self {
         let mut progress = Self::default();
-        for it in moves {
-            let partition = it.topic_partition();
-            let size_bytes = it.size_bytes.unwrap_or(0);
+        for planned in moves {
+            let partition = planned.topic_partition();
+            let size_bytes = planned.size_bytes.unwrap_or(0);
             let is_running = running.contains_key(&partition);
             let is_complete =
-                !is_running && metadata.partition(&partition).is_some_and(|now| ids(&now.replicas) == it.to);
+                !is_running && metadata.partition(&partition).is_some_and(|now| ids(&now.replicas) == planned.to);
             progress.running += usize::from(is_running);
             progress.completed += usize::from(is_complete);
             progress.stopped += usize::from(!is_running && !is_complete);
-            for broker in it.added().map(NodeId::new) {
+            for broker in planned.added().map(NodeId::new) {
                 let dirs = log_dirs.get(&broker).into_iter().flatten().flatten();
                 let copied = dirs.filter_map(|dir| dir.replica_bytes.get(&partition).copied()).max().unwrap_or(0);
                 // Cap the copied bytes at the planned size, because the partition keeps growing while it is copied.
@@ -85,7 +86,7 @@ impl Progress {
                 progress.total_bytes = progress.total_bytes.saturating_add(size_bytes);
             }
             if is_running {
-                progress.waiting_for_brokers.extend(it.blocking_brokers(metadata));
+                progress.waiting_for_brokers.extend(planned.blocking_brokers(metadata));
             }
         }
         progress.waiting_for_brokers.sort_unstable();
@@ -141,15 +142,16 @@ impl Move {
         running: &BTreeMap<TopicPartition, Reassignment>,
         balancer: Option<&BalancerStatus>,
     ) -> Vec<Self> {
-        let moves = running.iter().map(|(TopicPartition { topic, partition }, it)| {
-            let without =
-                |nodes: &[NodeId]| it.replicas.iter().filter(|it| !nodes.contains(it)).map(|it| it.get()).collect();
-            let from = without(&it.adding);
-            let to = without(&it.removing);
+        let moves = running.iter().map(|(TopicPartition { topic, partition }, reassignment)| {
+            let without = |nodes: &[NodeId]| {
+                reassignment.replicas.iter().filter(|node| !nodes.contains(node)).map(|node| node.get()).collect()
+            };
+            let from = without(&reassignment.adding);
+            let to = without(&reassignment.removing);
             let partition = partition.get();
-            let owner = balancer.filter(|it| it.is_moving(topic, partition));
+            let owner = balancer.filter(|status| status.is_moving(topic, partition));
             let reason = owner.map(|_| "self-healing".to_owned());
-            let throttle_bytes_per_second = owner.map(|it| it.throttle_bytes_per_second);
+            let throttle_bytes_per_second = owner.map(|status| status.throttle_bytes_per_second);
             Self { topic: topic.clone(), partition, from, to, size_bytes: None, reason, throttle_bytes_per_second }
         });
         moves.collect()

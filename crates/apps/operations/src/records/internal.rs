@@ -269,12 +269,12 @@ fn members(group: &m::GroupMetadataValue) -> Json {
             _ => bytes.json(),
         }
     }
-    let member = |it: &m::group_metadata_value::MemberMetadata| {
-        let Json::Object(mut fields) = it.json() else { return Json::Null };
+    let member = |metadata: &m::group_metadata_value::MemberMetadata| {
+        let Json::Object(mut fields) = metadata.json() else { return Json::Null };
         for (name, value) in &mut fields {
             match name.as_str() {
-                "subscription" => *value = embedded::<ConsumerProtocolSubscription>(group, &it.subscription),
-                "assignment" => *value = embedded::<ConsumerProtocolAssignment>(group, &it.assignment),
+                "subscription" => *value = embedded::<ConsumerProtocolSubscription>(group, &metadata.subscription),
+                "assignment" => *value = embedded::<ConsumerProtocolAssignment>(group, &metadata.assignment),
                 _ => {}
             }
         }

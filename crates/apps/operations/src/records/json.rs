@@ -53,7 +53,10 @@ pub fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
             "decoded_key and decoded_value are not produced, so the line needs key and value",
         ));
     }
-    let headers = headers.into_iter().map(|it| Header { key: it.key.0, value: it.value.map(|it| it.0) }).collect();
+    let headers = headers
+        .into_iter()
+        .map(|header| Header { key: header.key.0, value: header.value.map(|value| value.0) })
+        .collect();
     Ok(JsonRecord { topic, partition, timestamp, key: key.map(|it| it.0), value: value.map(|it| it.0), headers })
 }
 

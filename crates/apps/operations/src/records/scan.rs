@@ -208,8 +208,11 @@ impl Scan {
         position: Position,
         mut wanted: impl FnMut(Coverage, Located) -> Range<i64>,
     ) {
-        let online: Vec<_> =
-            self.cursors.iter().filter_map(|it| it.reader.leader.map(|_| it.reader.partition.clone())).collect();
+        let online: Vec<_> = self
+            .cursors
+            .iter()
+            .filter_map(|cursor| cursor.reader.leader.map(|_| cursor.reader.partition.clone()))
+            .collect();
         let mut located = Box::pin(locate(&admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
         self.queue.clear();
         for (index, cursor) in self.cursors.iter_mut().enumerate() {

@@ -38,10 +38,10 @@ impl Side {
     }
 
     /// Returns a move's brokers on this side. Every current replica counts as a leader, because any may become one.
-    pub(super) fn brokers(self, it: &Move) -> Vec<i32> {
+    pub(super) fn brokers(self, planned: &Move) -> Vec<i32> {
         match self {
-            Self::Leader => it.from.clone(),
-            Self::Follower => it.added().collect(),
+            Self::Leader => planned.from.clone(),
+            Self::Follower => planned.added().collect(),
         }
     }
 }
@@ -71,27 +71,30 @@ impl Lists {
     }
 
     /// Returns the side and id of each broker that throttles a move.
-    pub(super) fn throttled_brokers(&self, it: &Move) -> Vec<(Side, i32)> {
-        let all = Side::BOTH.into_iter().flat_map(|side| side.brokers(it).into_iter().map(move |id| (side, id)));
-        all.filter(|(side, id)| self.is_wildcard(it, *side) || self.listed(it, *side).is_some_and(|it| it.contains(id)))
-            .collect()
+    pub(super) fn throttled_brokers(&self, planned: &Move) -> Vec<(Side, i32)> {
+        let all = Side::BOTH.into_iter().flat_map(|side| side.brokers(planned).into_iter().map(move |id| (side, id)));
+        all.filter(|(side, id)| {
+            self.is_wildcard(planned, *side) || self.listed(planned, *side).is_some_and(|listed| listed.contains(id))
+        })
+        .collect()
     }
 
     /// Returns whether a move has a throttle that should end with it.
-    pub(super) fn has_temporary_throttle(&self, it: &Move) -> bool {
+    pub(super) fn has_temporary_throttle(&self, planned: &Move) -> bool {
         // Check `throttle_bytes_per_second` as well as the lists. If the move ended right after the lists were set, the
         // broker may not report the new lists yet.
-        let is_expected = |side| it.throttle_bytes_per_second.is_some() && !self.is_wildcard(it, side);
-        Side::BOTH.into_iter().any(|side| self.listed(it, side).is_some() || is_expected(side))
+        let is_expected = |side| planned.throttle_bytes_per_second.is_some() && !self.is_wildcard(planned, side);
+        Side::BOTH.into_iter().any(|side| self.listed(planned, side).is_some() || is_expected(side))
     }
 
     /// Reconstructs moves from the list entries. Only the fields that affect throttles are meaningful.
     pub(super) fn listed_moves(&self) -> Vec<Move> {
         let partitions = self.pairs.iter().flat_map(|((topic, _), list)| list.keys().map(move |index| (topic, *index)));
         let moves = BTreeSet::from_iter(partitions).into_iter().map(|(topic, partition)| {
-            let it = Move { topic: Arc::clone(topic), partition, ..Move::default() };
-            let [from, to] = Side::BOTH.map(|side| self.listed(&it, side).into_iter().flatten().copied().collect());
-            Move { from, to, ..it }
+            let planned = Move { topic: Arc::clone(topic), partition, ..Move::default() };
+            let [from, to] =
+                Side::BOTH.map(|side| self.listed(&planned, side).into_iter().flatten().copied().collect());
+            Move { from, to, ..planned }
         });
         moves.collect()
     }
@@ -100,9 +103,12 @@ impl Lists {
     /// needed to store the updated lists.
     pub(super) fn replace(&mut self, moves: &[&Move], brokers: impl Fn(Side, &Move) -> Vec<i32>) -> Changes {
         let mut changed = BTreeSet::new();
-        for (it, side) in moves.iter().flat_map(|it| Side::BOTH.map(|side| (*it, side))) {
-            let key = (Arc::clone(&it.topic), side);
-            self.pairs.entry(key.clone()).or_default().insert(it.partition, BTreeSet::from_iter(brokers(side, it)));
+        for (planned, side) in moves.iter().flat_map(|planned| Side::BOTH.map(|side| (*planned, side))) {
+            let key = (Arc::clone(&planned.topic), side);
+            self.pairs
+                .entry(key.clone())
+                .or_default()
+                .insert(planned.partition, BTreeSet::from_iter(brokers(side, planned)));
             changed.insert(key);
         }
         let mut changes = Changes::new();
@@ -117,12 +123,12 @@ impl Lists {
         changes
     }
 
-    fn listed(&self, it: &Move, side: Side) -> Option<&BTreeSet<i32>> {
-        self.pairs.get(&(Arc::clone(&it.topic), side))?.get(&it.partition)
+    fn listed(&self, planned: &Move, side: Side) -> Option<&BTreeSet<i32>> {
+        self.pairs.get(&(Arc::clone(&planned.topic), side))?.get(&planned.partition)
     }
 
-    fn is_wildcard(&self, it: &Move, side: Side) -> bool {
-        self.wildcards.contains(&(Arc::clone(&it.topic), side))
+    fn is_wildcard(&self, planned: &Move, side: Side) -> bool {
+        self.wildcards.contains(&(Arc::clone(&planned.topic), side))
     }
 }
 

@@ -41,8 +41,8 @@ pub async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) -> Result
 /// Fails if a config cannot be changed. Some changes may have been made.
 pub async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
     let mut by_topic = BTreeMap::<&str, Vec<String>>::new();
-    for it in moves.iter().filter(|it| it.copies_data()) {
-        by_topic.entry(&it.topic).or_default().push(it.partition.to_string());
+    for planned in moves.iter().filter(|it| it.copies_data()) {
+        by_topic.entry(&planned.topic).or_default().push(planned.partition.to_string());
     }
     let lists =
         Vec::from_iter(by_topic.into_iter().map(|(topic, it)| (ConfigResource::Topic(topic.into()), it.join(","))));
@@ -72,7 +72,7 @@ pub async fn remove_ended(admin: &Admin, moves: &[Move]) -> Result<usize> {
 /// Fails if a config cannot be read or changed. Some changes may have been made.
 pub async fn remove_all(admin: &Admin, topics: &[String]) -> Result<usize> {
     let mut others = Move::list(admin).await?;
-    others.retain(|it| !topics.iter().any(|topic| **topic == *it.topic));
+    others.retain(|other| !topics.iter().any(|topic| **topic == *other.topic));
     let mut lists = read_lists(admin, topics.iter().map(String::as_str)).await?;
     let listed = lists.listed_moves();
     remove(admin, &mut lists, &Vec::from_iter(&listed), &others).await
