@@ -37,7 +37,9 @@ pub(crate) fn log(nodes: &[&Addresses], config: &NodeConfig) {
     for risk in [Risk::NoAuthentication, Risk::NoAuthorizer, Risk::CleartextPasswords] {
         let affected = reachable.iter().filter(|endpoint| endpoint.has(risk, config));
         let open: Vec<String> = affected
-            .flat_map(|it| it.addresses.iter().filter(is_remote).map(|address| format!("{address} ({})", it.name)))
+            .flat_map(|endpoint| {
+                endpoint.addresses.iter().filter(is_remote).map(|address| format!("{address} ({})", endpoint.name))
+            })
             .collect();
         if !open.is_empty() {
             tracing::warn!(open = open.join(", "), advertised = advertised.join(", "), "{}", risk.warning());
@@ -78,7 +80,8 @@ fn advertised_address(listener: &BoundListener) -> String {
 impl Endpoint<'_> {
     fn has(&self, risk: Risk, config: &NodeConfig) -> bool {
         let properties = config.listener_properties(&self.property_names);
-        let lists = |key: &str, item| properties.get(key).is_some_and(|it| it.split(',').any(|it| it.trim() == item));
+        let lists =
+            |key: &str, item| properties.get(key).is_some_and(|list| list.split(',').any(|entry| entry.trim() == item));
         let authenticates =
             self.protocol.uses_sasl() || (self.protocol.uses_tls() && lists("ssl.client.auth", "required"));
         match risk {

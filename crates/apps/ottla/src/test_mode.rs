@@ -150,9 +150,9 @@ pub(crate) fn fault_address(args: &StartArgs, node: &Addresses, config: &NodeCon
 
 /// Returns what a test needs in order to use the cluster.
 pub(crate) fn describe(nodes: &[&Addresses], admin: Option<&AdminAccess>, fault_api: SocketAddr) -> serde_json::Value {
-    let node = |it: &&Addresses| {
-        let kafka = ottla_server::bootstrap_servers(&[it]);
-        serde_json::json!({ "node_id": it.node_id, "kafka": kafka, "http_url": urls::http(it) })
+    let node = |addresses: &&Addresses| {
+        let kafka = ottla_server::bootstrap_servers(&[addresses]);
+        serde_json::json!({ "node_id": addresses.node_id, "kafka": kafka, "http_url": urls::http(addresses) })
     };
     serde_json::json!({
         "bootstrap_servers": ottla_server::bootstrap_servers(nodes),

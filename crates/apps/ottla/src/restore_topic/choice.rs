@@ -64,7 +64,7 @@ impl Search<'_> {
             candidates.retain(|candidate| candidate.state != State::Live);
         }
 
-        let matches = Vec::from_iter(candidates.iter().filter(|it| chosen.is_none_or(|id| id == it.id)));
+        let matches = Vec::from_iter(candidates.iter().filter(|candidate| chosen.is_none_or(|id| id == candidate.id)));
         let candidate = match matches[..] {
             [only] => only,
             [] if candidates.is_empty() => bail!(
@@ -130,7 +130,7 @@ impl Search<'_> {
         let mut wait = self.wait();
         loop {
             let candidates = self.list().await?;
-            let mut relevant = candidates.iter().filter(|it| chosen.is_none_or(|id| id == it.id));
+            let mut relevant = candidates.iter().filter(|candidate| chosen.is_none_or(|id| id == candidate.id));
             let is_reported = relevant.all(|candidate| candidate.state != State::Unreported);
             if is_reported || !wait.pause("the brokers to back up the deletion").await? {
                 return Ok(candidates);

@@ -46,20 +46,24 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
         writeln!(out, "Lost: the later restore points: {damage}")?;
     }
     writeln!(out, "\nPARTITION  {:>14}  {:>14}  {:>10}", "START", "END", "SIZE")?;
-    for it in plan.partitions() {
-        let size = format_bytes(size_bytes(it));
+    for partition in plan.partitions() {
+        let size = format_bytes(size_bytes(partition));
         writeln!(
             out,
             "{:>9}  {:>14}  {:>14}  {size:>10}",
-            it.log.partition.get(),
-            it.offsets.start.get(),
-            it.offsets.end.get()
+            partition.log.partition.get(),
+            partition.offsets.start.get(),
+            partition.offsets.end.get()
         )?;
     }
-    for (topic, it) in &restore.partitions {
-        for Loss { offsets, reason } in &it.losses {
+    for (topic, restored) in &restore.partitions {
+        for Loss { offsets, reason } in &restored.losses {
             let last = offsets.end.get() - 1;
-            writeln!(out, "Lost: {}-{}, offsets {} to {last}: {reason}", topic.name, it.log.partition, offsets.start)?;
+            writeln!(
+                out,
+                "Lost: {}-{}, offsets {} to {last}: {reason}",
+                topic.name, restored.log.partition, offsets.start
+            )?;
         }
     }
     for missing in plan.missing() {
