@@ -166,21 +166,36 @@ impl GroupDescription {
             };
         }
         match response {
-            ResponseBody::DescribeGroups(it) => {
-                read!(it, Classic, protocol_data, |group, it| None, classic_member(it, &group.protocol_type))
+            ResponseBody::DescribeGroups(response) => {
+                read!(
+                    response,
+                    Classic,
+                    protocol_data,
+                    |group, member| None,
+                    classic_member(member, &group.protocol_type)
+                )
             }
-            ResponseBody::ConsumerGroupDescribe(it) => {
-                read!(it, Consumer, assignor_name, |group, it| Some(group.group_epoch), consumer_member(it))
+            ResponseBody::ConsumerGroupDescribe(response) => {
+                read!(
+                    response,
+                    Consumer,
+                    assignor_name,
+                    |group, member| Some(group.group_epoch),
+                    consumer_member(member)
+                )
             }
-            ResponseBody::ShareGroupDescribe(it) => {
-                read!(it, Share, assignor_name, |group, it| Some(group.group_epoch), share_member(it))
+            ResponseBody::ShareGroupDescribe(response) => {
+                read!(response, Share, assignor_name, |group, member| Some(group.group_epoch), share_member(member))
             }
-            ResponseBody::StreamsGroupDescribe(it) => read!(
-                it,
+            ResponseBody::StreamsGroupDescribe(response) => read!(
+                response,
                 Streams,
                 assignor_name,
-                |group, it| Some(group.group_epoch),
-                streams_member(it, group.topology.as_ref().and_then(|it| it.subtopologies.as_deref()).unwrap_or(&[]))
+                |group, member| Some(group.group_epoch),
+                streams_member(
+                    member,
+                    group.topology.as_ref().and_then(|topology| topology.subtopologies.as_deref()).unwrap_or(&[])
+                )
             ),
             _ => DescribedGroups::new(),
         }
@@ -232,7 +247,7 @@ fn streams_member(member: streams_group_describe_response::Member, topology: &[S
         subtopology.source_topics.iter().chain(subtopology.repartition_source_topics.iter().map(|it| &it.name))
     }
     let names = |tasks: &[TaskIds]| {
-        let ids = tasks.iter().flat_map(|it| it.partitions.iter().map(|index| (&it.subtopology_id, index)));
+        let ids = tasks.iter().flat_map(|task| task.partitions.iter().map(|index| (&task.subtopology_id, index)));
         BTreeSet::from_iter(ids).into_iter().map(|(subtopology, index)| format!("{subtopology}_{index}")).collect()
     };
     let tasks = &member.assignment;

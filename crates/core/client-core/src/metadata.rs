@@ -205,10 +205,12 @@ impl Topic {
             self.id = update.topic_id;
             self.partitions.clear();
         }
-        for it in &update.partitions {
-            let new =
-                Partition { leader: NodeId::from_wire(it.leader_id), epoch: LeaderEpoch::from_wire(it.leader_epoch) };
-            let known = self.partitions.entry(PartitionId::new(it.partition_index)).or_insert(new);
+        for reported in &update.partitions {
+            let new = Partition {
+                leader: NodeId::from_wire(reported.leader_id),
+                epoch: LeaderEpoch::from_wire(reported.leader_epoch),
+            };
+            let known = self.partitions.entry(PartitionId::new(reported.partition_index)).or_insert(new);
             // Ignore older leader epochs, so that a broker with stale metadata cannot reinstate a former leader
             // (KIP-320).
             if new.epoch.is_none() || new.epoch >= known.epoch {

@@ -74,7 +74,9 @@ pub fn list_offsets<'a>(
 #[must_use]
 pub fn listed_offsets(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, Result<Option<Offset>, ErrorCode>> {
     let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
-    flatten(topics, |it| (it.partition_index, check(it.error_code).map(|()| Offset::from_wire(it.offset))))
+    flatten(topics, |partition| {
+        (partition.partition_index, check(partition.error_code).map(|()| Offset::from_wire(partition.offset)))
+    })
 }
 
 /// Fetches the batches at each position, without a session. Waits briefly if none has records, because those in remote
@@ -168,9 +170,12 @@ pub fn describe_share_offsets(group_ids: Vec<String>) -> DescribeShareGroupOffse
 #[must_use]
 pub fn share_offsets(response: DescribeShareGroupOffsetsResponse) -> BTreeMap<String, Result<ShareOffsets, ErrorCode>> {
     let groups = response.groups.into_iter().map(|group| {
-        let offsets = flatten(group.topics.into_iter().map(|it| (it.topic_name, it.partitions)), |it| {
-            let offset = ShareOffset { start_offset: Offset::from_wire(it.start_offset), lag: it.lag.try_into().ok() };
-            (it.partition_index, check(it.error_code).map(|()| offset))
+        let offsets = flatten(group.topics.into_iter().map(|it| (it.topic_name, it.partitions)), |partition| {
+            let offset = ShareOffset {
+                start_offset: Offset::from_wire(partition.start_offset),
+                lag: partition.lag.try_into().ok(),
+            };
+            (partition.partition_index, check(partition.error_code).map(|()| offset))
         });
         (group.group_id, check(group.error_code).map(|()| offsets))
     });

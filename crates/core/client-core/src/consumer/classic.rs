@@ -178,8 +178,8 @@ impl Consumer {
 
     fn read_members(&mut self, mut members: Vec<JoinGroupResponseMember>) -> (Vec<String>, Vec<Subscription>) {
         // Sort by instance id first, so that a static member keeps its place in the order when its member id changes.
-        members.sort_by_cached_key(|it| {
-            (it.group_instance_id.is_none(), it.group_instance_id.clone(), it.member_id.clone())
+        members.sort_by_cached_key(|member| {
+            (member.group_instance_id.is_none(), member.group_instance_id.clone(), member.member_id.clone())
         });
         let read = members.into_iter().map(|member| {
             // A member with an undecodable subscription gets no partitions, but must not block the rest of the group.

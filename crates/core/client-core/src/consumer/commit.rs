@@ -38,13 +38,13 @@ impl Consumer {
     /// Like [`Self::commit`], for the given offsets. Returns `None` if an offset is negative or its partition is not
     /// assigned. A commit for an unassigned partition could overwrite the offset of the partition's new owner.
     pub fn commit_offsets(&mut self, now: Now, offsets: &[PartitionOffset]) -> Option<CommitId> {
-        let offsets = offsets.iter().map(|it| {
-            if it.offset < Offset::ZERO {
+        let offsets = offsets.iter().map(|commit| {
+            if commit.offset < Offset::ZERO {
                 return None;
             }
-            let assigned = self.partitions.get(&it.partition)?;
-            let position = Position { offset: it.offset, epoch: it.leader_epoch };
-            Some((&it.partition, (it.topic_id.unwrap_or(assigned.topic_id), position)))
+            let assigned = self.partitions.get(&commit.partition)?;
+            let position = Position { offset: commit.offset, epoch: commit.leader_epoch };
+            Some((&commit.partition, (commit.topic_id.unwrap_or(assigned.topic_id), position)))
         });
         let offsets: OrdMap<_, _> = offsets.collect::<Option<_>>()?;
         self.begin_step(now, Input::Tick);

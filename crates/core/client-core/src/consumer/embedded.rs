@@ -16,14 +16,14 @@ use super::assignor::{Assignment, Assignor, Subscription};
 use crate::topic::{TopicPartition, by_topic};
 
 pub(super) fn encode_subscription(
-    it: &Subscription,
+    subscription: &Subscription,
     assignor: Assignor,
     rack_id: Option<String>,
 ) -> Result<Bytes, EncodeError> {
-    let generation_id = it.generation.unwrap_or(-1);
-    let topics = it.topics.iter().map(ToString::to_string).collect();
+    let generation_id = subscription.generation.unwrap_or(-1);
+    let topics = subscription.topics.iter().map(ToString::to_string).collect();
     let mut message = ConsumerProtocolSubscription { topics, generation_id, rack_id, ..Default::default() };
-    let owned = nest(&it.owned, |topic, partitions| Owned { topic, partitions, ..Default::default() });
+    let owned = nest(&subscription.owned, |topic, partitions| Owned { topic, partitions, ..Default::default() });
     match assignor {
         Assignor::Range | Assignor::RoundRobin => {}
         Assignor::Sticky => message.user_data = Some(encode_sticky(&owned, generation_id)?),
@@ -70,9 +70,9 @@ pub(crate) fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError>
 /// Encodes the sticky assignor's user data: the previous assignment and its generation (KIP-341).
 fn encode_sticky(owned: &[Owned], generation: i32) -> Result<Bytes, EncodeError> {
     let mut w = Writer::new();
-    w.array(false, owned, |w, it| {
-        w.string(false, &it.topic)?;
-        w.array(false, &it.partitions, |w, index| {
+    w.array(false, owned, |w, topic| {
+        w.string(false, &topic.topic)?;
+        w.array(false, &topic.partitions, |w, index| {
             w.i32(*index);
             Ok(())
         })

@@ -151,7 +151,8 @@ impl Consumer {
                 let mut plan = plan_fetch(&requested, uses_session.then(|| sessions.entry(call.peer).or_default()));
                 // The broker fills the response in request order, so list the least recently served partitions first
                 // (KIP-74).
-                plan.listed.sort_by_cached_key(|it| partitions.get(&it.name).map(|it| it.served_by));
+                plan.listed
+                    .sort_by_cached_key(|entry| partitions.get(&entry.name).map(|partition| partition.served_by));
                 queries::fetch(&plan, config)
             }),
             ApiKey::ListOffsets => network.send(call, request, |_| queries::list_offsets(&requested, config)),
@@ -166,9 +167,14 @@ impl Consumer {
 }
 
 fn plan_fetch(requested: &[(&TopicPartition, &Partition)], session: Option<&mut FetchSession>) -> FetchPlan {
-    let entries = requested.iter().filter_map(|(name, it)| {
-        let offset = it.fetch_position()?.offset;
-        Some(FetchEntry { name: (*name).clone(), topic_id: it.topic_id, offset, leader_epoch: it.leader_epoch() })
+    let entries = requested.iter().filter_map(|(name, partition)| {
+        let offset = partition.fetch_position()?.offset;
+        Some(FetchEntry {
+            name: (*name).clone(),
+            topic_id: partition.topic_id,
+            offset,
+            leader_epoch: partition.leader_epoch(),
+        })
     });
     let Some(session) = session else { return FetchPlan::sessionless(entries.collect()) };
     // Within a session, a broker does not repeat an unchanged end offset, so start a new session if a partition's end

@@ -64,7 +64,7 @@ impl Consumer {
         self.events.push_back(ConsumerEvent::HeartbeatAcked);
         if let Some(assignment) = response.assignment {
             let topics = assignment.topic_partitions.iter();
-            let assigned = topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index)));
+            let assigned = topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index)));
             self.member.assigned = Some(by_topic_id(assigned));
         }
         Ok(())

@@ -57,23 +57,23 @@ pub(super) fn offset_fetch(
 }
 
 pub(super) fn list_offsets(requested: &Requested<'_>, config: &ConsumerConfig) -> ListOffsetsRequest {
-    let entries = requested.iter().filter_map(|(name, it)| {
-        let FetchState::Resetting(spec, _) = it.state else { return None };
-        Some((*name, it.leader_epoch(), spec))
+    let entries = requested.iter().filter_map(|(name, partition)| {
+        let FetchState::Resetting(spec, _) = partition.state else { return None };
+        Some((*name, partition.leader_epoch(), spec))
     });
     let timeout_ms = config.client.request_timeout_ms.cast_signed();
     ListOffsetsRequest { timeout_ms, ..requests::list_offsets(entries, config.isolation_level) }
 }
 
 pub(super) fn offset_for_leader_epoch(requested: &Requested<'_>) -> OffsetForLeaderEpochRequest {
-    let entries = requested.iter().filter_map(|(name, it)| {
+    let entries = requested.iter().filter_map(|(name, partition)| {
         let entry = OffsetForLeaderPartition {
             partition: name.index(),
-            current_leader_epoch: epoch_to_wire(it.leader_epoch()),
-            leader_epoch: it.position()?.epoch?.get(),
+            current_leader_epoch: epoch_to_wire(partition.leader_epoch()),
+            leader_epoch: partition.position()?.epoch?.get(),
             ..Default::default()
         };
-        Some((*name, it.topic_id, entry))
+        Some((*name, partition.topic_id, entry))
     });
     let topics =
         by_topic(entries, |topic, _, partitions| OffsetForLeaderTopic { topic, partitions, ..Default::default() });
@@ -81,15 +81,15 @@ pub(super) fn offset_for_leader_epoch(requested: &Requested<'_>) -> OffsetForLea
 }
 
 pub(super) fn fetch(plan: &FetchPlan, config: &ConsumerConfig) -> FetchRequest {
-    let entries = plan.listed.iter().map(|it| {
+    let entries = plan.listed.iter().map(|listed| {
         let entry = FetchPartition {
-            partition: it.name.index(),
-            current_leader_epoch: epoch_to_wire(it.leader_epoch),
-            fetch_offset: it.offset.get(),
+            partition: listed.name.index(),
+            current_leader_epoch: epoch_to_wire(listed.leader_epoch),
+            fetch_offset: listed.offset.get(),
             partition_max_bytes: config.max_partition_fetch_bytes.cast_signed(),
             ..Default::default()
         };
-        (&it.name, it.topic_id, entry)
+        (&listed.name, listed.topic_id, entry)
     });
     let forgotten = plan.forgotten.iter().map(|it| (&it.name, it.topic_id, it.name.index()));
     FetchRequest {

@@ -70,7 +70,8 @@ impl Consumer {
     /// Revokes all partitions not in `keep`. Returns false if the revocation has to wait: either the application has
     /// only just been notified of it, or offset commits that the next owner must see are still pending.
     fn commit_and_revoke(&mut self, keep: &Target, revocation: Revocation) -> bool {
-        let is_kept = |name, it: &Partition| keep.get(name).is_some_and(|id| id.is_none_or(|id| id == it.topic_id));
+        let is_kept =
+            |name, partition: &Partition| keep.get(name).is_some_and(|id| id.is_none_or(|id| id == partition.topic_id));
         let surplus = self.partitions.iter().filter(|(name, it)| !is_kept(*name, it));
         let partitions: Vec<TopicPartition> = surplus.map(|(name, _)| name.clone()).collect();
         if revocation == Revocation::Announced && partitions != self.member.announced {

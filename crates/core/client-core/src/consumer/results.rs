@@ -60,24 +60,24 @@ impl<'a> PartitionResults<'a> {
             ResponseBody::OffsetFetch(response) => results.add_committed(response),
             ResponseBody::ListOffsets(response) => {
                 for topic in &response.topics {
-                    results.add(TopicId::ZERO, &topic.name, &topic.partitions, |it| {
-                        let position = Position::from_wire(it.offset, it.leader_epoch);
-                        (it.partition_index, it.error_code, PartitionResponse::Listed(position))
+                    results.add(TopicId::ZERO, &topic.name, &topic.partitions, |partition| {
+                        let position = Position::from_wire(partition.offset, partition.leader_epoch);
+                        (partition.partition_index, partition.error_code, PartitionResponse::Listed(position))
                     });
                 }
             }
             ResponseBody::OffsetForLeaderEpoch(response) => {
                 for topic in &response.topics {
-                    results.add(TopicId::ZERO, &topic.topic, &topic.partitions, |it| {
-                        let end = Position::from_wire(it.end_offset, it.leader_epoch);
-                        (it.partition, it.error_code, PartitionResponse::EpochEnd(end))
+                    results.add(TopicId::ZERO, &topic.topic, &topic.partitions, |partition| {
+                        let end = Position::from_wire(partition.end_offset, partition.leader_epoch);
+                        (partition.partition, partition.error_code, PartitionResponse::EpochEnd(end))
                     });
                 }
             }
             ResponseBody::Fetch(response) if response.error_code == 0 => {
                 for topic in &response.responses {
-                    results.add(topic.topic_id, &topic.topic, &topic.partitions, |it| {
-                        (it.partition_index, it.error_code, fetched(it, isolation_level))
+                    results.add(topic.topic_id, &topic.topic, &topic.partitions, |partition| {
+                        (partition.partition_index, partition.error_code, fetched(partition, isolation_level))
                     });
                 }
             }
@@ -131,15 +131,15 @@ impl<'a> PartitionResults<'a> {
             topic_id,
         };
         for topic in group.iter().flat_map(|group| &group.topics) {
-            self.add(topic.topic_id, &topic.name, &topic.partitions, |it| {
-                let result = committed(topic.topic_id, it.committed_offset, it.committed_leader_epoch);
-                (it.partition_index, it.error_code, result)
+            self.add(topic.topic_id, &topic.name, &topic.partitions, |partition| {
+                let result = committed(topic.topic_id, partition.committed_offset, partition.committed_leader_epoch);
+                (partition.partition_index, partition.error_code, result)
             });
         }
         for topic in &response.topics {
-            self.add(TopicId::ZERO, &topic.name, &topic.partitions, |it| {
-                let result = committed(TopicId::ZERO, it.committed_offset, it.committed_leader_epoch);
-                (it.partition_index, it.error_code, result)
+            self.add(TopicId::ZERO, &topic.name, &topic.partitions, |partition| {
+                let result = committed(TopicId::ZERO, partition.committed_offset, partition.committed_leader_epoch);
+                (partition.partition_index, partition.error_code, result)
             });
         }
     }

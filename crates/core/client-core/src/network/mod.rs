@@ -334,9 +334,9 @@ impl<T> Network<T> {
         match (request.purpose, response) {
             (Purpose::Versions, Ok(ResponseBody::ApiVersions(response))) if response.error_code == 0 => {
                 self.peers.entry(peer).or_default().failures = 0;
-                self.connections.entry(peer).and_modify(|it| {
-                    it.versions = Some(response.api_keys);
-                    it.finalized_features = response.finalized_features;
+                self.connections.entry(peer).and_modify(|connection| {
+                    connection.versions = Some(response.api_keys);
+                    connection.finalized_features = response.finalized_features;
                 });
             }
             // An older broker rejects the request with a version 0 response. Retry with version 0, which every broker

@@ -47,8 +47,9 @@ impl Idempotence {
 
     pub(super) fn handle_response<T>(&mut self, network: &mut Network<T>, response: Response) -> Result<(), ErrorCode> {
         let result = response.and_then(|body| {
-            let ResponseBody::InitProducerId(it) = body else { return Err(INCOMPLETE_RESPONSE) };
-            check(it.error_code).map(|()| (ProducerId::new(it.producer_id), ProducerEpoch::new(it.producer_epoch)))
+            let ResponseBody::InitProducerId(response) = body else { return Err(INCOMPLETE_RESPONSE) };
+            check(response.error_code)
+                .map(|()| (ProducerId::new(response.producer_id), ProducerEpoch::new(response.producer_epoch)))
         });
         let failures = self.failures.saturating_add(1);
         *self = match result {

@@ -154,12 +154,12 @@ impl Producer {
     }
 
     fn send_request(&mut self, leader: NodeId, batches: &[ReadyBatch]) {
-        let entries = batches.iter().map(|it| {
-            let records = Some(self.begin_attempt(leader, it).into());
+        let entries = batches.iter().map(|batch| {
+            let records = Some(self.begin_attempt(leader, batch).into());
             (
-                &it.partition,
-                it.topic_id,
-                PartitionProduceData { index: it.partition.index(), records, ..Default::default() },
+                &batch.partition,
+                batch.topic_id,
+                PartitionProduceData { index: batch.partition.index(), records, ..Default::default() },
             )
         });
         let topic =

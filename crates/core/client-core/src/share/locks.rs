@@ -68,8 +68,8 @@ impl Locks {
     pub(super) fn acquire(&mut self, acquired: &Acquired, lock: Lock, now_us: u64) -> Vec<Acknowledgement> {
         self.held.retain(|_, it| now_us < it.expires_us);
         self.held.extend(acquired.records.iter().map(|(record, _)| (record.offset, lock)));
-        let is_outdated = |it: &mut Acknowledgement| {
-            let offset = it.offsets.start();
+        let is_outdated = |acknowledgement: &mut Acknowledgement| {
+            let offset = acknowledgement.offsets.start();
             acquired.records.binary_search_by_key(offset, |(record, _)| record.offset.get()).is_ok()
                 || acquired.gaps.iter().chain(&acquired.unread).any(|range| range.contains(offset))
         };
@@ -111,10 +111,12 @@ impl Locks {
     pub(super) fn take_unsent(&mut self, now_us: u64) -> Vec<Acknowledgement> {
         let class = self.unsent.iter().map(|it| it.class(now_us)).min();
         let mut taken = OrdMap::new();
-        for it in mem::take(&mut self.unsent) {
-            match taken.entry(*it.offsets.start()) {
-                Entry::Vacant(entry) if Some(it.class(now_us)) == class => _ = entry.insert(it),
-                Entry::Vacant(_) | Entry::Occupied(_) => self.unsent.push(it),
+        for acknowledgement in mem::take(&mut self.unsent) {
+            match taken.entry(*acknowledgement.offsets.start()) {
+                Entry::Vacant(entry) if Some(acknowledgement.class(now_us)) == class => {
+                    _ = entry.insert(acknowledgement)
+                }
+                Entry::Vacant(_) | Entry::Occupied(_) => self.unsent.push(acknowledgement),
             }
         }
         taken.into_values().collect()

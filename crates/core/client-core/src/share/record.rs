@@ -91,11 +91,11 @@ impl Acquired {
         broker: NodeId,
     ) -> Option<Self> {
         ranges.sort_by_key(|it| it.first_offset);
-        ranges.iter().try_fold(0, |from, it| {
-            if !(from..=it.last_offset).contains(&it.first_offset) {
+        ranges.iter().try_fold(0, |from, range| {
+            if !(from..=range.last_offset).contains(&range.first_offset) {
                 return None;
             }
-            it.last_offset.checked_add(1)
+            range.last_offset.checked_add(1)
         })?;
         let range_from = |offset: Offset| ranges.get(ranges.partition_point(|it| it.last_offset < offset.get()));
         let mut acquired = Self::default();

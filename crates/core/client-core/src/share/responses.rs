@@ -26,8 +26,12 @@ impl ShareConsumer {
     pub(super) fn handle_session_response(&mut self, broker: NodeId, response: Response) {
         self.turns.end(broker);
         let result = response.and_then(|body| match body {
-            ResponseBody::ShareFetch(it) => check(it.error_code).map(|()| self.handle_fetch(broker, it)),
-            ResponseBody::ShareAcknowledge(it) => check(it.error_code).map(|()| self.handle_acknowledge(broker, &it)),
+            ResponseBody::ShareFetch(response) => {
+                check(response.error_code).map(|()| self.handle_fetch(broker, response))
+            }
+            ResponseBody::ShareAcknowledge(response) => {
+                check(response.error_code).map(|()| self.handle_acknowledge(broker, &response))
+            }
             _ => Err(INCOMPLETE_RESPONSE),
         });
         match result {

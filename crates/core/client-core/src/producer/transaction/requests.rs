@@ -92,14 +92,14 @@ impl Sender {
     }
 
     pub(super) fn commit_offsets(self, offsets: &[PartitionOffset], group: &GroupMetadata) -> TxnOffsetCommitRequest {
-        let entries = offsets.iter().map(|it| {
+        let entries = offsets.iter().map(|commit| {
             let entry = TxnOffsetCommitRequestPartition {
-                partition_index: it.partition.index(),
-                committed_offset: it.offset.get(),
-                committed_leader_epoch: it.leader_epoch.map_or(-1, LeaderEpoch::get),
+                partition_index: commit.partition.index(),
+                committed_offset: commit.offset.get(),
+                committed_leader_epoch: commit.leader_epoch.map_or(-1, LeaderEpoch::get),
                 ..Default::default()
             };
-            (&it.partition, it.topic_id.unwrap_or_default(), entry)
+            (&commit.partition, commit.topic_id.unwrap_or_default(), entry)
         });
         let topic = |name, topic_id, partitions| TxnOffsetCommitRequestTopic {
             name,
@@ -132,15 +132,21 @@ impl Sender {
 pub(super) fn result_of(body: &ResponseBody) -> Result<Option<ProducerIdAndEpoch>, ErrorCode> {
     let identity = |id, epoch| (id >= 0).then(|| (ProducerId::new(id), ProducerEpoch::new(epoch)));
     match body {
-        ResponseBody::InitProducerId(it) => check(it.error_code).map(|()| identity(it.producer_id, it.producer_epoch)),
-        ResponseBody::EndTxn(it) => check(it.error_code).map(|()| identity(it.producer_id, it.producer_epoch)),
-        ResponseBody::AddOffsetsToTxn(it) => check(it.error_code).map(|()| None),
-        ResponseBody::AddPartitionsToTxn(it) => {
-            let partitions = it.results_by_topic_v3_and_below.iter().flat_map(|topic| &topic.results_by_partition);
-            check_all(partitions.map(|it| it.partition_error_code)).map(|()| None)
+        ResponseBody::InitProducerId(response) => {
+            check(response.error_code).map(|()| identity(response.producer_id, response.producer_epoch))
         }
-        ResponseBody::TxnOffsetCommit(it) => {
-            check_all(it.topics.iter().flat_map(|topic| &topic.partitions).map(|it| it.error_code)).map(|()| None)
+        ResponseBody::EndTxn(response) => {
+            check(response.error_code).map(|()| identity(response.producer_id, response.producer_epoch))
+        }
+        ResponseBody::AddOffsetsToTxn(it) => check(it.error_code).map(|()| None),
+        ResponseBody::AddPartitionsToTxn(response) => {
+            let partitions =
+                response.results_by_topic_v3_and_below.iter().flat_map(|topic| &topic.results_by_partition);
+            check_all(partitions.map(|partition| partition.partition_error_code)).map(|()| None)
+        }
+        ResponseBody::TxnOffsetCommit(response) => {
+            check_all(response.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code))
+                .map(|()| None)
         }
         _ => Err(INCOMPLETE_RESPONSE),
     }
