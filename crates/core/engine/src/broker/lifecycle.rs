@@ -172,8 +172,9 @@ impl Lifecycle {
     ) {
         let node = cx.config.node_id;
         // Without ELR, the last member of an ISR stays in it instead.
-        let is_eligible = cx.image.partition(log).is_some_and(|it| {
-            it.replicas.len() > 1 && (it.eligible_leader_replicas.contains(&node) || it.isr.contains(&node))
+        let is_eligible = cx.image.partition(log).is_some_and(|partition| {
+            partition.replicas.len() > 1
+                && (partition.eligible_leader_replicas.contains(&node) || partition.isr.contains(&node))
         });
         if shared.state == BrokerState::Recovering && is_eligible && self.previous_broker_epoch.take().is_some() {
             self.is_reregistering = true;

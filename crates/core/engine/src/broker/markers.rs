@@ -76,8 +76,8 @@ impl MarkerRequests {
             code => code,
         };
         let (marker, topic, partition) = slot.position;
-        let record = |it: &mut PendingMarkers| {
-            it.response.markers[marker].topics[topic].partitions[partition].error_code = code.code();
+        let record = |pending: &mut PendingMarkers| {
+            pending.response.markers[marker].topics[topic].partitions[partition].error_code = code.code();
         };
         if let Some(PendingMarkers { response, deadline }) = self.0.add_result(&slot.request, record) {
             cx.timers.cancel(deadline, Timer::WriteTxnMarkers(slot.request));

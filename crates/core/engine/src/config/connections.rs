@@ -60,7 +60,8 @@ impl Reader<'_> {
             let value = self.layers.properties.get(&prefix::prefixed(name, key));
             value.and_then(|value| value.trim().parse().ok()).unwrap_or(UNLIMITED)
         };
-        let listeners = listeners.iter().map(|it| (it.name.clone(), capacity(&|key| of_listener(&it.name, key))));
+        let listeners =
+            listeners.iter().map(|listener| (listener.name.clone(), capacity(&|key| of_listener(&listener.name, key))));
         let overrides = listener::items(&self.text(PER_IP_OVERRIDES).unwrap_or_default());
         let per_ip_overrides = overrides.iter().map(|item| parse_override(item)).collect::<Result<Vec<_>, _>>()?;
         let max_per_ip = self.unsigned(PER_IP);

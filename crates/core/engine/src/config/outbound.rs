@@ -116,7 +116,8 @@ impl Reader<'_> {
         let enabled = enabled_mechanisms(self.layers.properties, name, protocol);
         // If this node does not have the listener, it cannot know which mechanisms are enabled, so allow all of them.
         let is_own = listeners.iter().any(|listener| listener.name == name);
-        let choices = MECHANISMS.iter().filter(|it| !is_own || enabled.iter().any(|enabled| enabled == *it));
+        let choices =
+            MECHANISMS.iter().filter(|mechanism| !is_own || enabled.iter().any(|enabled| enabled == *mechanism));
         let choices: Vec<&str> = choices.copied().collect();
         let only = if let [only] = &enabled[..] { Some(only.clone()) } else { None };
         let configured = if self.is_set(key) { self.text(key) } else { None };

@@ -109,10 +109,10 @@ impl Reader<'_> {
             return Err(ConfigError::new("authorizer.class.name", message));
         }
         let super_users =
-            Authorizer::parse_super_users(&self.text("super.users").unwrap_or_default()).map_err(|it| {
+            Authorizer::parse_super_users(&self.text("super.users").unwrap_or_default()).map_err(|entry| {
                 ConfigError::new(
                     "super.users",
-                    format!("'{it}' is invalid; expected a list such as User:admin;User:broker"),
+                    format!("'{entry}' is invalid; expected a list such as User:admin;User:broker"),
                 )
             })?;
         Ok(Some(Authorizer { super_users, allows_if_no_acl_found: self.boolean("allow.everyone.if.no.acl.found") }))

@@ -62,17 +62,17 @@ impl Pending {
 #[expect(clippy::wildcard_enum_match_arm, reason = "other requests are described by their sender")]
 fn broker_operation(request: &RequestBody, committed: &Image) -> Option<ControllerOperation> {
     Some(match request {
-        RequestBody::BrokerRegistration(it) => {
-            let node = NodeId::new(it.broker_id);
-            let previous = committed.brokers.get(&node).filter(|broker| broker.incarnation_id != it.incarnation_id);
-            if previous.is_some_and(|broker| broker.epoch.get() != it.previous_broker_epoch) {
+        RequestBody::BrokerRegistration(body) => {
+            let node = NodeId::new(body.broker_id);
+            let previous = committed.brokers.get(&node).filter(|broker| broker.incarnation_id != body.incarnation_id);
+            if previous.is_some_and(|broker| broker.epoch.get() != body.previous_broker_epoch) {
                 ControllerOperation::UncleanRestart(node)
             } else {
                 ControllerOperation::Registration(node)
             }
         }
-        RequestBody::BrokerHeartbeat(it) if it.want_shut_down => {
-            ControllerOperation::Shutdown(NodeId::new(it.broker_id))
+        RequestBody::BrokerHeartbeat(body) if body.want_shut_down => {
+            ControllerOperation::Shutdown(NodeId::new(body.broker_id))
         }
         RequestBody::BrokerHeartbeat(it) => ControllerOperation::Heartbeat(NodeId::new(it.broker_id)),
         RequestBody::AlterPartition(it) => ControllerOperation::AlterPartition(NodeId::new(it.broker_id)),

@@ -129,15 +129,15 @@ impl Controller {
             |topic: String, partition_result| ReplicaElectionResult { topic, partition_result, ..Default::default() };
         let replica_election_results = match &request.topic_partitions {
             Some(topics) => {
-                let elected = |it: &TopicPartitions| {
+                let elected = |requested: &TopicPartitions| {
                     let mut results = Vec::new();
-                    for &id in &it.partitions {
+                    for &id in &requested.partitions {
                         if kind == ElectionType::Unclean {
-                            self.prepare_unclean_election(&it.topic, PartitionId::new(id));
+                            self.prepare_unclean_election(&requested.topic, PartitionId::new(id));
                         }
-                        results.push(outcome(id, self.elect_leader(&it.topic, id, kind)));
+                        results.push(outcome(id, self.elect_leader(&requested.topic, id, kind)));
                     }
-                    result(it.topic.clone(), results)
+                    result(requested.topic.clone(), results)
                 };
                 topics.iter().map(elected).collect()
             }

@@ -187,19 +187,20 @@ impl Controller {
         request: &ControllerRegistrationRequest,
     ) -> ControllerRegistrationResponse {
         let endpoint =
-            |it: &controller_registration_request::Listener| register_controller_record::ControllerEndpoint {
-                name: it.name.clone(),
-                host: it.host.clone(),
-                port: it.port,
-                security_protocol: it.security_protocol,
+            |listener: &controller_registration_request::Listener| register_controller_record::ControllerEndpoint {
+                name: listener.name.clone(),
+                host: listener.host.clone(),
+                port: listener.port,
+                security_protocol: listener.security_protocol,
                 ..Default::default()
             };
-        let feature = |it: &controller_registration_request::Feature| register_controller_record::ControllerFeature {
-            name: it.name.clone(),
-            min_supported_version: it.min_supported_version,
-            max_supported_version: it.max_supported_version,
-            ..Default::default()
-        };
+        let feature =
+            |feature: &controller_registration_request::Feature| register_controller_record::ControllerFeature {
+                name: feature.name.clone(),
+                min_supported_version: feature.min_supported_version,
+                max_supported_version: feature.max_supported_version,
+                ..Default::default()
+            };
         self.emit(RegisterControllerRecord {
             controller_id: request.controller_id,
             incarnation_id: request.incarnation_id,

@@ -83,10 +83,10 @@ impl Controller {
             return None;
         }
         let listeners = controller.end_points.iter();
-        let endpoints = listeners.map(|it| Endpoint {
-            name: it.name.clone(),
-            host: it.host.clone(),
-            port: it.port,
+        let endpoints = listeners.map(|listener| Endpoint {
+            name: listener.name.clone(),
+            host: listener.host.clone(),
+            port: listener.port,
             ..Default::default()
         });
         Some(endpoints.collect())

@@ -22,7 +22,8 @@ impl Api for DescribeLogDirsRequest {
         // Describe all partitions in one step, and then remove those that were not requested.
         split: |request, _| {
             let topics = request.topics.into_iter().flatten();
-            let requested = topics.flat_map(|it| it.partitions.into_iter().map(move |index| (it.topic.clone(), index)));
+            let requested =
+                topics.flat_map(|topic| topic.partitions.into_iter().map(move |index| (topic.topic.clone(), index)));
             let body = Self { topics: None, unknown_tagged_fields: request.unknown_tagged_fields };
             let all = Part { body, continues: Continues::Nothing };
             let budget = Requested(requested.collect());

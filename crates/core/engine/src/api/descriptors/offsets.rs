@@ -201,12 +201,12 @@ pub(crate) fn single_group_offsets(
         });
         return OffsetFetchResponse { topics: topics.collect(), ..Default::default() };
     }
-    let partition = |it: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
-        partition_index: it.partition_index,
-        committed_offset: it.committed_offset,
-        committed_leader_epoch: it.committed_leader_epoch,
-        metadata: it.metadata,
-        error_code: it.error_code,
+    let partition = |partition: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
+        partition_index: partition.partition_index,
+        committed_offset: partition.committed_offset,
+        committed_leader_epoch: partition.committed_leader_epoch,
+        metadata: partition.metadata,
+        error_code: partition.error_code,
         ..Default::default()
     };
     let topics = group.topics.into_iter().map(|topic| OffsetFetchResponseTopic {

@@ -15,7 +15,12 @@ const MAX_PARTITIONS: usize = 100_000;
 impl Api for DescribeShareGroupOffsetsRequest {
     const SIZE: Size<Self> = Size::Atomic {
         cost: |request| {
-            nested(request.groups.iter().map(|it| nested(it.topics.iter().flatten().map(|it| it.partitions.len()))))
+            nested(
+                request
+                    .groups
+                    .iter()
+                    .map(|group| nested(group.topics.iter().flatten().map(|topic| topic.partitions.len()))),
+            )
         },
     };
     const STEP_LIMIT: usize = MAX_PARTITIONS;

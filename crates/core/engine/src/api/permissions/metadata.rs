@@ -92,8 +92,8 @@ impl Authorize for DescribeClusterRequest {
         if check.listener == ListenerType::Controller {
             check.guard.on_cluster(Alter)?;
         }
-        amend(|it: &mut Self::Response, access| {
-            restrict_cluster_operations(&mut it.cluster_authorized_operations, access)
+        amend(|response: &mut Self::Response, access| {
+            restrict_cluster_operations(&mut response.cluster_authorized_operations, access)
         })
     }
 }

@@ -89,8 +89,8 @@ impl Authorize for AlterShareGroupOffsetsRequest {
         check.guard.on_group(Read, &self.group_id)?;
         let denied = Denied::extract(&mut self.topics, |topic| {
             let error_code = check.guard.on_topic(Read, &topic.topic_name).err()?.code();
-            let partitions = topic.partitions.iter().map(|it| AlterShareGroupOffsetsResponsePartition {
-                partition_index: it.partition_index,
+            let partitions = topic.partitions.iter().map(|partition| AlterShareGroupOffsetsResponsePartition {
+                partition_index: partition.partition_index,
                 error_code,
                 ..Default::default()
             });

@@ -15,9 +15,13 @@ use crate::api::authorization::Access;
 
 /// Returns the name of every topic in a topology, with repetitions.
 pub(crate) fn topology_topics(topology: &Topology) -> impl Iterator<Item = &str> {
-    topology.subtopologies.iter().flat_map(|it| {
-        let internal = it.repartition_source_topics.iter().chain(&it.state_changelog_topics).map(|topic| &topic.name);
-        it.source_topics.iter().chain(&it.repartition_sink_topics).chain(internal).map(String::as_str)
+    topology.subtopologies.iter().flat_map(|subtopology| {
+        let internal = subtopology
+            .repartition_source_topics
+            .iter()
+            .chain(&subtopology.state_changelog_topics)
+            .map(|topic| &topic.name);
+        subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics).chain(internal).map(String::as_str)
     })
 }
 
@@ -45,13 +49,18 @@ impl Authorize for StreamsGroupDescribeRequest {
 /// Hides the whole group if its topology has a topic that the client may not describe.
 fn restrict_description(group: &mut DescribedGroup, access: Access<'_>) {
     access.restrict_operations(&mut group.authorized_operations, Group, &group.group_id);
-    let is_visible = group.topology.iter().flat_map(|topology| &topology.subtopologies).flatten().all(|it| {
-        let internal = it.repartition_source_topics.iter().chain(&it.state_changelog_topics).map(|topic| &topic.name);
-        it.source_topics
+    let is_visible = group.topology.iter().flat_map(|topology| &topology.subtopologies).flatten().all(|subtopology| {
+        let internal = subtopology
+            .repartition_source_topics
             .iter()
-            .chain(&it.repartition_sink_topics)
+            .chain(&subtopology.state_changelog_topics)
+            .map(|topic| &topic.name);
+        subtopology
+            .source_topics
+            .iter()
+            .chain(&subtopology.repartition_sink_topics)
             .chain(internal)
-            .all(|it| access.may_describe_topic(it))
+            .all(|name| access.may_describe_topic(name))
     });
     if !is_visible {
         *group = DescribedGroup {

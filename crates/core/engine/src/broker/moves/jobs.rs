@@ -28,10 +28,10 @@ impl Moves {
             && !shared.is_stopping()
             && let Some(log) = self.urgent.pop_first().or_else(|| self.take_turn(cx))
         {
-            let it = self.moves.get_mut(&log).expect("a move is removed only while it is not queued");
-            let (step, max_bytes) = match it.phase {
+            let dir_move = self.moves.get_mut(&log).expect("a move is removed only while it is not queued");
+            let (step, max_bytes) = match dir_move.phase {
                 Phase::Creating => (MoveStep::Copy, 0),
-                Phase::Assigned if it.progress.is_caught_up => (MoveStep::Swap, *STEP_BYTES.end()),
+                Phase::Assigned if dir_move.progress.is_caught_up => (MoveStep::Swap, *STEP_BYTES.end()),
                 Phase::Copying | Phase::Assigned => {
                     (MoveStep::Copy, (rate / STEPS_PER_SECOND).clamp(*STEP_BYTES.start(), *STEP_BYTES.end()))
                 }
@@ -40,9 +40,9 @@ impl Moves {
                     unreachable!("a move that waits for the controller is not queued")
                 }
             };
-            it.running = Some(step);
+            dir_move.running = Some(step);
             self.running_jobs += 1;
-            cx.effects.push(Effect::Disk(DiskJob::Move(LogMove { log, target: it.target.id, step, max_bytes })));
+            cx.effects.push(Effect::Disk(DiskJob::Move(LogMove { log, target: dir_move.target.id, step, max_bytes })));
         }
     }
 
@@ -75,33 +75,33 @@ impl Moves {
         replicas: &mut Replicas,
         cx: &mut Context<'_>,
     ) {
-        let it = self.moves.get_mut(&log).expect("a move is not removed while its job is in flight");
-        let step = it.running.take();
+        let dir_move = self.moves.get_mut(&log).expect("a move is not removed while its job is in flight");
+        let step = dir_move.running.take();
         self.running_jobs -= 1;
         if let Ok(MoveReport::Copied(progress) | MoveReport::Swapped { progress, .. }) = result {
             self.throttle.record(cx.now.mono, progress.copied_bytes);
-            it.progress = *progress;
-            it.is_paused = false;
+            dir_move.progress = *progress;
+            dir_move.is_paused = false;
         }
         match (result, replicas.get(log).filter(|replica| replica.is_online())) {
             // A future log that could not be deleted is found again at the next start.
             _ if step == Some(MoveStep::Discard) => self.end(log, replicas, cx),
             // The result is that of a deleted replica, even if a reassignment has since added the replica again.
-            _ if it.phase == Phase::Discarding => {}
+            _ if dir_move.phase == Phase::Discarding => {}
             (Ok(MoveReport::Swapped { .. }), Some(replica)) => {
-                it.report(replica, MoveChange::Completed, cx);
-                replicas.get_mut(log).expect("the replica is online").set_log_dir(it.target.id);
+                dir_move.report(replica, MoveChange::Completed, cx);
+                replicas.get_mut(log).expect("the replica is online").set_log_dir(dir_move.target.id);
                 self.end(log, replicas, cx);
             }
             // The replica keeps its failed directory, from which the controller learns that it is offline.
-            (Ok(MoveReport::Swapped { .. }), None) => it.requested = None,
-            (Ok(_), _) if it.phase == Phase::Creating => it.phase = Phase::Copying,
+            (Ok(MoveReport::Swapped { .. }), None) => dir_move.requested = None,
+            (Ok(_), _) if dir_move.phase == Phase::Creating => dir_move.phase = Phase::Copying,
             (Ok(_), _) | (Err(_), None) => {}
             (Err(error), Some(replica))
                 if error.kind == StorageErrorKind::Corrupt && !replica.has_unrepairable_damage =>
             {
-                if !core::mem::replace(&mut it.is_paused, true) {
-                    it.report(replica, MoveChange::Paused { reason: error.detail.clone() }, cx);
+                if !core::mem::replace(&mut dir_move.is_paused, true) {
+                    dir_move.report(replica, MoveChange::Paused { reason: error.detail.clone() }, cx);
                 }
                 return cx.timers.set(cx.now.mono.plus_ms(RETRY_MS), Timer::Move(log));
             }

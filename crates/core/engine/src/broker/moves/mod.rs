@@ -133,25 +133,25 @@ impl Moves {
     /// Enters the next phase of a log's move if it is due, and queues its next job. Must be called when the replica has
     /// been opened or has gone offline.
     pub(super) fn advance(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(it) = self.moves.get_mut(&log).filter(|it| it.running.is_none()) else { return };
-        let previous = it.phase;
-        it.phase = match (previous, replicas.get(log).filter(|replica| replica.is_online())) {
+        let Some(dir_move) = self.moves.get_mut(&log).filter(|it| it.running.is_none()) else { return };
+        let previous = dir_move.phase;
+        dir_move.phase = match (previous, replicas.get(log).filter(|replica| replica.is_online())) {
             (Phase::Reverting | Phase::Discarding, _) | (Phase::Creating | Phase::Copying, None) => previous,
             (Phase::Assigning | Phase::Assigned, None) => Phase::Reverting,
             // The storage has promoted the future log when it opened the log, or has re-created the log next to it.
-            (Phase::Creating | Phase::Copying, Some(replica)) if replica.log_dir() == Some(it.target.id) => {
-                it.report(replica, MoveChange::Completed, cx);
+            (Phase::Creating | Phase::Copying, Some(replica)) if replica.log_dir() == Some(dir_move.target.id) => {
+                dir_move.report(replica, MoveChange::Completed, cx);
                 Phase::Discarding
             }
-            (_, Some(_)) if it.is_cancelled() => Phase::Reverting,
-            (Phase::Copying, Some(_)) if it.progress.is_caught_up => Phase::Assigning,
+            (_, Some(_)) if dir_move.is_cancelled() => Phase::Reverting,
+            (Phase::Copying, Some(_)) if dir_move.progress.is_caught_up => Phase::Assigning,
             (_, Some(_)) => previous,
         };
         self.urgent.remove(&log);
         self.ready.remove(&log);
         let is_online = replicas.get(log).is_some_and(Replica::is_online);
-        match it.phase {
-            Phase::Assigning | Phase::Reverting => self.unreported.extend((it.phase != previous).then_some(log)),
+        match dir_move.phase {
+            Phase::Assigning | Phase::Reverting => self.unreported.extend((dir_move.phase != previous).then_some(log)),
             Phase::Discarding => self.urgent.extend([log]),
             Phase::Creating => self.urgent.extend(is_online.then_some(log)),
             Phase::Copying | Phase::Assigned => self.ready.extend(is_online.then_some(log)),
@@ -160,9 +160,9 @@ impl Moves {
 
     /// Discards the future log of a deleted replica.
     pub(super) fn on_replica_deleted(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
-        if let Some(it) = self.moves.get_mut(&log) {
-            it.requested = None;
-            it.phase = Phase::Discarding;
+        if let Some(dir_move) = self.moves.get_mut(&log) {
+            dir_move.requested = None;
+            dir_move.phase = Phase::Discarding;
             self.advance(log, replicas, cx);
         }
     }
@@ -176,9 +176,11 @@ impl Moves {
     }
 
     fn fail(&mut self, log: LogId, error: &StorageError, replicas: &Replicas, cx: &mut Context<'_>) {
-        if let Some((it, replica)) = self.moves.get_mut(&log).filter(|it| !it.is_cancelled()).zip(replicas.get(log)) {
-            it.requested = None;
-            it.report(replica, MoveChange::Failed { reason: error.detail.clone() }, cx);
+        if let Some((dir_move, replica)) =
+            self.moves.get_mut(&log).filter(|it| !it.is_cancelled()).zip(replicas.get(log))
+        {
+            dir_move.requested = None;
+            dir_move.report(replica, MoveChange::Failed { reason: error.detail.clone() }, cx);
         }
         self.advance(log, replicas, cx);
     }
@@ -190,9 +192,9 @@ impl Moves {
 
     /// Returns the directory that a move needs the controller to accept, whatever the local metadata says.
     pub(super) fn directory_to_report(&self, log: LogId, replicas: &Replicas) -> Option<Uuid> {
-        let it = self.moves.get(&log)?;
-        match it.phase {
-            Phase::Assigning | Phase::Assigned => Some(it.target.id),
+        let dir_move = self.moves.get(&log)?;
+        match dir_move.phase {
+            Phase::Assigning | Phase::Assigned => Some(dir_move.target.id),
             Phase::Reverting => replicas.get(log)?.log_dir(),
             Phase::Creating | Phase::Copying | Phase::Discarding => None,
         }
@@ -210,12 +212,12 @@ impl Moves {
         if directory != LOST_DIRECTORY && self.directory_to_report(log, replicas) != Some(directory) {
             return;
         }
-        let Some((it, replica)) = self.moves.get_mut(&log).zip(replicas.get(log)) else { return };
-        it.phase = match it.phase {
+        let Some((dir_move, replica)) = self.moves.get_mut(&log).zip(replicas.get(log)) else { return };
+        dir_move.phase = match dir_move.phase {
             Phase::Assigning => Phase::Assigned,
-            Phase::Reverting if it.is_cancelled() && replica.is_online() => {
-                if it.requested.is_some() {
-                    it.report(replica, MoveChange::Cancelled, cx);
+            Phase::Reverting if dir_move.is_cancelled() && replica.is_online() => {
+                if dir_move.requested.is_some() {
+                    dir_move.report(replica, MoveChange::Cancelled, cx);
                 }
                 Phase::Discarding
             }
@@ -227,11 +229,11 @@ impl Moves {
 
     /// Describes the moves that are requested and have not completed.
     pub(super) fn future_replicas(&self, replicas: &Replicas) -> impl Iterator<Item = FutureReplica> {
-        self.moves.iter().filter_map(|(log, it)| {
+        self.moves.iter().filter_map(|(log, dir_move)| {
             let replica = replicas.get(*log)?;
-            let log_dir = it.requested.as_ref()?.id;
-            let is_copying = !it.is_cancelled() && it.phase != Phase::Discarding;
-            let progress = if is_copying { it.progress } else { MoveProgress::default() };
+            let log_dir = dir_move.requested.as_ref()?.id;
+            let is_copying = !dir_move.is_cancelled() && dir_move.phase != Phase::Discarding;
+            let progress = if is_copying { dir_move.progress } else { MoveProgress::default() };
             let end_offset = progress.end_offset.max(replica.log_start_offset());
             let offset_lag = replica.is_online().then(|| (replica.log_end_offset().get() - end_offset.get()).max(0));
             let future = FutureReplica { log: *log, log_dir, size_bytes: progress.size_bytes, offset_lag };

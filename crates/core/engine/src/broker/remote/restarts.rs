@@ -64,8 +64,8 @@ impl Remote {
         let finished = segments.into_iter().flat_map(|it| it.in_state(SegmentState::CopyFinished));
         let deleted_end = segments.map_or(Offset::ZERO, |it| it.deleted_end);
         let epochs = replica.committed_epoch()..Some(replica.leader_epoch());
-        let later = finished.filter(|it| {
-            it.offsets.end > replica.next_offset().max(deleted_end) && epochs.contains(&it.epochs.latest())
+        let later = finished.filter(|segment| {
+            segment.offsets.end > replica.next_offset().max(deleted_end) && epochs.contains(&segment.epochs.latest())
         });
         match later.max_by_key(|it| (it.epochs.latest(), it.offsets.end)) {
             None => replica.on_tier_checked(),

@@ -269,8 +269,8 @@ impl CallItem for Position {
         let topic = String::from(REMOTE_LOG_METADATA_TOPIC);
         let topic_id = batch[0].0.topic_id;
         if batch[0].1.is_none() {
-            let lookup = |it: &Self| ListOffsetsPartition {
-                partition_index: it.0.partition.get(),
+            let lookup = |query: &Self| ListOffsetsPartition {
+                partition_index: query.0.partition.get(),
                 timestamp: EARLIEST_TIMESTAMP,
                 ..Default::default()
             };

@@ -155,7 +155,7 @@ impl Repairs {
             |outer: &Range<Offset>, inner: &Range<Offset>| outer.start <= inner.start && inner.end <= outer.end;
         let is_rebuild_due = damage.ranges.is_empty();
         for range in
-            damage.ranges.into_iter().filter(|it| !known.iter().any(|old| is_within(&old.offsets, &it.offsets)))
+            damage.ranges.into_iter().filter(|range| !known.iter().any(|old| is_within(&old.offsets, &range.offsets)))
         {
             report_damage(log, DamageChange::Found { offsets: range.offsets, reason: range.detail }, replicas, cx);
             self.start_round(log);

@@ -184,11 +184,12 @@ impl Followers {
     /// If this broker `may_be_deposed` without knowing it, a follower that does not advance may have another leader.
     pub(super) fn are_most_late(&self, sample: Sample, waiting: &[NodeId], may_be_deposed: bool) -> bool {
         let mut brokers = OrdMap::<NodeId, bool>::new();
-        for (node, it) in self.partitions.values().flat_map(|partition| &partition.followers) {
+        for (node, follower) in self.partitions.values().flat_map(|partition| &partition.followers) {
             let has_fetched =
-                self.fetched_at.get(node).is_some_and(|at| sample.number - at < it.stalled_samples.max(1));
-            let is_following = !may_be_deposed || it.stalled_samples == 0;
-            *brokers.entry(*node).or_default() |= it.is_late && is_following && has_fetched && !waiting.contains(node);
+                self.fetched_at.get(node).is_some_and(|at| sample.number - at < follower.stalled_samples.max(1));
+            let is_following = !may_be_deposed || follower.stalled_samples == 0;
+            *brokers.entry(*node).or_default() |=
+                follower.is_late && is_following && has_fetched && !waiting.contains(node);
         }
         2 * brokers.values().filter(|is_late| **is_late).count() > brokers.len()
     }
@@ -216,14 +217,15 @@ impl Partition {
     fn measure(&mut self, progress: &ReplicationProgress, sample: Sample) {
         let target = core::mem::replace(&mut self.previous_end, progress.log_end_offset).min(progress.log_end_offset);
         let mut previous = core::mem::take(&mut self.followers);
-        for it in &progress.followers {
-            let mut follower = previous.remove(&it.node).unwrap_or_default();
+        for position in &progress.followers {
+            let mut follower = previous.remove(&position.node).unwrap_or_default();
             // A follower that has not fetched in this leader epoch has at least the committed records.
-            let is_late = it.log_end_offset.unwrap_or(progress.high_watermark) < target;
+            let is_late = position.log_end_offset.unwrap_or(progress.high_watermark) < target;
             follower.is_late = is_late;
-            if it.is_in_sync || follower.hold_down.is_running(sample.now) {
+            if position.is_in_sync || follower.hold_down.is_running(sample.now) {
                 // The first request in a leader epoch shows only where the follower is.
-                let has_advanced = follower.log_end_offset.is_some() && it.log_end_offset != follower.log_end_offset;
+                let has_advanced =
+                    follower.log_end_offset.is_some() && position.log_end_offset != follower.log_end_offset;
                 let is_stalled = is_late && !has_advanced;
                 follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
                 // Under full load, the backlog collects at the slowest follower, however small the difference. That
@@ -237,42 +239,44 @@ impl Partition {
                 follower.stalled_samples = 0;
                 follower.lateness = 0;
             }
-            follower.log_end_offset = it.log_end_offset;
-            self.followers.insert(it.node, follower);
+            follower.log_end_offset = position.log_end_offset;
+            self.followers.insert(position.node, follower);
         }
     }
 
     /// Starts or extends the hold-down of each follower that is at fault.
     fn judge(&mut self, progress: &ReplicationProgress, brokers: &Brokers<'_>, sample: Sample) {
         let Brokers { silent_since, fetched_at, suspects, is_leader_saturated } = brokers;
-        for it in &progress.followers {
-            let others = || progress.in_sync().filter(|node| *node != it.node).map(|node| &self.followers[&node]);
-            let follower = &self.followers[&it.node];
+        for position in &progress.followers {
+            let others = || progress.in_sync().filter(|node| *node != position.node).map(|node| &self.followers[&node]);
+            let follower = &self.followers[&position.node];
             // A follower whose disk hangs sends a probe every half stall timeout.
-            let silent_samples = silent_since.get(&it.node).map_or(0, |since| sample.number - since);
+            let silent_samples = silent_since.get(&position.node).map_or(0, |since| sample.number - since);
             let is_silent = silent_samples > CONNECTED_SAMPLES;
             if *is_leader_saturated && !is_silent {
                 continue;
             }
             // If the link is broken both ways, only the broker with the lower id must evict the other.
-            let delay_samples = if is_silent && it.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
+            let delay_samples = if is_silent && position.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
             let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT + delay_samples;
-            let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|it| it.lateness <= NORMAL_LATENESS);
+            let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|other| other.lateness <= NORMAL_LATENESS);
             // If the other followers are stalled too, the cause is more likely at the leader.
             // One that has all records may have fallen silent too, without anything to show it in this partition.
             let is_connected = |node| fetched_at.get(&node).is_some_and(|at| sample.number - at <= CONNECTED_SAMPLES);
             let is_working = |node: &NodeId| self.followers[node].is_working() && (!is_silent || is_connected(*node));
-            let working = progress.in_sync().filter(|node| *node != it.node).filter(is_working);
+            let working = progress.in_sync().filter(|node| *node != position.node).filter(is_working);
             let is_dispensable = 1 + working.count() >= progress.min_kept_isr;
             let is_held = follower.hold_down.is_running(sample.now);
             // Otherwise a transaction would wait for a whole stall timeout at each partition that it gets to.
-            let is_known_fault =
-                !is_held && follower.stalled_samples >= SUSPECT_SAMPLES && others().all(|it| it.stalled_samples == 0);
-            let known_symptom = suspects.get(&it.node).filter(|symptom| is_known_fault && **symptom != Symptom::Slow);
+            let is_known_fault = !is_held
+                && follower.stalled_samples >= SUSPECT_SAMPLES
+                && others().all(|other| other.stalled_samples == 0);
+            let known_symptom =
+                suspects.get(&position.node).filter(|symptom| is_known_fault && **symptom != Symptom::Slow);
             if !(is_stalled || is_slow || known_symptom.is_some()) || !(is_held || is_dispensable) {
                 continue;
             }
-            let follower = self.followers.get_mut(&it.node).expect("every follower has been measured");
+            let follower = self.followers.get_mut(&position.node).expect("every follower has been measured");
             if is_stalled && is_silent {
                 follower.symptom = Symptom::Silent;
             } else if is_stalled {

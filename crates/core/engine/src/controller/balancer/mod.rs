@@ -105,8 +105,8 @@ impl Controller {
             MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
                 self.settings = BalancerConfig::read(self.layers());
             }
-            MetadataRecord::ConfigRecord(it) if it.name == MOVING_PARTITIONS => {
-                self.balancer.moving_topics.insert(it.resource_name.clone());
+            MetadataRecord::ConfigRecord(config) if config.name == MOVING_PARTITIONS => {
+                self.balancer.moving_topics.insert(config.resource_name.clone());
             }
             _ => return,
         }

@@ -70,7 +70,10 @@ impl Snapshot {
     /// Returns the balancer's moves that are copying to a broker whose disk has become nearly full.
     fn overflowing_moves(&self, layout: &Layout) -> Vec<LogId> {
         let is_full = |id: &i32| {
-            layout.brokers.get(id).is_some_and(|it| it.disks.iter().any(|it| !it.is_cordoned && it.is_nearly_full()))
+            layout
+                .brokers
+                .get(id)
+                .is_some_and(|broker| broker.disks.iter().any(|disk| !disk.is_cordoned && disk.is_nearly_full()))
         };
         let own = layout.partitions.iter().filter(|it| it.mobility == Mobility::Moving);
         own.filter(|it| it.copying.iter().any(is_full)).map(|it| self.log_of(it)).collect()
@@ -132,11 +135,11 @@ fn disk(dir: &DescribeLogDirsResult) -> Disk {
 
 fn replicas(dir: &DescribeLogDirsResult) -> impl Iterator<Item = Replica<'_>> {
     dir.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().filter(|it| !it.is_future_key).map(|it| Replica {
+        topic.partitions.iter().filter(|it| !it.is_future_key).map(|replica| Replica {
             topic: &topic.name,
-            partition: it.partition_index,
-            size_bytes: it.partition_size.try_into().unwrap_or(0),
-            bytes_per_second: write_rate(it),
+            partition: replica.partition_index,
+            size_bytes: replica.partition_size.try_into().unwrap_or(0),
+            bytes_per_second: write_rate(replica),
         })
     })
 }

@@ -72,26 +72,27 @@ macro_rules! nest {
 pub(super) fn parse_request(body: ShareStateBody) -> (StateApi, Arc<str>, Vec<RequestedOperation>) {
     match body {
         ShareStateBody::InitializeShareGroupState(body) => {
-            let operations = flatten!(body.topics, |it| {
-                let start_offset = Offset::from_wire(it.start_offset);
-                Some(StateOperation::Initialize { state_epoch: it.state_epoch, start_offset })
+            let operations = flatten!(body.topics, |partition| {
+                let start_offset = Offset::from_wire(partition.start_offset);
+                Some(StateOperation::Initialize { state_epoch: partition.state_epoch, start_offset })
             });
             (StateApi::Initialize, body.group_id.into(), operations)
         }
         ShareStateBody::ReadShareGroupState(body) => {
-            let operations = flatten!(body.topics, |it| Some(StateOperation::Read {
-                leader_epoch: LeaderEpoch::new(it.leader_epoch)
+            let operations = flatten!(body.topics, |partition| Some(StateOperation::Read {
+                leader_epoch: LeaderEpoch::new(partition.leader_epoch)
             }));
             (StateApi::Read, body.group_id.into(), operations)
         }
         ShareStateBody::WriteShareGroupState(body) => {
-            let operations = flatten!(body.topics, |it| batches_from_wire!(it.state_batches).map(|batches| {
-                let state_epoch = it.state_epoch;
-                let delivery_complete_count = it.delivery_complete_count;
-                let start_offset = Offset::from_wire(it.start_offset);
-                let state = ShareState { state_epoch, start_offset, delivery_complete_count, batches };
-                StateOperation::Write { leader_epoch: LeaderEpoch::new(it.leader_epoch), state }
-            }));
+            let operations =
+                flatten!(body.topics, |partition| batches_from_wire!(partition.state_batches).map(|batches| {
+                    let state_epoch = partition.state_epoch;
+                    let delivery_complete_count = partition.delivery_complete_count;
+                    let start_offset = Offset::from_wire(partition.start_offset);
+                    let state = ShareState { state_epoch, start_offset, delivery_complete_count, batches };
+                    StateOperation::Write { leader_epoch: LeaderEpoch::new(partition.leader_epoch), state }
+                }));
             (StateApi::Write, body.group_id.into(), operations)
         }
         ShareStateBody::DeleteShareGroupState(body) => {
@@ -125,15 +126,20 @@ pub(crate) fn parse_response(body: &ResponseBody) -> Vec<PartitionResult> {
         ResponseBody::InitializeShareGroupState(body) => flatten!(body.results, |it| check(it.error_code)),
         ResponseBody::WriteShareGroupState(body) => flatten!(body.results, |it| check(it.error_code)),
         ResponseBody::DeleteShareGroupState(body) => flatten!(body.results, |it| check(it.error_code)),
-        ResponseBody::ReadShareGroupState(body) => flatten!(body.results, |it| {
-            let batches =
-                check(it.error_code).and(batches_from_wire!(it.state_batches).ok_or(ErrorCode::InvalidRecordState));
-            batches.map(|batches| stored(it.state_epoch, it.start_offset, -1, batches, -1))
+        ResponseBody::ReadShareGroupState(body) => flatten!(body.results, |partition| {
+            let batches = check(partition.error_code)
+                .and(batches_from_wire!(partition.state_batches).ok_or(ErrorCode::InvalidRecordState));
+            batches.map(|batches| stored(partition.state_epoch, partition.start_offset, -1, batches, -1))
         }),
-        ResponseBody::ReadShareGroupStateSummary(body) => flatten!(body.results, |it| {
-            let summary =
-                stored(it.state_epoch, it.start_offset, it.delivery_complete_count, Vec::new(), it.leader_epoch);
-            check(it.error_code).and(Ok(summary))
+        ResponseBody::ReadShareGroupStateSummary(body) => flatten!(body.results, |partition| {
+            let summary = stored(
+                partition.state_epoch,
+                partition.start_offset,
+                partition.delivery_complete_count,
+                Vec::new(),
+                partition.leader_epoch,
+            );
+            check(partition.error_code).and(Ok(summary))
         }),
         _ => Vec::new(),
     }

@@ -60,10 +60,10 @@ impl TransactionCoordinator {
         let mut regex = pattern.map(Regex::new).transpose().map_err(|_| ErrorCode::InvalidRegularExpression)?;
         let states: OrdSet<&str> = request.state_filters.iter().map(String::as_str).collect();
         let producers: OrdSet<i64> = request.producer_id_filters.iter().copied().collect();
-        let is_selected = |it: &Transaction| {
-            let duration_ms = now.get().saturating_sub(it.started_at.map_or(-1, Timestamp::get));
-            (states.is_empty() || states.contains(it.state.name()))
-                && (producers.is_empty() || producers.contains(&it.producer.id.get()))
+        let is_selected = |transaction: &Transaction| {
+            let duration_ms = now.get().saturating_sub(transaction.started_at.map_or(-1, Timestamp::get));
+            (states.is_empty() || states.contains(transaction.state.name()))
+                && (producers.is_empty() || producers.contains(&transaction.producer.id.get()))
                 && (request.duration_filter < 0 || duration_ms > request.duration_filter)
         };
         // Skip the ids without an open transaction if the state filter excludes them. There can be millions of such

@@ -140,7 +140,8 @@ impl TransactionCoordinator {
     pub(crate) fn on_markers_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         let mut codes = OrdMap::new();
         if let Some(ResponseBody::WriteTxnMarkers(response)) = body {
-            for (marker, topic) in response.markers.iter().flat_map(|it| it.topics.iter().map(move |topic| (it, topic)))
+            for (marker, topic) in
+                response.markers.iter().flat_map(|marker| marker.topics.iter().map(move |topic| (marker, topic)))
             {
                 let results = topic.partitions.iter();
                 codes.extend(

@@ -74,8 +74,8 @@ impl Action {
             (Self::Init { timeout_ms, .. }, None) => Transaction::new(*timeout_ms, env).map(Transition::Write),
             (_, None) => Err(ErrorCode::InvalidProducerIdMapping),
             (Self::Init { own, timeout_ms }, Some(it)) => it.init(*own, *timeout_ms, env),
-            (Self::AddPartitions { producer, partitions, version }, Some(it)) => {
-                it.add_partitions(*producer, partitions, *version, env.now)
+            (Self::AddPartitions { producer, partitions, version }, Some(transaction)) => {
+                transaction.add_partitions(*producer, partitions, *version, env.now)
             }
             (Self::Verify { producer }, Some(it)) => it.check_writer(*producer).map(|()| Transition::Unchanged),
             (Self::End { producer, result, bumps_epoch: false }, Some(it)) => it.end(*producer, *result, env.now),

@@ -130,9 +130,9 @@ impl Shard for TransactionShard {
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
         entry.is_writing &= record.is_completion();
         let TransactionRecord { id, transaction, .. } = record;
-        let change = transaction.as_ref().map_or(TransactionChange::Expired, |it| TransactionChange::State {
-            state: it.state,
-            producer: it.producer,
+        let change = transaction.as_ref().map_or(TransactionChange::Expired, |transaction| TransactionChange::State {
+            state: transaction.state,
+            producer: transaction.producer,
         });
         if entry.committed != transaction {
             cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
@@ -249,12 +249,14 @@ impl Transactions<'_> {
             period_ms.saturating_sub(cx.now.wall.get().saturating_sub(since.get()).max(0))
         };
         let transaction = self.state.entries.get(id).and_then(|entry| entry.committed.as_ref());
-        let delay_ms = transaction.and_then(|it| match it.state {
-            TransactionState::Ongoing if it.timeout_ms == NO_TIMEOUT_MS => None,
-            TransactionState::Ongoing => Some(remaining(it.started_at.unwrap_or(it.updated_at), it.timeout_ms.into())),
+        let delay_ms = transaction.and_then(|transaction| match transaction.state {
+            TransactionState::Ongoing if transaction.timeout_ms == NO_TIMEOUT_MS => None,
+            TransactionState::Ongoing => {
+                Some(remaining(transaction.started_at.unwrap_or(transaction.updated_at), transaction.timeout_ms.into()))
+            }
             TransactionState::PrepareCommit | TransactionState::PrepareAbort => Some(0),
             TransactionState::Empty | TransactionState::CompleteCommit | TransactionState::CompleteAbort => {
-                Some(remaining(it.updated_at, cx.config.transactions.id_expiration_ms))
+                Some(remaining(transaction.updated_at, cx.config.transactions.id_expiration_ms))
             }
         });
         match delay_ms {

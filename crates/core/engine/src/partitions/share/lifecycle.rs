@@ -242,8 +242,8 @@ impl Shares {
             self.ready.extend(&entry.waiting);
             // If the epoch has advanced by one and this broker still leads, no other broker has led in between.
             match (entry.active(), epoch) {
-                (Some(it), Some(epoch)) if epoch.get() - it.writer.leader_epoch.get() <= 1 => {
-                    it.writer.leader_epoch = epoch
+                (Some(partition), Some(epoch)) if epoch.get() - partition.writer.leader_epoch.get() <= 1 => {
+                    partition.writer.leader_epoch = epoch
                 }
                 _ => self.unload(&key),
             }

@@ -60,7 +60,9 @@ impl Shares {
             Err(error) => return cx.respond(request.id, body.error_response(request.version, &error).into()),
         };
         let mut parsed = Parsed::new();
-        for (topic, partition) in body.topics.iter().flat_map(|it| it.partitions.iter().map(move |one| (it, one))) {
+        for (topic, partition) in
+            body.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (topic, one)))
+        {
             let batches = partition.acknowledgement_batches.iter();
             let mut batches = batches.map(|it| (it.first_offset, it.last_offset, &it.acknowledge_types[..]));
             let log = log_id(topic.topic_id, partition.partition_index);
@@ -89,7 +91,9 @@ impl Shares {
         let epoch = body.share_session_epoch;
         let now = cx.now.mono;
         let mut parsed = Parsed::new();
-        for (topic, partition) in body.topics.iter().flat_map(|it| it.partitions.iter().map(move |one| (it, one))) {
+        for (topic, partition) in
+            body.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (topic, one)))
+        {
             if !partition.acknowledgement_batches.is_empty() {
                 let batches = partition.acknowledgement_batches.iter();
                 let mut batches = batches.map(|it| (it.first_offset, it.last_offset, &it.acknowledge_types[..]));

@@ -113,8 +113,9 @@ impl Writer {
     pub(super) fn end(&mut self, result: &Result<ShareState, ErrorCode>, now: Mono) -> Result<bool, ErrorCode> {
         let InFlight { submitted_at, start_offset, changed } = self.in_flight.take().expect("a result arrives once");
         match result {
-            Ok(it)
-                if changed.is_none() && (it.state_epoch, it.start_offset) != (self.state_epoch, Some(start_offset)) =>
+            Ok(stored)
+                if changed.is_none()
+                    && (stored.state_epoch, stored.start_offset) != (self.state_epoch, Some(start_offset)) =>
             {
                 Err(ErrorCode::FencedStateEpoch)
             }

@@ -31,7 +31,10 @@ pub fn check_takeover(config: &NodeConfig, stored: &StoredMetadata) -> Result<()
     if let level @ 1.. = image.feature_level(METADATA_VERSION) {
         releases::check(level)?;
     }
-    let hosted = image.topics.iter().filter(|it| it.partitions.iter().any(|it| it.replicas.contains(&config.node_id)));
+    let hosted = image
+        .topics
+        .iter()
+        .filter(|topic| topic.partitions.iter().any(|partition| partition.replicas.contains(&config.node_id)));
     let tiered = hosted.filter(|topic| topic_config(image, config, topic).log.tiering.is_some());
     let names: Vec<&str> = tiered.map(|topic| &*topic.name).take(MAX_NAMED_TOPICS).collect();
     if names.is_empty() || config.remote_storage.is_enabled() {

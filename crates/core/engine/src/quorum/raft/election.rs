@@ -54,10 +54,10 @@ impl Raft {
     /// switches only if no fetch from its current endpoint has succeeded yet.
     fn update_leader_endpoint(&mut self, endpoint: Option<Endpoint>) {
         let Some(endpoint) = endpoint else { return };
-        if let Role::Follower(it) = &mut self.role
-            && !it.has_fetched
+        if let Role::Follower(follower) = &mut self.role
+            && !follower.has_fetched
         {
-            it.endpoint = endpoint.clone();
+            follower.endpoint = endpoint.clone();
             self.leader_and_epoch.endpoint = Some(endpoint);
         } else if matches!(self.role, Role::Prospective(_)) {
             self.leader_and_epoch.endpoint = Some(endpoint);

@@ -138,13 +138,13 @@ impl Raft {
     }
 
     pub(super) fn tick_follower(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
-        if it.next_deadline().is_some() && it.deadline <= now.mono {
+        let Role::Follower(follower) = &self.role else { unreachable!("the caller is a follower") };
+        if follower.next_deadline().is_some() && follower.deadline <= now.mono {
             return self.on_fetch_timeout(now, effects);
         }
         self.maybe_send_voter_request(now);
-        let Role::Follower(it) = &self.role else { unreachable!("a voter request keeps the role") };
-        match &it.fetch_state {
+        let Role::Follower(follower) = &self.role else { unreachable!("a voter request keeps the role") };
+        match &follower.fetch_state {
             FetchState::Due(at) if *at <= now.mono => self.send_fetch(effects),
             FetchState::Snapshot(_) => self.send_fetch_snapshot(now),
             FetchState::Writing(_) => self.maybe_send_keep_alive(now),
@@ -160,11 +160,11 @@ impl Raft {
         let has_lower_id = |voter: &&voters::Voter| voter.key.id < me.id && Some(voter.key.id) != leader;
         let rank = self.voters.current().iter().filter(has_lower_id).count();
         let election_at = now.mono.plus_ms(i64::try_from(rank).unwrap_or(0) * ELECTION_STAGGER_MS);
-        if let Role::Follower(it) = &mut self.role
-            && matches!(it.fetch_state, FetchState::Sent(sent) if sent == id)
+        if let Role::Follower(follower) = &mut self.role
+            && matches!(follower.fetch_state, FetchState::Sent(sent) if sent == id)
         {
-            it.has_fetched = false;
-            it.deadline = it.deadline.min(election_at);
+            follower.has_fetched = false;
+            follower.deadline = follower.deadline.min(election_at);
             self.dead_leader = leader;
         }
     }
@@ -173,9 +173,9 @@ impl Raft {
     /// from the voter set is not told who has succeeded it.
     fn on_leader_resigned(&mut self, now: Now) {
         if !self.is_in_voter_set()
-            && let Role::Follower(it) = &mut self.role
+            && let Role::Follower(follower) = &mut self.role
         {
-            it.deadline = it.deadline.min(now.mono.plus_ms(SUCCESSION_MS));
+            follower.deadline = follower.deadline.min(now.mono.plus_ms(SUCCESSION_MS));
         }
     }
 
@@ -209,10 +209,10 @@ impl Raft {
             return self.await_log_writes(effects);
         }
         let position = self.fetch_position();
-        let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
-        let id = self.calls.send(&it.endpoint, messages::build_fetch_request(&self.setup.cluster_id, position));
-        it.fetch_state = FetchState::Sent(id);
-        it.keep_alive = None;
+        let Role::Follower(follower) = &mut self.role else { unreachable!("the caller is a follower") };
+        let id = self.calls.send(&follower.endpoint, messages::build_fetch_request(&self.setup.cluster_id, position));
+        follower.fetch_state = FetchState::Sent(id);
+        follower.keep_alive = None;
     }
 
     /// Handles a Fetch response, or a failed request (`None`).
@@ -229,11 +229,11 @@ impl Raft {
         }
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
-        let Role::Follower(it) = &mut self.role else { return Ok(()) };
-        if !matches!(it.fetch_state, FetchState::Sent(sent) if sent == id) {
+        let Role::Follower(follower) = &mut self.role else { return Ok(()) };
+        if !matches!(follower.fetch_state, FetchState::Sent(sent) if sent == id) {
             return Ok(());
         }
-        it.fetch_state = FetchState::Due(retry_at);
+        follower.fetch_state = FetchState::Due(retry_at);
         let Some((result, leader_high_watermark)) = response.and_then(messages::parse_fetch_response) else {
             return Ok(());
         };
@@ -250,9 +250,9 @@ impl Raft {
             }
             return Ok(());
         }
-        it.deadline = deadline;
-        it.has_fetched = true;
-        it.fetch_state = FetchState::Due(now.mono);
+        follower.deadline = deadline;
+        follower.has_fetched = true;
+        follower.fetch_state = FetchState::Due(now.mono);
         self.speed.leaderless_epochs = 0;
         match result {
             FetchResult::Records(mut records) => {
@@ -275,8 +275,8 @@ impl Raft {
             FetchResult::Diverging(epoch, end_offset) => self.truncate_diverging(epoch, end_offset, effects)?,
             FetchResult::Snapshot(id) => {
                 let download = SnapshotDownload { id, bytes: BytesMut::new(), request: RequestState::Due(now.mono) };
-                if let Role::Follower(it) = &mut self.role {
-                    it.fetch_state = FetchState::Snapshot(download);
+                if let Role::Follower(follower) = &mut self.role {
+                    follower.fetch_state = FetchState::Snapshot(download);
                 }
             }
             FetchResult::Error(_) => {}
@@ -339,8 +339,8 @@ impl Raft {
     }
 
     fn schedule_fetch(&mut self, at: Mono) {
-        if let Role::Follower(it) = &mut self.role {
-            it.fetch_state = FetchState::Due(at);
+        if let Role::Follower(follower) = &mut self.role {
+            follower.fetch_state = FetchState::Due(at);
         }
     }
 
@@ -353,8 +353,8 @@ impl Raft {
         let end_offset = self.log.end_offset();
         if self.follows_in_memory() {
             self.schedule_fetch(Mono::default());
-        } else if let Role::Follower(it) = &mut self.role {
-            it.fetch_state = FetchState::Writing(end_offset);
+        } else if let Role::Follower(follower) = &mut self.role {
+            follower.fetch_state = FetchState::Writing(end_offset);
         }
     }
 
@@ -374,8 +374,8 @@ impl Raft {
             if self.must_flush() {
                 self.log.flush(effects);
             }
-        } else if let Role::Follower(it) = &mut self.role {
-            it.fetch_state = FetchState::Due(now.mono);
+        } else if let Role::Follower(follower) = &mut self.role {
+            follower.fetch_state = FetchState::Due(now.mono);
             self.tick_follower(now, effects);
         }
     }

@@ -30,41 +30,45 @@ impl Raft {
     pub(super) fn start_keep_alive(&mut self, now: Now) {
         let log_end = self.log.end();
         let request = RequestState::Due(self.next_keep_alive(now));
-        if let Role::Follower(it) = &mut self.role {
-            it.keep_alive = Some(KeepAlive { log_end, request });
+        if let Role::Follower(follower) = &mut self.role {
+            follower.keep_alive = Some(KeepAlive { log_end, request });
         }
     }
 
     pub(super) fn maybe_send_keep_alive(&mut self, now: Now) {
-        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
-        let Some(KeepAlive { log_end, .. }) = it.keep_alive.filter(|it| it.request.is_due(now.mono)) else { return };
+        let Role::Follower(follower) = &self.role else { unreachable!("the caller is a follower") };
+        let Some(KeepAlive { log_end, .. }) =
+            follower.keep_alive.filter(|keep_alive| keep_alive.request.is_due(now.mono))
+        else {
+            return;
+        };
         // Repeat the fetch only if the log is persisted up to the fetch offset. Observers do not flush, so the log may
         // be unflushed if the fetched records have just turned this member into a voter.
         let request = if self.is_persisted(log_end.1) {
             let position = FetchPosition { log_end, max_wait_ms: 0, ..self.fetch_position() };
             let body = messages::build_fetch_request(&self.setup.cluster_id, position);
-            RequestState::Sent(self.calls.send(&it.endpoint, body))
+            RequestState::Sent(self.calls.send(&follower.endpoint, body))
         } else {
             RequestState::Due(self.next_keep_alive(now))
         };
-        if let Role::Follower(it) = &mut self.role {
-            it.keep_alive = Some(KeepAlive { log_end, request });
+        if let Role::Follower(follower) = &mut self.role {
+            follower.keep_alive = Some(KeepAlive { log_end, request });
         }
     }
 
     /// Returns whether `id` is the repeated fetch in flight.
     pub(super) fn is_keep_alive(&self, id: CallId) -> bool {
-        let Role::Follower(it) = &self.role else { return false };
-        it.keep_alive.is_some_and(|it| it.request == RequestState::Sent(id))
+        let Role::Follower(follower) = &self.role else { return false };
+        follower.keep_alive.is_some_and(|keep_alive| keep_alive.request == RequestState::Sent(id))
     }
 
     /// Handles the response to the repeated fetch, or its failure (`None`). Only a success extends the fetch timeout.
     pub(super) fn on_keep_alive_response(&mut self, now: Now, response: Option<FetchResponse>) {
         let request = RequestState::Due(self.next_keep_alive(now));
-        let Role::Follower(it) = &mut self.role else { unreachable!("`is_keep_alive` has matched the role") };
-        it.keep_alive = it.keep_alive.map(|it| KeepAlive { request, ..it });
+        let Role::Follower(follower) = &mut self.role else { unreachable!("`is_keep_alive` has matched the role") };
+        follower.keep_alive = follower.keep_alive.map(|keep_alive| KeepAlive { request, ..keep_alive });
         if matches!(response.and_then(messages::parse_fetch_response), Some((FetchResult::Records(_), _))) {
-            it.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+            follower.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         }
     }
 

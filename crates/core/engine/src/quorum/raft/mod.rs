@@ -489,8 +489,8 @@ impl Raft {
     /// failed pre-vote, a voter follows its last leader again, even if that leader is dead.
     #[must_use]
     pub const fn has_leader_contact(&self) -> bool {
-        let Role::Follower(it) = &self.role else { return false };
-        it.has_fetched || matches!(it.fetch_state, follower::FetchState::PersistingSnapshot(..))
+        let Role::Follower(follower) = &self.role else { return false };
+        follower.has_fetched || matches!(follower.fetch_state, follower::FetchState::PersistingSnapshot(..))
     }
 
     /// Returns the leader of the current epoch, if known.

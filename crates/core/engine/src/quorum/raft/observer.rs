@@ -7,8 +7,8 @@ impl Raft {
     /// Restarts the election timer when this member cannot be a candidate. The member continues leader discovery.
     pub(super) fn defer_election(&mut self, now: Now) {
         let later = self.random_election_deadline(now);
-        if let Role::Unattached(it) = &mut self.role {
-            it.election_at = later;
+        if let Role::Unattached(unattached) = &mut self.role {
+            unattached.election_at = later;
         }
     }
 

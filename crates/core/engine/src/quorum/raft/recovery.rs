@@ -66,20 +66,20 @@ impl Raft {
     }
 
     /// Records what a Vote request reveals about its sender.
-    pub(super) fn observe_candidacy(&mut self, it: Candidacy, effects: &mut Effects) {
-        if it.log_end != EMPTY_LOG {
+    pub(super) fn observe_candidacy(&mut self, candidacy: Candidacy, effects: &mut Effects) {
+        if candidacy.log_end != EMPTY_LOG {
             self.recover_if_empty(effects);
         }
-        if !self.voter_ids().any(|id| id == it.candidate.id) {
+        if !self.voter_ids().any(|id| id == candidacy.candidate.id) {
             return;
         }
-        if it.epoch == 0 {
-            self.founders.insert(it.candidate.id);
+        if candidacy.epoch == 0 {
+            self.founders.insert(candidacy.candidate.id);
         }
         if let Some(recovery) = &mut self.recovery
-            && recovery.log_ends.insert(it.candidate.id, it.log_end).is_none()
+            && recovery.log_ends.insert(candidacy.candidate.id, candidacy.log_end).is_none()
         {
-            recovery.last_uncertain_epoch = recovery.last_uncertain_epoch.max(it.epoch);
+            recovery.last_uncertain_epoch = recovery.last_uncertain_epoch.max(candidacy.epoch);
         }
     }
 

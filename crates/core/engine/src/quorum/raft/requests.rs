@@ -129,12 +129,16 @@ impl Raft {
             Some((_, directory)) if !self.is_addressed_to_me(body.voter_id, directory) => {
                 messages::build_vote_response(ErrorCode::InvalidVoterKey, &self.leader_and_epoch, false)
             }
-            Some((it, _)) => {
-                self.maybe_transition(now, LeaderAndEpoch { epoch: it.epoch, leader: None, endpoint: None }, effects);
-                self.observe_candidacy(it, effects);
-                let is_granted = self.can_grant_vote(it);
-                if is_granted && !it.is_pre_vote && self.voted.is_none() {
-                    self.voted = Some(it.candidate);
+            Some((candidacy, _)) => {
+                self.maybe_transition(
+                    now,
+                    LeaderAndEpoch { epoch: candidacy.epoch, leader: None, endpoint: None },
+                    effects,
+                );
+                self.observe_candidacy(candidacy, effects);
+                let is_granted = self.can_grant_vote(candidacy);
+                if is_granted && !candidacy.is_pre_vote && self.voted.is_none() {
+                    self.voted = Some(candidacy.candidate);
                     self.reset_election_timeout(now);
                     self.persist_quorum_state(effects);
                 }
@@ -161,21 +165,21 @@ impl Raft {
     /// The candidate's log must be at least as up to date as this member's, or committed records could be lost. A
     /// member votes for one candidate per epoch, and casts no new vote once the epoch has a leader. A follower that is
     /// fetching successfully rejects pre-votes. A leader grants neither votes nor pre-votes.
-    fn can_grant_vote(&self, it: Candidacy) -> bool {
-        let is_up_to_date = it.log_end >= self.required_log_end();
+    fn can_grant_vote(&self, candidacy: Candidacy) -> bool {
+        let is_up_to_date = candidacy.log_end >= self.required_log_end();
         match &self.role {
-            _ if !self.is_trusted_in(it.epoch.saturating_add(it.is_pre_vote.into())) => false,
+            _ if !self.is_trusted_in(candidacy.epoch.saturating_add(candidacy.is_pre_vote.into())) => false,
             // An Apache Kafka voter does not notice that its log predates a forced recovery.
-            _ if forced_recovery::is_between_epochs(it.log_end.0, it.epoch) => false,
+            _ if forced_recovery::is_between_epochs(candidacy.log_end.0, candidacy.epoch) => false,
             // A sole voter has ignored the candidate's epoch, and could still elect itself in it.
             _ if self.is_only_voter() => false,
             Role::Starting | Role::Leader(_) => false,
-            Role::Candidate(_) | Role::Resigned(_) if it.is_pre_vote => is_up_to_date,
-            Role::Follower(follower) if it.is_pre_vote => is_up_to_date && !follower.has_fetched,
-            Role::Unattached(_) | Role::Prospective(_) if it.is_pre_vote => is_up_to_date,
+            Role::Candidate(_) | Role::Resigned(_) if candidacy.is_pre_vote => is_up_to_date,
+            Role::Follower(follower) if candidacy.is_pre_vote => is_up_to_date && !follower.has_fetched,
+            Role::Unattached(_) | Role::Prospective(_) if candidacy.is_pre_vote => is_up_to_date,
             Role::Unattached(_) | Role::Prospective(_) | Role::Candidate(_) | Role::Follower(_) | Role::Resigned(_) => {
                 match self.voted {
-                    Some(voted) => voted.matches(it.candidate),
+                    Some(voted) => voted.matches(candidacy.candidate),
                     None => self.leader_and_epoch.leader.is_none() && is_up_to_date,
                 }
             }
@@ -185,8 +189,8 @@ impl Raft {
     /// Restarts the election timer after granting a vote, to give the candidate time to win.
     fn reset_election_timeout(&mut self, now: Now) {
         let later = self.random_election_deadline(now);
-        if let Role::Unattached(it) = &mut self.role {
-            it.election_at = later;
+        if let Role::Unattached(unattached) = &mut self.role {
+            unattached.election_at = later;
         }
     }
 
@@ -202,8 +206,8 @@ impl Raft {
             Some(reported) if reported.epoch < self.leader_and_epoch.epoch => ErrorCode::FencedLeaderEpoch,
             Some(reported) if self.is_implausible_epoch(reported.epoch) => ErrorCode::InvalidRequest,
             Some(mut reported) => {
-                if let Some(it) = body.leader_endpoints.iter().find(|it| it.name == self.setup.listener) {
-                    reported.endpoint = Some(Endpoint { host: it.host.clone(), port: it.port });
+                if let Some(endpoint) = body.leader_endpoints.iter().find(|it| it.name == self.setup.listener) {
+                    reported.endpoint = Some(Endpoint { host: endpoint.host.clone(), port: endpoint.port });
                 }
                 self.maybe_transition(now, reported, effects);
                 ErrorCode::None
@@ -249,10 +253,10 @@ impl Raft {
             }
             None => timeouts.election_backoff_max_ms,
         };
-        if let Role::Follower(it) = &mut self.role {
+        if let Role::Follower(follower) = &mut self.role {
             // The leader has resigned, so clear the flag that makes this member reject pre-votes.
-            it.has_fetched = false;
-            it.deadline = it.deadline.min(now.mono.plus_ms(wait_ms));
+            follower.has_fetched = false;
+            follower.deadline = follower.deadline.min(now.mono.plus_ms(wait_ms));
         }
     }
 }

@@ -79,8 +79,8 @@ impl Raft {
     }
 
     pub(super) fn tick_resigned(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Resigned(it) = &self.role else { unreachable!("`tick` has matched the role") };
-        if it.deadline <= now.mono {
+        let Role::Resigned(resigned) = &self.role else { unreachable!("`tick` has matched the role") };
+        if resigned.deadline <= now.mono {
             let election_at = self.random_election_deadline(now);
             // Only a voter that can be a candidate may bump the epoch.
             let bumps_epoch = self.is_in_voter_set() && self.can_be_candidate();
@@ -93,11 +93,11 @@ impl Raft {
     fn send_end_quorum_epoch(&mut self, now: Now) {
         let node = self.setup.node;
         let epoch = self.leader_and_epoch.epoch;
-        let Role::Resigned(it) = &mut self.role else { unreachable!("the caller has resigned") };
-        for (key, request) in it.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
+        let Role::Resigned(resigned) = &mut self.role else { unreachable!("the caller has resigned") };
+        for (key, request) in resigned.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
             *request = match self.voters.endpoint_of(*key) {
                 Some(endpoint) => {
-                    let candidates = it.candidates.iter().copied();
+                    let candidates = resigned.candidates.iter().copied();
                     let body = messages::build_end_epoch_request(&self.setup.cluster_id, node, epoch, candidates);
                     RequestState::Sent(self.calls.send(endpoint, body))
                 }
@@ -109,8 +109,8 @@ impl Raft {
     /// Handles an EndQuorumEpoch response, or schedules a retry if the request failed.
     pub(super) fn on_end_epoch_response(&mut self, now: Now, id: CallId, is_acked: bool) {
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
-        let Role::Resigned(it) = &mut self.role else { return };
-        if let Some(request) = it.requests.values_mut().find(|request| **request == RequestState::Sent(id)) {
+        let Role::Resigned(resigned) = &mut self.role else { return };
+        if let Some(request) = resigned.requests.values_mut().find(|request| **request == RequestState::Sent(id)) {
             *request = if is_acked { RequestState::Done } else { RequestState::Due(retry_at) };
         }
     }

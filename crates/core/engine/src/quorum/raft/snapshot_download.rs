@@ -22,12 +22,14 @@ impl Raft {
     pub(super) fn send_fetch_snapshot(&mut self, now: Now) {
         let me = self.me();
         let epoch = self.leader_and_epoch.epoch;
-        let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
-        let FetchState::Snapshot(download) = &mut it.fetch_state else { unreachable!("the caller is downloading") };
+        let Role::Follower(follower) = &mut self.role else { unreachable!("the caller is a follower") };
+        let FetchState::Snapshot(download) = &mut follower.fetch_state else {
+            unreachable!("the caller is downloading")
+        };
         if download.request.is_due(now.mono) {
             let position = i64::try_from(download.bytes.len()).unwrap_or(i64::MAX);
             let body = messages::build_fetch_snapshot_request(&self.setup.cluster_id, me, epoch, download.id, position);
-            download.request = RequestState::Sent(self.calls.send(&it.endpoint, body));
+            download.request = RequestState::Sent(self.calls.send(&follower.endpoint, body));
         }
     }
 
@@ -41,8 +43,8 @@ impl Raft {
     ) -> Result<(), Fatal> {
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
-        let Role::Follower(it) = &mut self.role else { return Ok(()) };
-        let FetchState::Snapshot(download) = &mut it.fetch_state else { return Ok(()) };
+        let Role::Follower(follower) = &mut self.role else { return Ok(()) };
+        let FetchState::Snapshot(download) = &mut follower.fetch_state else { return Ok(()) };
         if download.request != RequestState::Sent(id) {
             return Ok(());
         }
@@ -51,12 +53,12 @@ impl Raft {
             Some(Ok(chunk)) => chunk,
             // The leader has replaced the snapshot. The next Fetch response carries the new snapshot id.
             Some(Err(ErrorCode::SnapshotNotFound | ErrorCode::PositionOutOfRange)) => {
-                it.fetch_state = FetchState::Due(retry_at);
+                follower.fetch_state = FetchState::Due(retry_at);
                 return Ok(());
             }
             Some(Err(_)) | None => return Ok(()),
         };
-        it.deadline = deadline;
+        follower.deadline = deadline;
         if usize::try_from(chunk.position) != Ok(download.bytes.len()) {
             return Ok(());
         }
@@ -69,8 +71,8 @@ impl Raft {
                 .map_err(|reason| Fatal(alloc::format!("the leader sent a snapshot that cannot be read: {reason}")))?;
             // The fetch timeout is suspended during the write, so this member would not notice a dead leader. Clear
             // `has_fetched`, so that this member grants pre-votes and does not block an election.
-            it.has_fetched = false;
-            it.fetch_state = FetchState::PersistingSnapshot(id, entries);
+            follower.has_fetched = false;
+            follower.fetch_state = FetchState::PersistingSnapshot(id, entries);
             let SnapshotId { end_offset, epoch } = id;
             effects.push(Effect::Disk(DiskJob::WriteSnapshot { end_offset, epoch, batches: bytes }));
             return Ok(());
@@ -82,13 +84,13 @@ impl Raft {
     /// Installs a downloaded snapshot once it is durable. The old log must be kept until then.
     pub(super) fn on_snapshot_persisted(&mut self, now: Now, end_offset: Offset, effects: &mut Effects) {
         coverage::QUORUM_INSTALLS_SNAPSHOT.hit();
-        let Role::Follower(it) = &mut self.role else { return };
-        if !matches!(&it.fetch_state, FetchState::PersistingSnapshot(id, _) if id.end_offset == end_offset) {
+        let Role::Follower(follower) = &mut self.role else { return };
+        if !matches!(&follower.fetch_state, FetchState::PersistingSnapshot(id, _) if id.end_offset == end_offset) {
             return;
         }
-        let previous_state = core::mem::replace(&mut it.fetch_state, FetchState::Due(now.mono));
+        let previous_state = core::mem::replace(&mut follower.fetch_state, FetchState::Due(now.mono));
         let FetchState::PersistingSnapshot(id, entries) = previous_state else { unreachable!("checked above") };
-        it.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+        follower.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         // The recovery has dropped this member from the voter set, and not an operator's decision against it.
         self.was_voter &= !forced_recovery::is_between_epochs(self.log.end().0, id.epoch);
         self.log.reset_to_snapshot(id, effects);

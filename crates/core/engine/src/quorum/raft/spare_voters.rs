@@ -40,8 +40,8 @@ impl Raft {
             return None;
         }
         let fetch_ms = self.setup.timeouts.fetch_ms;
-        let (dead, _) = leader.replicas.iter().find(|(key, it)| {
-            it.is_voter() && it.last_contact.plus_ms(timeout_ms.max(fetch_ms)) <= now && may_replace(key.id)
+        let (dead, _) = leader.replicas.iter().find(|(key, replica)| {
+            replica.is_voter() && replica.last_contact.plus_ms(timeout_ms.max(fetch_ms)) <= now && may_replace(key.id)
         })?;
         let current = self.voters.current();
         let removal = VoterReplacement { dead: dead.id, spare: None, change: VoterChange::Remove(*dead) };

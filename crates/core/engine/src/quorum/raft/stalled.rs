@@ -44,13 +44,13 @@ impl Raft {
         self.disk.is_stalled = is_stalled;
         // A fetch that counts as sent may be waiting for `quorum-state`.
         if has_begun
-            && let Role::Follower(it) = &mut self.role
-            && matches!(it.fetch_state, FetchState::Writing(_) | FetchState::Sent(_))
+            && let Role::Follower(follower) = &mut self.role
+            && matches!(follower.fetch_state, FetchState::Writing(_) | FetchState::Sent(_))
         {
-            it.fetch_state = FetchState::Due(now.mono);
+            follower.fetch_state = FetchState::Due(now.mono);
         }
-        if has_begun && let Role::Unattached(it) = &mut self.role {
-            it.retry_at(now.mono);
+        if has_begun && let Role::Unattached(unattached) = &mut self.role {
+            unattached.retry_at(now.mono);
         }
     }
 

@@ -37,8 +37,8 @@ impl Unattached {
 
 impl Raft {
     pub(super) fn tick_unattached(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Unattached(it) = &self.role else { unreachable!("`tick` has matched the role") };
-        if it.election_at <= now.mono {
+        let Role::Unattached(unattached) = &self.role else { unreachable!("`tick` has matched the role") };
+        if unattached.election_at <= now.mono {
             if self.can_be_candidate() && self.no_election_before <= now.mono {
                 return self.become_prospective(now, effects);
             }
@@ -50,8 +50,8 @@ impl Raft {
     /// Sends a Fetch to the next discovery endpoint. If the node at that endpoint is not the leader, its response names
     /// the leader that it follows.
     fn discover_leader(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Unattached(it) = &self.role else { unreachable!("the caller is unattached") };
-        if !it.request.is_due(now.mono) {
+        let Role::Unattached(unattached) = &self.role else { unreachable!("the caller is unattached") };
+        if !unattached.request.is_due(now.mono) {
             return;
         }
         // Persist the log first. The target may be the leader, and the leader counts the fetch offset toward the high
@@ -70,18 +70,18 @@ impl Raft {
             }
             None => RequestState::Due(now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms)),
         };
-        if let Role::Unattached(it) = &mut self.role {
-            it.request = request;
+        if let Role::Unattached(unattached) = &mut self.role {
+            unattached.request = request;
         }
     }
 
     /// Schedules the next attempt after a discovery fetch has failed or returned no leader.
     pub(super) fn on_discovery_response(&mut self, now: Now, id: CallId) {
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
-        if let Role::Unattached(it) = &mut self.role
-            && it.request == RequestState::Sent(id)
+        if let Role::Unattached(unattached) = &mut self.role
+            && unattached.request == RequestState::Sent(id)
         {
-            it.request = RequestState::Due(retry_at);
+            unattached.request = RequestState::Due(retry_at);
         }
     }
 
@@ -92,12 +92,12 @@ impl Raft {
     /// broker's session expires.
     fn next_discovery_endpoint(&mut self) -> Option<Endpoint> {
         let peers = self.peer_endpoints();
-        let Role::Unattached(it) = &mut self.role else { return None };
-        if it.untried.is_empty() {
-            it.untried = peers;
+        let Role::Unattached(unattached) = &mut self.role else { return None };
+        if unattached.untried.is_empty() {
+            unattached.untried = peers;
             let last_leader = self.leader_and_epoch.endpoint.as_ref();
-            it.untried.sort_by_cached_key(|endpoint| (Some(endpoint) != last_leader, self.random.next_u64()));
+            unattached.untried.sort_by_cached_key(|endpoint| (Some(endpoint) != last_leader, self.random.next_u64()));
         }
-        it.untried.pop()
+        unattached.untried.pop()
     }
 }

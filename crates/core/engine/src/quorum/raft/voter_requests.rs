@@ -29,17 +29,17 @@ impl Raft {
     pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
         // The member may be removed again before its next request is due.
         self.remember_voting();
-        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
-        if !it.voter_request.is_due(now.mono) {
+        let Role::Follower(follower) = &self.role else { unreachable!("the caller is a follower") };
+        if !follower.voter_request.is_due(now.mono) {
             return;
         }
-        let next = if it.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering() {
+        let next = if follower.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering() {
             self.send_voter_request()
         } else {
             RequestState::Due(now.mono.plus_ms(RETRY_MS))
         };
-        if let Role::Follower(it) = &mut self.role {
-            it.voter_request = next;
+        if let Role::Follower(follower) = &mut self.role {
+            follower.voter_request = next;
         }
     }
 
@@ -50,8 +50,8 @@ impl Raft {
     }
 
     fn send_voter_request(&mut self) -> RequestState {
-        let Role::Follower(it) = &self.role else { return RequestState::Done };
-        let to = it.endpoint.clone();
+        let Role::Follower(follower) = &self.role else { return RequestState::Done };
+        let to = follower.endpoint.clone();
         let me = self.me();
         let own = self.as_voter();
         let cluster_id = &self.setup.cluster_id;
@@ -81,10 +81,10 @@ impl Raft {
     pub(super) fn on_voter_response(&mut self, now: Now, id: CallId, is_acked: bool) {
         let is_done = is_acked && self.voters.latest().kraft_version() == 0;
         let retry_at = now.mono.plus_ms(self.setup.timeouts.request_ms / 2);
-        if let Role::Follower(it) = &mut self.role
-            && it.voter_request == RequestState::Sent(id)
+        if let Role::Follower(follower) = &mut self.role
+            && follower.voter_request == RequestState::Sent(id)
         {
-            it.voter_request = if is_done { RequestState::Done } else { RequestState::Due(retry_at) };
+            follower.voter_request = if is_done { RequestState::Done } else { RequestState::Due(retry_at) };
         }
     }
 }

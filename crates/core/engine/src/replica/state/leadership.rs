@@ -214,8 +214,8 @@ impl Leadership {
     /// update the follower's timestamps, and would not cause an ISR expansion.
     pub(crate) fn has_recorded(&self, position: FollowerPosition) -> bool {
         let FollowerPosition { node, broker_epoch, log_end_offset, log_start_offset, is_eligible } = position;
-        let is_same = self.followers.get(&node).is_some_and(|it| {
-            (it.broker_epoch, it.log_end_offset, it.log_start_offset, it.is_eligible)
+        let is_same = self.followers.get(&node).is_some_and(|known| {
+            (known.broker_epoch, known.log_end_offset, known.log_start_offset, known.is_eligible)
                 == (broker_epoch, Some(log_end_offset), log_start_offset, is_eligible)
         });
         is_same && (self.isr.contains(&node) || !is_eligible || self.proposed.is_some())

@@ -77,8 +77,8 @@ impl GroupCoordinator {
             .into_iter()
             .filter(|(_, group)| !group.is_hidden_from(request, cx))
             .filter_map(|(id, group)| Some((id, group.listing()?)))
-            .filter(|(_, it)| {
-                is_selected(&body.states_filter, it.state) && is_selected(&body.types_filter, it.group_type)
+            .filter(|(_, listing)| {
+                is_selected(&body.states_filter, listing.state) && is_selected(&body.types_filter, listing.group_type)
             })
             .map(|(id, listing)| ListedGroup {
                 group_id: id.to_string(),

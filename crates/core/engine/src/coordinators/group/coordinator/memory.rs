@@ -60,11 +60,11 @@ impl Members {
     /// the request sends assignments to a modern group.
     fn bytes_replaced_by(&self, request: &MemberRequest<'_>) -> Option<usize> {
         match (self, request) {
-            (Self::Classic(group), MemberRequest::Join(it)) => {
-                group.held_bytes_of(&it.member_id, it.group_instance_id.as_deref())
+            (Self::Classic(group), MemberRequest::Join(join)) => {
+                group.held_bytes_of(&join.member_id, join.group_instance_id.as_deref())
             }
-            (Self::Modern(group), MemberRequest::Join(it)) => {
-                group.held_bytes_of(&it.member_id, it.group_instance_id.as_deref())
+            (Self::Modern(group), MemberRequest::Join(join)) => {
+                group.held_bytes_of(&join.member_id, join.group_instance_id.as_deref())
             }
             // Assignments may use as much memory as the members do, so that a rebalance can finish when the budget is
             // exhausted.

@@ -227,9 +227,9 @@ pub(super) fn error_response(body: &ResponseBody, code: ErrorCode) -> Option<Res
         ResponseBody::StreamsGroupHeartbeat(_) => {
             StreamsGroupHeartbeatResponse { error_code, ..Default::default() }.into()
         }
-        ResponseBody::JoinGroup(it) => ResponseBody::JoinGroup(JoinGroupResponse {
+        ResponseBody::JoinGroup(response) => ResponseBody::JoinGroup(JoinGroupResponse {
             error_code,
-            member_id: it.member_id.clone(),
+            member_id: response.member_id.clone(),
             generation_id: -1,
             ..Default::default()
         }),

@@ -120,10 +120,11 @@ pub(super) fn alter_offsets(
     let is_new = groups.idle_share_group(&body.group_id)?.is_none();
     let mut start_offsets = OrdMap::new();
     let topics = body.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|it| {
-            let log = locate_for(Viewer::of(request), cx.image, TopicRef::Name(&topic.topic_name), it.partition_index);
-            start_offsets.extend(log.map(|log| (log, Offset::from_wire(it.start_offset))));
-            let partition_index = it.partition_index;
+        let partitions = topic.partitions.iter().map(|partition| {
+            let log =
+                locate_for(Viewer::of(request), cx.image, TopicRef::Name(&topic.topic_name), partition.partition_index);
+            start_offsets.extend(log.map(|log| (log, Offset::from_wire(partition.start_offset))));
+            let partition_index = partition.partition_index;
             let error_code = log.err().map_or(0, ErrorCode::code);
             AlterShareGroupOffsetsResponsePartition { partition_index, error_code, ..Default::default() }
         });

@@ -203,9 +203,9 @@ fn unknown_offsets(
     };
     match &requested.topics {
         Some(topics) => {
-            let topics = topics.iter().map(|it| {
-                let id = image.topics.by_name(&it.topic_name).map(|known| known.id).unwrap_or_default();
-                topic(&it.topic_name, id, it.partitions.iter().copied().map(unknown_offset).collect())
+            let topics = topics.iter().map(|requested| {
+                let id = image.topics.by_name(&requested.topic_name).map(|known| known.id).unwrap_or_default();
+                topic(&requested.topic_name, id, requested.partitions.iter().copied().map(unknown_offset).collect())
             });
             topics.collect()
         }

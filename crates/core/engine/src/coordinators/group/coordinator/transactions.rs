@@ -204,11 +204,11 @@ const fn verified(guard: Option<Guard>) -> TransactionCheck {
 /// Returns the equivalent OffsetCommit request and its version.
 fn to_offset_commit(body: &TxnOffsetCommitRequest, version: i16) -> (OffsetCommitRequest, i16) {
     let topics = body.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|it| OffsetCommitRequestPartition {
-            partition_index: it.partition_index,
-            committed_offset: it.committed_offset,
-            committed_leader_epoch: it.committed_leader_epoch,
-            committed_metadata: it.committed_metadata.clone(),
+        let partitions = topic.partitions.iter().map(|partition| OffsetCommitRequestPartition {
+            partition_index: partition.partition_index,
+            committed_offset: partition.committed_offset,
+            committed_leader_epoch: partition.committed_leader_epoch,
+            committed_metadata: partition.committed_metadata.clone(),
             ..Default::default()
         });
         let name = topic.name.clone();
@@ -231,9 +231,9 @@ pub(super) fn to_response(response: OffsetCommitResponse, version: i16) -> TxnOf
     let error_code =
         |code| ErrorCode::from_code(code).map_or(code, |code| txn_offset_commit_error(code, version).code());
     let topics = response.topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|it| TxnOffsetCommitResponsePartition {
-            partition_index: it.partition_index,
-            error_code: error_code(it.error_code),
+        let partitions = topic.partitions.iter().map(|partition| TxnOffsetCommitResponsePartition {
+            partition_index: partition.partition_index,
+            error_code: error_code(partition.error_code),
             ..Default::default()
         });
         let partitions = partitions.collect();

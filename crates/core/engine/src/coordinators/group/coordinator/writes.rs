@@ -86,8 +86,9 @@ impl Groups<'_> {
                     self.state.apply_offset(&key, value, offset, transaction, now);
                 } else if is_last && let Some(group) = self.state.groups.get_mut(&id) {
                     // A committed tombstone resets a classic group, unless a member has joined during the write.
-                    if let (GroupRecord::GroupMetadata(_, None), Some(it)) = (record, group.members.classic_mut()) {
-                        it.record_deleted();
+                    if let (GroupRecord::GroupMetadata(_, None), Some(classic)) = (record, group.members.classic_mut())
+                    {
+                        classic.record_deleted();
                     }
                     // Replace a deleted modern group with an empty classic group. If an offset commit is queued
                     // behind the tombstones, its offset then goes into a classic group, as it would in a log replay.

@@ -116,8 +116,8 @@ fn configure(topology: &Topology, topics: &Topics) -> Result<OrdMap<Arc<str>, i3
 fn in_kafka_order(subtopologies: &[Subtopology]) -> Vec<&Subtopology> {
     let buckets = (subtopologies.len() * 4).div_ceil(3).next_power_of_two().max(16);
     let mut ordered: Vec<_> = subtopologies.iter().collect();
-    ordered.sort_by_cached_key(|it| {
-        let hash = java_hash(&it.subtopology_id).cast_unsigned();
+    ordered.sort_by_cached_key(|subtopology| {
+        let hash = java_hash(&subtopology.subtopology_id).cast_unsigned();
         (hash ^ (hash >> 16)) as usize % buckets
     });
     ordered

@@ -84,12 +84,12 @@ fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> r
         described.sort_by(|a, b| a.name.cmp(&b.name));
         described
     };
-    let subtopologies = topology.record.subtopologies.iter().map(|it| Subtopology {
-        subtopology_id: it.subtopology_id.clone(),
-        source_topics: sorted(&it.source_topics),
-        repartition_sink_topics: sorted(&it.repartition_sink_topics),
-        state_changelog_topics: topics(&it.state_changelog_topics),
-        repartition_source_topics: topics(&it.repartition_source_topics),
+    let subtopologies = topology.record.subtopologies.iter().map(|subtopology| Subtopology {
+        subtopology_id: subtopology.subtopology_id.clone(),
+        source_topics: sorted(&subtopology.source_topics),
+        repartition_sink_topics: sorted(&subtopology.repartition_sink_topics),
+        state_changelog_topics: topics(&subtopology.state_changelog_topics),
+        repartition_source_topics: topics(&subtopology.repartition_source_topics),
         ..Default::default()
     });
     response::Topology {

@@ -37,8 +37,8 @@ pub(super) fn replay(durable: &mut DurableState<Streams>, record: &GroupRecord) 
             durable.set_assignment_epoch(value.as_ref().map(|value| value.assignment_epoch));
         }
         GroupRecord::StreamsTargetAssignmentMember(key, value) => {
-            let tasks = |it: &StreamsGroupTargetAssignmentMemberValue| {
-                let lists = [&it.active_tasks[..], &it.standby_tasks, &it.warmup_tasks];
+            let tasks = |assignment: &StreamsGroupTargetAssignmentMemberValue| {
+                let lists = [&assignment.active_tasks[..], &assignment.standby_tasks, &assignment.warmup_tasks];
                 from_lists(lists, |ids| (&ids.subtopology_id, &ids.partitions))
             };
             durable.set_target(&key.member_id, value.as_ref().map(tasks));

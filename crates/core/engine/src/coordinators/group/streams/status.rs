@@ -102,8 +102,8 @@ impl StreamsGroup {
     fn create_topics(&mut self, missing: &OrdMap<String, i32>, cx: &Context<'_>, out: &mut Outcome) -> Option<String> {
         let is_denied = |name: &&str| match cx.visible_topics {
             VisibleTopics::All => false,
-            VisibleTopics::Describable(it) => {
-                !it.may_on_cluster(Operation::Create) && !it.may(Operation::Create, ResourceType::Topic, name)
+            VisibleTopics::Describable(access) => {
+                !access.may_on_cluster(Operation::Create) && !access.may(Operation::Create, ResourceType::Topic, name)
             }
             VisibleTopics::Unknown => true,
         };

@@ -56,14 +56,20 @@ pub(super) fn internal_topics(subtopology: &Subtopology) -> impl Iterator<Item =
 
 /// Returns the total length of a topology's strings, plus `overhead` bytes for each string and each co-partition group.
 pub(super) fn size(topology: &StreamsGroupTopologyValue, overhead: usize) -> usize {
-    let of_subtopology = |it: &Subtopology| {
-        let configs = internal_topics(it).flat_map(|topic| &topic.topic_configs).flat_map(|it| [&it.key, &it.value]);
-        let names = it.source_topics.iter().chain(&it.repartition_sink_topics).chain([&it.subtopology_id]);
-        let texts = names.chain(internal_topics(it).map(|topic| &topic.name)).chain(configs);
-        let indexes = |it: &CopartitionGroup| {
-            it.source_topics.len() + it.source_topic_regex.len() + it.repartition_source_topics.len()
+    let of_subtopology = |subtopology: &Subtopology| {
+        let configs = internal_topics(subtopology)
+            .flat_map(|topic| &topic.topic_configs)
+            .flat_map(|config| [&config.key, &config.value]);
+        let names = subtopology
+            .source_topics
+            .iter()
+            .chain(&subtopology.repartition_sink_topics)
+            .chain([&subtopology.subtopology_id]);
+        let texts = names.chain(internal_topics(subtopology).map(|topic| &topic.name)).chain(configs);
+        let indexes = |group: &CopartitionGroup| {
+            group.source_topics.len() + group.source_topic_regex.len() + group.repartition_source_topics.len()
         };
-        let groups = it.copartition_groups.iter().map(|group| overhead + size_of::<i16>() * indexes(group));
+        let groups = subtopology.copartition_groups.iter().map(|group| overhead + size_of::<i16>() * indexes(group));
         texts.map(|text| overhead + text.len()).chain(groups).sum::<usize>()
     };
     topology.subtopologies.iter().map(of_subtopology).sum()
@@ -73,27 +79,27 @@ pub(super) fn size(topology: &StreamsGroupTopologyValue, overhead: usize) -> usi
 pub(super) fn to_record(topology: &request::Topology) -> StreamsGroupTopologyValue {
     let config =
         |it: &request::KeyValue| TopicConfig { key: it.key.clone(), value: it.value.clone(), ..Default::default() };
-    let topic = |it: &request::TopicInfo| TopicInfo {
-        name: it.name.clone(),
-        partitions: it.partitions,
-        replication_factor: it.replication_factor,
-        topic_configs: it.topic_configs.iter().map(config).collect(),
+    let topic = |topic: &request::TopicInfo| TopicInfo {
+        name: topic.name.clone(),
+        partitions: topic.partitions,
+        replication_factor: topic.replication_factor,
+        topic_configs: topic.topic_configs.iter().map(config).collect(),
         ..Default::default()
     };
     let topics = |topics: &[request::TopicInfo]| topics.iter().map(topic).collect::<Vec<_>>();
-    let group = |it: &request::CopartitionGroup| CopartitionGroup {
-        source_topics: it.source_topics.clone(),
-        source_topic_regex: it.source_topic_regex.clone(),
-        repartition_source_topics: it.repartition_source_topics.clone(),
+    let group = |group: &request::CopartitionGroup| CopartitionGroup {
+        source_topics: group.source_topics.clone(),
+        source_topic_regex: group.source_topic_regex.clone(),
+        repartition_source_topics: group.repartition_source_topics.clone(),
         ..Default::default()
     };
-    let subtopologies = topology.subtopologies.iter().map(|it| Subtopology {
-        subtopology_id: it.subtopology_id.clone(),
-        source_topics: it.source_topics.clone(),
-        state_changelog_topics: topics(&it.state_changelog_topics),
-        repartition_sink_topics: it.repartition_sink_topics.clone(),
-        repartition_source_topics: topics(&it.repartition_source_topics),
-        copartition_groups: it.copartition_groups.iter().map(group).collect(),
+    let subtopologies = topology.subtopologies.iter().map(|subtopology| Subtopology {
+        subtopology_id: subtopology.subtopology_id.clone(),
+        source_topics: subtopology.source_topics.clone(),
+        state_changelog_topics: topics(&subtopology.state_changelog_topics),
+        repartition_sink_topics: subtopology.repartition_sink_topics.clone(),
+        repartition_source_topics: topics(&subtopology.repartition_source_topics),
+        copartition_groups: subtopology.copartition_groups.iter().map(group).collect(),
         ..Default::default()
     });
     StreamsGroupTopologyValue { epoch: topology.epoch, subtopologies: subtopologies.collect(), ..Default::default() }

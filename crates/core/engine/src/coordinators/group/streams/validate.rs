@@ -56,10 +56,10 @@ pub(super) fn validate(request: &StreamsGroupHeartbeatRequest, settings: &Settin
             return Err(invalid("The heartbeat lists too many task offsets."));
         }
         let mut seen = OrdSet::new();
-        if let Some(it) = offsets.iter().find(|it| !seen.insert((&it.subtopology_id, it.partition))) {
+        if let Some(duplicate) = offsets.iter().find(|it| !seen.insert((&it.subtopology_id, it.partition))) {
             return Err(invalid(&format!(
                 "Task offsets contain a duplicate entry for subtopology {} and partition {}.",
-                it.subtopology_id, it.partition
+                duplicate.subtopology_id, duplicate.partition
             )));
         }
     }

@@ -30,13 +30,13 @@ pub(in crate::quorum::raft) struct FetchPosition {
     pub(in crate::quorum::raft) max_wait_ms: i32,
 }
 
-pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, it: FetchPosition) -> FetchRequest {
+pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, position: FetchPosition) -> FetchRequest {
     let partition = fetch_request::FetchPartition {
-        current_leader_epoch: it.epoch,
-        fetch_offset: it.log_end.1.get(),
-        last_fetched_epoch: it.log_end.0,
-        replica_directory_id: it.replica.map_or(Uuid::ZERO, |replica| replica.directory),
-        high_watermark: it.high_watermark.map_or(-1, Offset::get),
+        current_leader_epoch: position.epoch,
+        fetch_offset: position.log_end.1.get(),
+        last_fetched_epoch: position.log_end.0,
+        replica_directory_id: position.replica.map_or(Uuid::ZERO, |replica| replica.directory),
+        high_watermark: position.high_watermark.map_or(-1, Offset::get),
         ..Default::default()
     };
     let topic = fetch_request::FetchTopic {
@@ -44,15 +44,15 @@ pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, it: FetchPo
         partitions: Vec::from([partition]),
         ..Default::default()
     };
-    let replica_id = it.replica.map_or(-1, |replica| replica.id.get());
+    let replica_id = position.replica.map_or(-1, |replica| replica.id.get());
     let mut replica_state = fetch_request::ReplicaState { replica_id, ..Default::default() };
-    if let Some(node) = it.stalled_node {
+    if let Some(node) = position.stalled_node {
         replica_state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::copy_from_slice(&node.get().to_be_bytes()));
     }
     FetchRequest {
         cluster_id: Some(cluster_id.to_string()),
         replica_state,
-        max_wait_ms: it.max_wait_ms,
+        max_wait_ms: position.max_wait_ms,
         max_bytes: FETCH_BYTES,
         session_epoch: -1,
         topics: Vec::from([topic]),

@@ -22,15 +22,19 @@ pub(in crate::quorum::raft) struct Candidacy {
     pub(in crate::quorum::raft) is_pre_vote: bool,
 }
 
-pub(in crate::quorum::raft) fn build_vote_request(cluster_id: &str, voter: ReplicaKey, it: Candidacy) -> VoteRequest {
+pub(in crate::quorum::raft) fn build_vote_request(
+    cluster_id: &str,
+    voter: ReplicaKey,
+    candidacy: Candidacy,
+) -> VoteRequest {
     let partition = vote_request::PartitionData {
-        replica_epoch: it.epoch,
-        replica_id: it.candidate.id.get(),
-        replica_directory_id: it.candidate.directory,
+        replica_epoch: candidacy.epoch,
+        replica_id: candidacy.candidate.id.get(),
+        replica_directory_id: candidacy.candidate.directory,
         voter_directory_id: voter.directory,
-        last_offset_epoch: it.log_end.0,
-        last_offset: it.log_end.1.get(),
-        pre_vote: it.is_pre_vote,
+        last_offset_epoch: candidacy.log_end.0,
+        last_offset: candidacy.log_end.1.get(),
+        pre_vote: candidacy.is_pre_vote,
         ..Default::default()
     };
     let topic = vote_request::TopicData {
@@ -53,8 +57,8 @@ pub(in crate::quorum::raft) fn parse_vote_request(request: &VoteRequest) -> Opti
     let candidate =
         ReplicaKey { id: NodeId::from_wire(partition.replica_id)?, directory: partition.replica_directory_id };
     let log_end = (partition.last_offset_epoch, Offset::new(partition.last_offset));
-    let it = Candidacy { candidate, epoch: partition.replica_epoch, log_end, is_pre_vote: partition.pre_vote };
-    Some((it, partition.voter_directory_id))
+    let candidacy = Candidacy { candidate, epoch: partition.replica_epoch, log_end, is_pre_vote: partition.pre_vote };
+    Some((candidacy, partition.voter_directory_id))
 }
 
 pub(in crate::quorum::raft) fn build_vote_response(

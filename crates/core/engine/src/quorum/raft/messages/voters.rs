@@ -46,10 +46,10 @@ pub(in crate::quorum::raft) fn build_add_voter_request(
     voter: Voter,
     timeout_ms: i64,
 ) -> AddRaftVoterRequest {
-    let listener = |it: voters_record::Endpoint| add_raft_voter_request::Listener {
-        name: it.name,
-        host: it.host,
-        port: it.port,
+    let listener = |endpoint: voters_record::Endpoint| add_raft_voter_request::Listener {
+        name: endpoint.name,
+        host: endpoint.host,
+        port: endpoint.port,
         ..Default::default()
     };
     AddRaftVoterRequest {
@@ -80,10 +80,10 @@ pub(in crate::quorum::raft) fn build_update_voter_request(
     epoch: i32,
     voter: Voter,
 ) -> UpdateRaftVoterRequest {
-    let listener = |it: voters_record::Endpoint| update_raft_voter_request::Listener {
-        name: it.name,
-        host: it.host,
-        port: it.port,
+    let listener = |endpoint: voters_record::Endpoint| update_raft_voter_request::Listener {
+        name: endpoint.name,
+        host: endpoint.host,
+        port: endpoint.port,
         ..Default::default()
     };
     let feature = voter.k_raft_version_feature;
@@ -106,26 +106,26 @@ pub(in crate::quorum::raft) fn build_update_voter_request(
 #[expect(clippy::wildcard_enum_match_arm, reason = "only voter change APIs are listed")]
 fn parse_voter_change(body: &RequestBody) -> Option<VoterChange> {
     Some(match body {
-        RequestBody::AddRaftVoter(it) => VoterChange::Add {
+        RequestBody::AddRaftVoter(request) => VoterChange::Add {
             voter: Voter {
-                voter_id: it.voter_id,
-                voter_directory_id: it.voter_directory_id,
-                endpoints: it.listeners.iter().map(|l| endpoint(&l.name, &l.host, l.port)).collect(),
+                voter_id: request.voter_id,
+                voter_directory_id: request.voter_directory_id,
+                endpoints: request.listeners.iter().map(|l| endpoint(&l.name, &l.host, l.port)).collect(),
                 ..Default::default()
             },
-            timeout_ms: it.timeout_ms.into(),
-            ack_when_committed: it.ack_when_committed,
+            timeout_ms: request.timeout_ms.into(),
+            ack_when_committed: request.ack_when_committed,
         },
-        RequestBody::RemoveRaftVoter(it) => {
-            VoterChange::Remove(ReplicaKey { id: NodeId::new(it.voter_id), directory: it.voter_directory_id })
+        RequestBody::RemoveRaftVoter(request) => {
+            VoterChange::Remove(ReplicaKey { id: NodeId::new(request.voter_id), directory: request.voter_directory_id })
         }
-        RequestBody::UpdateRaftVoter(it) => VoterChange::Update(Voter {
-            voter_id: it.voter_id,
-            voter_directory_id: it.voter_directory_id,
-            endpoints: it.listeners.iter().map(|l| endpoint(&l.name, &l.host, l.port)).collect(),
+        RequestBody::UpdateRaftVoter(request) => VoterChange::Update(Voter {
+            voter_id: request.voter_id,
+            voter_directory_id: request.voter_directory_id,
+            endpoints: request.listeners.iter().map(|l| endpoint(&l.name, &l.host, l.port)).collect(),
             k_raft_version_feature: voters_record::KRaftVersionFeature {
-                min_supported_version: it.k_raft_version_feature.min_supported_version,
-                max_supported_version: it.k_raft_version_feature.max_supported_version,
+                min_supported_version: request.k_raft_version_feature.min_supported_version,
+                max_supported_version: request.k_raft_version_feature.max_supported_version,
                 ..Default::default()
             },
             ..Default::default()
