@@ -48,8 +48,8 @@ impl Tracker {
             let earlier = self.groups.remove(&group.id);
             let has_emptied =
                 group.members.is_empty() && earlier.as_ref().is_some_and(|it| !it.group.members.is_empty());
-            let (rebalances, mut histories) = earlier.map_or_else(Default::default, |it| {
-                (it.rebalances.wrapping_add(group.has_rebalanced_since(&it.group).into()), it.histories)
+            let (rebalances, mut histories) = earlier.map_or_else(Default::default, |earlier| {
+                (earlier.rebalances.wrapping_add(group.has_rebalanced_since(&earlier.group).into()), earlier.histories)
             });
 
             let mut tracked = Tracked { group: Arc::clone(group), rebalances, histories: BTreeMap::new() };

@@ -129,9 +129,9 @@ impl Scan {
         let mut aborted: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         for batch in batches(records(data)).map_while(Result::ok) {
             let header = batch.header();
-            let transaction = aborted.iter().position(|it| {
-                header.producer_id.is_some_and(|id| id.get() == it.producer_id)
-                    && it.first_offset <= header.base_offset.get()
+            let transaction = aborted.iter().position(|transaction| {
+                header.producer_id.is_some_and(|id| id.get() == transaction.producer_id)
+                    && transaction.first_offset <= header.base_offset.get()
             });
             if header.attributes.is_control() {
                 if let Some(index) = transaction {

@@ -164,10 +164,10 @@ impl Query for CoordinatorQuery {
             Ok(ResponseBody::DescribeTransactions(response)) => {
                 self.has_failed |= response.transaction_states.iter().any(|it| it.error_code != 0);
                 let transactions = response.transaction_states.into_iter();
-                for it in transactions.filter(|it| OPEN_TRANSACTION_STATES.contains(&&*it.transaction_state)) {
-                    let id = Arc::from(it.transactional_id);
-                    let producer_id = ProducerId::new(it.producer_id);
-                    let topics = it.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
+                for transaction in transactions.filter(|it| OPEN_TRANSACTION_STATES.contains(&&*it.transaction_state)) {
+                    let id = Arc::from(transaction.transactional_id);
+                    let producer_id = ProducerId::new(transaction.producer_id);
+                    let topics = transaction.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
                     let partitions: Vec<_> = requests::flatten(topics, |index| (index, producer_id));
                     self.transactional_ids.extend(partitions.into_iter().map(|key| (key, Arc::clone(&id))));
                 }
