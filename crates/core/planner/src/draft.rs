@@ -195,11 +195,11 @@ impl<'a> Draft<'a> {
             Urgency::Required => self.is_last_resort(partition, broker),
         };
         let fits = |it: &usize| is_allowed(*it) && self.has_space(partition, *it, urgency);
-        (0..self.brokers.len()).filter(fits).min_by_key(|&it| {
-            let is_tight = !self.has_space(partition, it, Urgency::Optional);
-            let Broker { accepts_replicas, load, bytes_per_second, .. } = self.brokers[it];
-            let rack_count = self.rack_count(partition, it, source);
-            let topic_count = self.topic_count(partition, it);
+        (0..self.brokers.len()).filter(fits).min_by_key(|&broker| {
+            let is_tight = !self.has_space(partition, broker, Urgency::Optional);
+            let Broker { accepts_replicas, load, bytes_per_second, .. } = self.brokers[broker];
+            let rack_count = self.rack_count(partition, broker, source);
+            let topic_count = self.topic_count(partition, broker);
             (!accepts_replicas, rack_count, is_tight, load[class as usize], bytes_per_second, topic_count)
         })
     }

@@ -60,7 +60,7 @@ impl Pass {
     fn new(draft: &Draft<'_>, class: Class, sources: &[usize], targets: &[usize]) -> Self {
         let mean = |rack: Option<usize>, measure: &dyn Fn(&Broker) -> u64| {
             let members = sources.iter().map(|it| &draft.brokers[*it]);
-            let values = members.filter(|it| rack.is_none_or(|rack| it.rack == rack)).map(measure);
+            let values = members.filter(|broker| rack.is_none_or(|rack| broker.rack == rack)).map(measure);
             values.clone().fold(0, u64::saturating_add).checked_div(values.count() as u64).unwrap_or(0)
         };
         let shares = |measure: &dyn Fn(&Broker) -> u64| {
@@ -133,24 +133,24 @@ impl Pass {
         let hosted = &from.hosted[self.class as usize];
         let start = (scramble(self.moves), 0);
         let partitions = hosted.range(start..).chain(hosted.range(..start)).map(|(_, partition)| *partition);
-        let movable = partitions.filter(|&it| {
-            weight(it) <= max_weight
-                && draft.placement(it).known_bytes() <= max_bytes
-                && draft.is_candidate(it, target)
-                && draft.keeps_racks(it, source, target)
-                && draft.is_free(it)
-                && draft.has_space(it, target, Urgency::Optional)
+        let movable = partitions.filter(|&partition| {
+            weight(partition) <= max_weight
+                && draft.placement(partition).known_bytes() <= max_bytes
+                && draft.is_candidate(partition, target)
+                && draft.keeps_racks(partition, source, target)
+                && draft.is_free(partition)
+                && draft.has_space(partition, target, Urgency::Optional)
         });
-        movable.take(SAMPLE_SIZE).min_by_key(|&it| {
-            let placement = draft.placement(it);
+        movable.take(SAMPLE_SIZE).min_by_key(|&partition| {
+            let placement = draft.placement(partition);
             // Redirecting a replica that the plan already moves copies no extra data.
-            let needs_copy = draft.is_original(it, source);
-            let overshoot = weight(it).saturating_sub(ideal_weight);
+            let needs_copy = draft.is_original(partition, source);
+            let overshoot = weight(partition).saturating_sub(ideal_weight);
             let traffic = traffic_effect(placement.bytes_per_second, from.bytes_per_second, to.bytes_per_second);
             // Give the target a part of each topic, instead of all of one.
-            let topic_excess = draft.topic_count(it, source) - draft.topic_count(it, target);
+            let topic_excess = draft.topic_count(partition, source) - draft.topic_count(partition, target);
             // If the target needs more leaderships, moving a preferred leader saves reordering another partition.
-            let is_leader = draft.replicas(it)[0] == source;
+            let is_leader = draft.replicas(partition)[0] == source;
             let should_lead = to.leaders + 1 < from.leaders;
             (needs_copy, overshoot, traffic, Reverse(topic_excess), is_leader != should_lead, placement.known_bytes())
         })
