@@ -222,7 +222,7 @@ impl Report {
     /// Keeps the most relevant clients. A client that does not use the query's topic on this broker may do so on
     /// another one, so it is kept too if there is room.
     pub fn limit(&mut self, query: &Query) {
-        self.clients.retain(|it| query.client_id.as_ref().is_none_or(|id| *id == it.client_id));
+        self.clients.retain(|client| query.client_id.as_ref().is_none_or(|id| *id == client.client_id));
         if let Some(window_ms) = query.troubled_within_ms {
             self.clients.retain(|client| client.is_troubled_since(client.reported_at_ms.saturating_sub(window_ms)));
         }
@@ -263,10 +263,10 @@ impl Client {
     /// Orders by load. Clients that have left come last, so that a flood of them cannot hide a quiet application.
     #[must_use]
     pub fn busiest_first(&self, other: &Self) -> Ordering {
-        let load = |it: &Self| {
-            let bytes_per_second = it.produced_bytes_per_second() + it.consumed_bytes_per_second();
-            let has_topics = !it.produces.is_empty() || !it.consumes.is_empty();
-            (it.connections > 0, bytes_per_second, has_topics, it.requests_per_second, it.last_seen_ms)
+        let load = |client: &Self| {
+            let bytes_per_second = client.produced_bytes_per_second() + client.consumed_bytes_per_second();
+            let has_topics = !client.produces.is_empty() || !client.consumes.is_empty();
+            (client.connections > 0, bytes_per_second, has_topics, client.requests_per_second, client.last_seen_ms)
         };
         load(other).partial_cmp(&load(self)).unwrap_or(Ordering::Equal)
     }
