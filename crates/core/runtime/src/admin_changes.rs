@@ -51,10 +51,10 @@ impl AdminChange {
             RequestBody::OffsetDelete(it) => ("offsets.deleted", group(&it.group_id)),
             RequestBody::DeleteShareGroupOffsets(it) => ("offsets.deleted", group(&it.group_id)),
             RequestBody::AlterShareGroupOffsets(it) => ("offsets.set", group(&it.group_id)),
-            RequestBody::OffsetCommit(it)
-                if it.generation_id_or_member_epoch < 0 && last_commit.begins_series(&it.group_id, now()) =>
+            RequestBody::OffsetCommit(commit)
+                if commit.generation_id_or_member_epoch < 0 && last_commit.begins_series(&commit.group_id, now()) =>
             {
-                ("offsets.set", group(&it.group_id))
+                ("offsets.set", group(&commit.group_id))
             }
             RequestBody::AddRaftVoter(it) => ("voter.added", Some(Id::Controller(it.voter_id))),
             RequestBody::RemoveRaftVoter(it) => ("voter.removed", Some(Id::Controller(it.voter_id))),

@@ -139,13 +139,13 @@ impl Positions {
             }
         };
         for topic in &mut response.topics {
-            for it in &mut topic.partitions {
-                fill(&topic.name, TopicId::default(), it.partition_index, &mut it.committed_offset);
+            for partition in &mut topic.partitions {
+                fill(&topic.name, TopicId::default(), partition.partition_index, &mut partition.committed_offset);
             }
         }
         for topic in response.groups.iter_mut().flat_map(|group| &mut group.topics) {
-            for it in &mut topic.partitions {
-                fill(&topic.name, topic.topic_id, it.partition_index, &mut it.committed_offset);
+            for partition in &mut topic.partitions {
+                fill(&topic.name, topic.topic_id, partition.partition_index, &mut partition.committed_offset);
             }
         }
     }
@@ -156,7 +156,8 @@ impl Positions {
         if self.members.get(group) == Some(&members) {
             return;
         }
-        for fetcher in self.fetchers.values_mut().filter(|it| members.values().any(|id| *id == it.client_id)) {
+        for fetcher in self.fetchers.values_mut().filter(|fetcher| members.values().any(|id| *id == fetcher.client_id))
+        {
             fetcher.partitions.clear();
             fetcher.must_list = true;
         }
