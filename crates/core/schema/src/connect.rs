@@ -29,11 +29,11 @@ fn convert(schema: &Json, value: &mut Json, budget: &mut Budget) -> Result<(), P
     let part = |name| schema.get(name).unwrap_or(&Json::Null);
     match (part("type").as_str(), value) {
         (Some("struct"), Json::Object(members)) => {
-            part("fields").as_array().unwrap_or_default().iter().try_for_each(|it| {
+            part("fields").as_array().unwrap_or_default().iter().try_for_each(|field| {
                 budget.spend(members.len() / 8)?;
-                let name = it.get("field").and_then(Json::as_str);
+                let name = field.get("field").and_then(Json::as_str);
                 let member = members.iter_mut().find(|(key, _)| Some(key.as_str()) == name);
-                member.map_or(Ok(()), |(_, member)| convert(it, member, budget))
+                member.map_or(Ok(()), |(_, member)| convert(field, member, budget))
             })
         }
         (Some("array"), Json::Array(items)) => {

@@ -17,12 +17,12 @@ pub(super) fn annotate(mut tree: Tree) -> Tree {
     tree
 }
 
-fn standard(it: &Type) -> Option<Kind> {
+fn standard(node: &Type) -> Option<Kind> {
     let decimal = |size_bytes| {
-        let scale = attribute(it, "scale").map_or(Some(0), integer)?;
-        Some(Kind::Decimal { scale, precision: attribute(it, "precision").and_then(integer), size_bytes })
+        let scale = attribute(node, "scale").map_or(Some(0), integer)?;
+        Some(Kind::Decimal { scale, precision: attribute(node, "precision").and_then(integer), size_bytes })
     };
-    Some(match (attribute(it, "logicalType")?.as_str()?, &it.kind) {
+    Some(match (attribute(node, "logicalType")?.as_str()?, &node.kind) {
         ("decimal", Stored::Primitive(Primitive::Bytes)) => decimal(None)?,
         ("decimal", Stored::Fixed(size @ 1..=MAX_FIXED_DECIMAL_BYTES)) => decimal(Some(*size))?,
         ("big-decimal", Stored::Primitive(Primitive::Bytes)) => Kind::BigDecimal,
@@ -45,11 +45,11 @@ fn standard(it: &Type) -> Option<Kind> {
     })
 }
 
-fn from_connect(tree: &Tree, it: &Type) -> Option<Kind> {
-    let name = attribute(it, "connect.name").and_then(Json::as_str).map(str::to_owned);
-    let name = name.or_else(|| it.named.as_ref().map(|named| named.name.to_string()))?;
-    let kind = Kind::from_connect(&name, attribute(it, "connect.parameters"))?;
-    let is_suitable = match (kind, &it.kind) {
+fn from_connect(tree: &Tree, node: &Type) -> Option<Kind> {
+    let name = attribute(node, "connect.name").and_then(Json::as_str).map(str::to_owned);
+    let name = name.or_else(|| node.named.as_ref().map(|named| named.name.to_string()))?;
+    let kind = Kind::from_connect(&name, attribute(node, "connect.parameters"))?;
+    let is_suitable = match (kind, &node.kind) {
         (Kind::Decimal { .. }, stored) => matches!(stored, Stored::Primitive(Primitive::Bytes)),
         (Kind::ScaledDecimal { .. }, Stored::Record(record)) => {
             let fields = record.fields.iter().map(|field| (field.name.as_str(), tree[field.type_id].keyword()));
@@ -61,6 +61,6 @@ fn from_connect(tree: &Tree, it: &Type) -> Option<Kind> {
     is_suitable.then_some(kind)
 }
 
-fn attribute<'a>(it: &'a Type, name: &str) -> Option<&'a Json> {
-    it.attributes.iter().find(|(key, _)| key == name).map(|(_, value)| value)
+fn attribute<'a>(node: &'a Type, name: &str) -> Option<&'a Json> {
+    node.attributes.iter().find(|(key, _)| key == name).map(|(_, value)| value)
 }

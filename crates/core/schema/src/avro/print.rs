@@ -67,9 +67,12 @@ impl Printer<'_> {
                 let fields = array(record.fields.iter().map(|field| self.print_field(field, namespace, depth)))?;
                 members.push(member("fields", fields));
             }
-            Kind::Enum(it) => {
-                members.push(member("symbols", Json::Array(it.symbols.iter().cloned().map(Json::String).collect())));
-                members.extend(optional("default", it.default.as_deref()));
+            Kind::Enum(enumeration) => {
+                members.push(member(
+                    "symbols",
+                    Json::Array(enumeration.symbols.iter().cloned().map(Json::String).collect()),
+                ));
+                members.extend(optional("default", enumeration.default.as_deref()));
             }
             Kind::Fixed(size) => members.push(member("size", Json::Number(size.to_string()))),
         }

@@ -166,7 +166,8 @@ impl Walk<'_> {
 }
 
 fn division_steps(node: &Node, number: &Number) -> usize {
-    let is_extreme = |it: &Number| it.as_f64().is_none_or(|it| it != 0.0 && !(1e-20..1e20).contains(&it.abs()));
+    let is_extreme =
+        |number: &Number| number.as_f64().is_none_or(|value| value != 0.0 && !(1e-20..1e20).contains(&value.abs()));
     match node.numbers.get("multipleOf") {
         Some(divisor) if is_extreme(divisor) || is_extreme(number) => BIG_DIVISION_STEPS,
         Some(_) => 16,

@@ -75,7 +75,8 @@ impl<'a> Comparer<'a> {
         let writer = self.writer;
         self.budget.spend(1 + reader.package.len() / 64)?;
         if reader.package != writer.package {
-            let describe = |it: &Model| (!it.package.is_empty()).then(|| format!("package {}", excerpt(&it.package)));
+            let describe =
+                |model: &Model| (!model.package.is_empty()).then(|| format!("package {}", excerpt(&model.package)));
             self.report(Rule::PackageChanged, "package".to_owned(), describe(reader), describe(writer));
         }
         for message in writer.messages.iter().take_while(|message| !message.is_imported) {

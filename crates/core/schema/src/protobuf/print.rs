@@ -80,7 +80,9 @@ impl Printer {
         for message in messages {
             self.block(&format!("message {}", message.name()), |printer| printer.message_body(message))?;
         }
-        enums.iter().try_for_each(|it| self.block(&format!("enum {}", it.name()), |printer| printer.enum_body(it)))
+        enums.iter().try_for_each(|enumeration| {
+            self.block(&format!("enum {}", enumeration.name()), |printer| printer.enum_body(enumeration))
+        })
     }
 
     fn message_body(&mut self, message: &DescriptorProto) -> Printed {
@@ -230,7 +232,8 @@ impl Printer {
         written: &[UninterpretedOption],
         extra: Vec<(String, String)>,
     ) -> Result<Vec<String>, SchemaError> {
-        let pairs = written.iter().map(|it| options::value(it, self.order).map(|value| (options::name(it), value)));
+        let pairs =
+            written.iter().map(|option| options::value(option, self.order).map(|value| (options::name(option), value)));
         let pairs = pairs.collect::<Result<Vec<_>, _>>()?.into_iter().chain(extra);
         let pairs = self.ordered(pairs, |pair| pair.0.replace(['(', ')'], ""));
         Ok(pairs.into_iter().map(|(name, value)| format!("{name} = {value}")).collect())
