@@ -205,7 +205,8 @@ impl Index<'_> {
             let is_added = |it: &usize| !self.records[*it].lists("from", broker);
             let left = self.last(at, &record.on, &["isr.shrunk"], |it| it.node("broker") == Some(broker));
             let returned = self.last(at, &Id::Broker(broker), &["broker.unfenced", "stall.ended"], |_| true);
-            let returned = returned.filter(|it| left.map_or(self.distance_ms(at, *it) <= RETURN_MS, |left| left < *it));
+            let returned = returned
+                .filter(|position| left.map_or(self.distance_ms(at, *position) <= RETURN_MS, |left| left < *position));
             return known(self.running_reassignment(at).filter(is_added)).or(guessed(returned));
         }
         let finished = self.closest(at, &record.on, "reassignment.finished", 0, |it| !it.lists("to", broker));

@@ -158,7 +158,9 @@ fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
         "meta.repaired" => ("meta.damaged", &[]),
         _ => return None,
     };
-    index.last(at, &record.on, &[beginning], |it| same_fields.iter().all(|name| it.d.get(*name) == record.d.get(*name)))
+    index.last(at, &record.on, &[beginning], |earlier| {
+        same_fields.iter().all(|name| earlier.d.get(*name) == record.d.get(*name))
+    })
 }
 
 fn last_step_of_outage(index: &Index<'_>, at: usize, broker: &Id) -> Option<usize> {

@@ -49,7 +49,8 @@ impl Timeline {
         records.retain(|it| it.kind != OMITTED);
         records.dedup_by_key(|it| it.key);
         let records = add_implied_events(records);
-        let mut incidents = fold(&Index::new(&records), |it| query.about.as_ref().is_none_or(|id| involves(it, id)));
+        let mut incidents =
+            fold(&Index::new(&records), |record| query.about.as_ref().is_none_or(|id| involves(record, id)));
         incidents.retain(|it| (it.is_ongoing || it.ended_at_ms >= since_ms) && it.started_at_ms <= until_ms);
         incidents.sort_by_key(|it| it.started_at_ms);
         incidents.reverse();
