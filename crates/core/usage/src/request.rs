@@ -109,9 +109,9 @@ impl RequestSummary {
         let transaction = |id: &str| about(id, Resource::TransactionalId);
 
         let detail = match body {
-            RequestBody::ApiVersions(it) if !it.client_software_name.is_empty() => {
-                Detail::Library(shorten(&format!("{} {}", it.client_software_name, it.client_software_version)))
-            }
+            RequestBody::ApiVersions(request) if !request.client_software_name.is_empty() => Detail::Library(shorten(
+                &format!("{} {}", request.client_software_name, request.client_software_version),
+            )),
             RequestBody::Produce(it) => produce_detail(it),
             RequestBody::Fetch(it) if it.unknown_tagged_fields.iter().any(|(tag, _)| tag == INSPECTION_TAG) => {
                 Detail::Inspection
@@ -125,8 +125,8 @@ impl RequestSummary {
             RequestBody::StreamsGroupHeartbeat(it) => group(&it.group_id),
             RequestBody::SyncGroup(it) => group(&it.group_id),
             RequestBody::FindCoordinator(it) => lookup_detail(it),
-            RequestBody::OffsetFetch(it) => {
-                about(it.groups.first().map_or(&it.group_id, |group| &group.group_id), Resource::Group)
+            RequestBody::OffsetFetch(request) => {
+                about(request.groups.first().map_or(&request.group_id, |group| &group.group_id), Resource::Group)
             }
             RequestBody::InitProducerId(it) => it.transactional_id.as_deref().map_or(Detail::None, transaction),
             RequestBody::AddPartitionsToTxn(it) => transaction(&it.v3_and_below_transactional_id),
