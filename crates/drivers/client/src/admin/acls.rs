@@ -50,7 +50,12 @@ impl Admin {
         let attempt = |_| async move {
             let response = operation.call(Target::Any, request.clone()).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
-            sorted(response.resources.iter().flat_map(|it| it.acls.iter().map(move |acl| described(it, acl))))
+            sorted(
+                response
+                    .resources
+                    .iter()
+                    .flat_map(|resource| resource.acls.iter().map(move |acl| described(resource, acl))),
+            )
         };
         operation.retry(attempt).await
     }

@@ -129,11 +129,11 @@ impl Admin {
             let response = operation.call(Target::Any, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
             let fenced = response.brokers.into_iter().filter(|it| it.is_fenced);
-            let fenced = fenced.map(|it| BrokerDescription {
-                id: NodeId::new(it.broker_id),
-                host: it.host,
-                port: it.port,
-                rack: it.rack,
+            let fenced = fenced.map(|broker| BrokerDescription {
+                id: NodeId::new(broker.broker_id),
+                host: broker.host,
+                port: broker.port,
+                rack: broker.rack,
             });
             Ok(fenced.collect())
         };
@@ -167,9 +167,9 @@ impl Admin {
             let mut features = BTreeMap::from_iter(
                 supported.map(|it| (it.name, Feature { level: 0, supported: it.min_version..=it.max_version })),
             );
-            for it in response.finalized_features {
-                let level = it.max_version_level;
-                features.entry(it.name).or_insert(Feature { level, supported: level..=level }).level = level;
+            for feature in response.finalized_features {
+                let level = feature.max_version_level;
+                features.entry(feature.name).or_insert(Feature { level, supported: level..=level }).level = level;
             }
             Ok(features)
         };
@@ -239,14 +239,14 @@ impl Admin {
 }
 
 fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
-    let replicas = replicas.iter().map(|it| QuorumReplica {
-        id: NodeId::new(it.replica_id),
-        directory_id: (!it.replica_directory_id.is_zero()).then_some(it.replica_directory_id),
-        log_end_offset: Offset::from_wire(it.log_end_offset),
-        last_fetch: Timestamp::from_wire(it.last_fetch_timestamp),
-        last_caught_up: Timestamp::from_wire(it.last_caught_up_timestamp),
-        has_hung_disk: it.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG),
-        is_waiting_to_vote: it.unknown_tagged_fields.iter().any(|(tag, _)| tag == WAITING_VOTER_TAG),
+    let replicas = replicas.iter().map(|replica| QuorumReplica {
+        id: NodeId::new(replica.replica_id),
+        directory_id: (!replica.replica_directory_id.is_zero()).then_some(replica.replica_directory_id),
+        log_end_offset: Offset::from_wire(replica.log_end_offset),
+        last_fetch: Timestamp::from_wire(replica.last_fetch_timestamp),
+        last_caught_up: Timestamp::from_wire(replica.last_caught_up_timestamp),
+        has_hung_disk: replica.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG),
+        is_waiting_to_vote: replica.unknown_tagged_fields.iter().any(|(tag, _)| tag == WAITING_VOTER_TAG),
     });
     let mut replicas: Vec<_> = replicas.collect();
     replicas.sort_by_key(|replica| replica.id);

@@ -121,13 +121,17 @@ impl Admin {
                 include_documentation: version >= FIRST_VERSION_WITH_DOCUMENTATION,
                 ..request.clone()
             };
-            let results = operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|it| {
-                let key = (it.resource_type, it.resource_name);
-                let resource = resources.iter().find(|resource| resource.to_wire() == key)?;
-                let mut entries: Vec<_> = it.configs.into_iter().map(entry).collect();
-                entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-                Some((resource.clone(), Error::check(it.error_code, it.error_message.as_deref()).map(|()| entries)))
-            });
+            let results =
+                operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|result| {
+                    let key = (result.resource_type, result.resource_name);
+                    let resource = resources.iter().find(|resource| resource.to_wire() == key)?;
+                    let mut entries: Vec<_> = result.configs.into_iter().map(entry).collect();
+                    entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+                    Some((
+                        resource.clone(),
+                        Error::check(result.error_code, result.error_message.as_deref()).map(|()| entries),
+                    ))
+                });
             Ok(results.collect())
         };
         operation.route(resources, RESOURCES_PER_REQUEST, locate, send).await

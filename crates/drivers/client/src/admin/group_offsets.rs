@@ -42,9 +42,9 @@ impl Admin {
         let operation = self.operation("committing offsets");
         let offsets = BTreeMap::from_iter(offsets);
         let partitions: Vec<_> = offsets.keys().cloned().collect();
-        let partition = |it: &TopicPartition| OffsetCommitRequestPartition {
-            partition_index: it.partition.get(),
-            committed_offset: offsets[it].get(),
+        let partition = |partition: &TopicPartition| OffsetCommitRequestPartition {
+            partition_index: partition.partition.get(),
+            committed_offset: offsets[partition].get(),
             ..Default::default()
         };
         let topic = |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() };

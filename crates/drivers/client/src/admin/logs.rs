@@ -42,17 +42,20 @@ impl Admin {
         let operation = self.operation("deleting records");
         let offsets = &BTreeMap::from_iter(partitions);
         let send = |target, partitions: Vec<TopicPartition>| async move {
-            let partition = |it: &TopicPartition| DeleteRecordsPartition {
-                partition_index: it.partition.get(),
-                offset: offsets[it].get(),
+            let partition = |partition: &TopicPartition| DeleteRecordsPartition {
+                partition_index: partition.partition.get(),
+                offset: offsets[partition].get(),
                 ..Default::default()
             };
             let topic = |name, partitions| DeleteRecordsTopic { name, partitions, ..Default::default() };
             let topics = nest(&partitions, partition, topic);
             let timeout_ms = operation.timeout_ms();
             let response = operation.call(target, DeleteRecordsRequest { topics, timeout_ms, ..Default::default() });
-            Ok(flatten(response.await?.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
-                (it.partition_index, Error::check(it.error_code, None).map(|()| Offset::new(it.low_watermark)))
+            Ok(flatten(response.await?.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
+                (
+                    partition.partition_index,
+                    Error::check(partition.error_code, None).map(|()| Offset::new(partition.low_watermark)),
+                )
             }))
         };
         operation.on_leaders(Vec::from_iter(offsets.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await

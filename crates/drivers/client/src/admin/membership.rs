@@ -56,10 +56,10 @@ impl Admin {
     pub async fn add_voter(&self, node: NodeId, directory: Uuid, listener: Option<&ControllerListener>) -> Result<()> {
         let operation = self.operation("adding the voter");
         let send = |target| async move {
-            let listeners = listener.cloned().map(|it| Listener {
-                name: it.name,
-                host: it.host,
-                port: it.port,
+            let listeners = listener.cloned().map(|listener| Listener {
+                name: listener.name,
+                host: listener.host,
+                port: listener.port,
                 ..Default::default()
             });
             let request = AddRaftVoterRequest {
@@ -105,10 +105,10 @@ impl Admin {
         const SAFE_DOWNGRADE: i8 = 2;
         let operation = self.operation("changing feature levels");
         let send = |target| async move {
-            let updates = updates.iter().map(|it| FeatureUpdateKey {
-                feature: it.feature.clone(),
-                max_version_level: it.level,
-                upgrade_type: if it.is_downgrade { SAFE_DOWNGRADE } else { UPGRADE },
+            let updates = updates.iter().map(|update| FeatureUpdateKey {
+                feature: update.feature.clone(),
+                max_version_level: update.level,
+                upgrade_type: if update.is_downgrade { SAFE_DOWNGRADE } else { UPGRADE },
                 ..Default::default()
             });
             let timeout_ms = operation.timeout_ms();

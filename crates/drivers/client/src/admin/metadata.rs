@@ -212,11 +212,11 @@ pub(super) fn node_ids(ids: Vec<i32>) -> Vec<NodeId> {
 
 fn metadata(response: MetadataResponse) -> Result<Metadata> {
     let brokers = response.brokers.into_iter();
-    let brokers = brokers.map(|it| BrokerDescription {
-        id: NodeId::new(it.node_id),
-        host: it.host,
-        port: it.port,
-        rack: it.rack,
+    let brokers = brokers.map(|broker| BrokerDescription {
+        id: NodeId::new(broker.node_id),
+        host: broker.host,
+        port: broker.port,
+        rack: broker.rack,
     });
     // Skip unknown topics, because a topic may be deleted while the broker builds the response.
     let topics = response.topics.into_iter().filter(|it| it.error_code != ErrorCode::UnknownTopicOrPartition.code());

@@ -65,9 +65,9 @@ impl Admin {
     ) -> Results<TopicPartition, ()> {
         let operation = self.operation("reassigning partitions");
         let send = |target, partitions: Vec<TopicPartition>| async move {
-            let partition = |it: &TopicPartition| ReassignablePartition {
-                partition_index: it.partition.get(),
-                replicas: targets[it].as_ref().map(|replicas| replicas.iter().map(|node| node.get()).collect()),
+            let partition = |partition: &TopicPartition| ReassignablePartition {
+                partition_index: partition.partition.get(),
+                replicas: targets[partition].as_ref().map(|replicas| replicas.iter().map(|node| node.get()).collect()),
                 ..Default::default()
             };
             let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
@@ -109,10 +109,10 @@ impl Admin {
             Error::check(response.error_code, response.error_message.as_deref())?;
             let status = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == BALANCER_STATUS_TAG);
             let status = status.map(|(_, json)| BalancerStatus::decode(json)).transpose()?;
-            let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
+            let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
                 let [replicas, adding, removing] =
-                    [it.replicas, it.adding_replicas, it.removing_replicas].map(node_ids);
-                (it.partition_index, Reassignment { replicas, adding, removing })
+                    [partition.replicas, partition.adding_replicas, partition.removing_replicas].map(node_ids);
+                (partition.partition_index, Reassignment { replicas, adding, removing })
             });
             Ok((running, status))
         };

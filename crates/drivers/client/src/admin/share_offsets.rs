@@ -43,9 +43,9 @@ impl Admin {
         let operation = self.operation("setting start offsets");
         let offsets = BTreeMap::from_iter(offsets);
         let partitions: Vec<_> = offsets.keys().cloned().collect();
-        let partition = |it: &TopicPartition| AlterShareGroupOffsetsRequestPartition {
-            partition_index: it.partition.get(),
-            start_offset: offsets[it].get(),
+        let partition = |partition: &TopicPartition| AlterShareGroupOffsetsRequestPartition {
+            partition_index: partition.partition.get(),
+            start_offset: offsets[partition].get(),
             ..Default::default()
         };
         let topic = |topic_name, partitions| AlterShareGroupOffsetsRequestTopic {

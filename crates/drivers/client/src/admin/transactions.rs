@@ -67,10 +67,10 @@ impl Admin {
         let send = |target| async move {
             let response = operation.call(target, ListTransactionsRequest::default()).await?;
             Error::check(response.error_code, None)?;
-            let listings = response.transaction_states.into_iter().map(|it| TransactionListing {
-                transactional_id: it.transactional_id,
-                producer_id: ProducerId::new(it.producer_id),
-                state: it.transaction_state,
+            let listings = response.transaction_states.into_iter().map(|transaction| TransactionListing {
+                transactional_id: transaction.transactional_id,
+                producer_id: ProducerId::new(transaction.producer_id),
+                state: transaction.transaction_state,
             });
             Ok(listings.collect())
         };
@@ -85,17 +85,17 @@ impl Admin {
         let operation = self.operation("describing transactions");
         let send = |target, transactional_ids| async move {
             let request = DescribeTransactionsRequest { transactional_ids, ..Default::default() };
-            let results = operation.call(target, request).await?.transaction_states.into_iter().map(|it| {
-                let topics = it.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
+            let results = operation.call(target, request).await?.transaction_states.into_iter().map(|transaction| {
+                let topics = transaction.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
                 let partitions: std::collections::BTreeMap<_, _> = flatten(topics, |index| (index, ()));
                 let description = TransactionDescription {
-                    state: it.transaction_state,
-                    producer: ProducerIdAndEpoch::new(it.producer_id, it.producer_epoch),
-                    timeout_ms: it.transaction_timeout_ms,
-                    start_time: Timestamp::from_wire(it.transaction_start_time_ms),
+                    state: transaction.transaction_state,
+                    producer: ProducerIdAndEpoch::new(transaction.producer_id, transaction.producer_epoch),
+                    timeout_ms: transaction.transaction_timeout_ms,
+                    start_time: Timestamp::from_wire(transaction.transaction_start_time_ms),
                     partitions: partitions.into_keys().collect(),
                 };
-                (it.transactional_id, Error::check(it.error_code, None).map(|()| description))
+                (transaction.transactional_id, Error::check(transaction.error_code, None).map(|()| description))
             });
             Ok(results.collect())
         };
@@ -110,9 +110,12 @@ impl Admin {
         let operation = self.operation("describing producers");
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let response = operation.call(target, requests::describe_producers(&partitions)).await?;
-            Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
-                let producers = it.active_producers.iter().map(producer_state).collect();
-                (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()).map(|()| producers))
+            Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
+                let producers = partition.active_producers.iter().map(producer_state).collect();
+                (
+                    partition.partition_index,
+                    Error::check(partition.error_code, partition.error_message.as_deref()).map(|()| producers),
+                )
             }))
         };
         operation.on_leaders(partitions, ITEMS_PER_REQUEST, |it| it, send).await
