@@ -135,7 +135,8 @@ impl Image<'_> {
             self.sources.put(FILE_KEY, path, ORIGIN);
         }
         let mut scram_users: BTreeMap<_, _> = BTreeMap::new();
-        for (mechanism, (user, password)) in enabled.iter().flat_map(|it| clients.iter().map(move |login| (it, login)))
+        for (mechanism, (user, password)) in
+            enabled.iter().flat_map(|mechanism| clients.iter().map(move |login| (mechanism, login)))
         {
             scram_users.insert((*mechanism, user.clone()), password.clone());
         }
@@ -202,7 +203,10 @@ impl Image<'_> {
 
     /// Returns whether the node binds the listener, or connects to it.
     fn is_used(&self, name: &str) -> bool {
-        let is_bound = self.names("listeners").iter().any(|it| it.split_once("://").is_some_and(|it| it.0 == name));
+        let is_bound = self
+            .names("listeners")
+            .iter()
+            .any(|listener| listener.split_once("://").is_some_and(|parts| parts.0 == name));
         is_bound || self.is_controller(name)
     }
 

@@ -97,15 +97,17 @@ impl Counters {
     fn count(&self, event: &Event) {
         add(&self.events, 1);
         match &event.kind {
-            EventKind::LogAppended { part, base, leo, bytes, is_fetched, .. } => self.traffic.add(&part.topic, |it| {
-                let (records, size_bytes) = if *is_fetched {
-                    (&mut it.replication_records_in, &mut it.replication_bytes_in)
-                } else {
-                    (&mut it.records_in, &mut it.bytes_in)
-                };
-                *records += leo.distance_from(*base);
-                *size_bytes += bytes;
-            }),
+            EventKind::LogAppended { part, base, leo, bytes, is_fetched, .. } => {
+                self.traffic.add(&part.topic, |counts| {
+                    let (records, size_bytes) = if *is_fetched {
+                        (&mut counts.replication_records_in, &mut counts.replication_bytes_in)
+                    } else {
+                        (&mut counts.records_in, &mut counts.bytes_in)
+                    };
+                    *records += leo.distance_from(*base);
+                    *size_bytes += bytes;
+                })
+            }
             EventKind::FetchCompleted { part, bytes, .. } => self.traffic.add(&part.topic, |it| it.bytes_out += bytes),
             EventKind::Metadata(MetadataEventKind::TopicDeleted { topic, .. }) => self.traffic.remove_topic(topic),
             EventKind::ProducerAcked { latency_us, is_duplicate, .. } => {

@@ -93,7 +93,7 @@ fn each_operation(scrape: &Scrape, out: &mut Page, value: fn(RemoteCounters) -> 
 }
 
 fn each_partition<V: Into<Sample>>(scrape: &Scrape, out: &mut Page, value: fn(&TieredPartition) -> V) {
-    for it in &scrape.remote.partitions {
-        out.labeled(&[&it.name.topic, &it.name.partition.get()], value(it));
+    for partition in &scrape.remote.partitions {
+        out.labeled(&[&partition.name.topic, &partition.name.partition.get()], value(partition));
     }
 }

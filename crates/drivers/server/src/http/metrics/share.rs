@@ -72,7 +72,10 @@ pub(super) const METRICS: &[Metric] = &[
 ];
 
 fn each<V: Into<Sample>>(scrape: &Scrape, out: &mut Page, value: impl Fn(&SharePartitionStatus) -> V) {
-    for it in &scrape.share_partitions {
-        out.labeled(&[&it.group, &it.partition.topic, &it.partition.partition.get()], value(it));
+    for partition in &scrape.share_partitions {
+        out.labeled(
+            &[&partition.group, &partition.partition.topic, &partition.partition.partition.get()],
+            value(partition),
+        );
     }
 }

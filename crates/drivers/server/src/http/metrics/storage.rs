@@ -89,9 +89,9 @@ pub(super) const METRICS: &[Metric] = &[
         "ottla_log_damaged_ranges",
         "Ranges of damaged records or metadata on this node that are being repaired",
         |s, out| {
-            out.value(s.count(|it| {
+            out.value(s.count(|problem| {
                 matches!(
-                    it,
+                    problem,
                     NodeProblem::MetadataDamaged
                         | NodeProblem::Damage(DamageProblem { outlook: Outlook::Repairing, .. })
                 )
