@@ -21,8 +21,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let is_lost = latest.is_none_or(|latest| *latest < offset);
             // The excuse applies even below the first lost offset, because compaction may have removed a record in
             // favor of a newer record that the disk then lost.
-            if history.is_unexcused(NAME, is_lost, Excuse::DroppedFsync, |it| {
-                it.losses_of(tp).any(|loss| loss.may_outdate(offset, observed_at))
+            if history.is_unexcused(NAME, is_lost, Excuse::DroppedFsync, |circumstances| {
+                circumstances.losses_of(tp).any(|loss| loss.may_outdate(offset, observed_at))
             }) {
                 let detail =
                     format!("{tp}@{offset} had key {key}, but the latest record of that key is now at {latest:?}");

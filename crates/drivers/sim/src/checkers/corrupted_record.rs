@@ -17,8 +17,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, record) in history.observed_records(NAME) {
         // If the simulated disk dropped an fsync, records may be corrupt on disk, and the broker serves them unchanged.
-        if history.exempts(NAME, Excuse::DroppedFsync, |it| {
-            record.value.is_err() && it.losses_of(tp).any(|loss| record.offset < 0 || record.offset >= loss.from)
+        if history.exempts(NAME, Excuse::DroppedFsync, |circumstances| {
+            record.value.is_err()
+                && circumstances.losses_of(tp).any(|loss| record.offset < 0 || record.offset >= loss.from)
         }) {
             continue;
         }

@@ -56,7 +56,8 @@ impl<'a> Deliveries<'a> {
             match kind {
                 ShareOp::Acquire { member, tp, leader_epoch, ranges } => {
                     let records = all.partitions.entry(tp).or_default();
-                    for (offset, count) in ranges.iter().flat_map(|(range, it)| range.clone().map(|at| (at, *it))) {
+                    for (offset, count) in ranges.iter().flat_map(|(range, count)| range.clone().map(|at| (at, *count)))
+                    {
                         let leader_epoch = *leader_epoch;
                         let acknowledgements = Vec::new();
                         records.entry(offset).or_default().push(Delivery {
@@ -70,7 +71,9 @@ impl<'a> Deliveries<'a> {
                 }
                 ShareOp::Acknowledge { member, tp, ranges } => {
                     let records = all.partitions.entry(tp).or_default();
-                    for (offset, verdict) in ranges.iter().flat_map(|(range, it)| range.clone().map(|at| (at, *it))) {
+                    for (offset, verdict) in
+                        ranges.iter().flat_map(|(range, verdict)| range.clone().map(|at| (at, *verdict)))
+                    {
                         let mut earlier = records.get_mut(&offset).into_iter().flatten();
                         match earlier.rfind(|it| it.op.server == op.server && it.op.completed < op.invoked) {
                             Some(last) if last.member == &**member => last.acknowledgements.push((op, verdict)),

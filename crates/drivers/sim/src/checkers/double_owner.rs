@@ -33,9 +33,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut last_to_end: Option<&Operation> = None;
         for op in owners {
             let overlapping = last_to_end.filter(|other| other.process != op.process && op.invoked < other.completed);
-            let is_exempt = history.exempts(NAME, Excuse::LeaderChange, |it| {
+            let is_exempt = history.exempts(NAME, Excuse::LeaderChange, |circumstances| {
                 overlapping.is_some_and(|other| {
-                    is_excused(it, other, op) || is_excused(it, op, other) || was_renewed_in_vain(it, other, op)
+                    is_excused(circumstances, other, op)
+                        || is_excused(circumstances, op, other)
+                        || was_renewed_in_vain(circumstances, other, op)
                 })
             });
             if !is_exempt && let Some(other) = overlapping {

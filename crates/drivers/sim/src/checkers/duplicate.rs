@@ -26,9 +26,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         .filter(|((id, _), places)| {
             let mut pairs = places.iter().zip(places.iter().skip(1));
             !may_repeat.contains(id)
-                && history.is_unexcused(NAME, places.len() > 1, Excuse::ForgottenProducer, |it| {
-                    pairs
-                        .all(|((tp, first), (other, second))| tp == other && it.may_have_forgotten(tp, *first, *second))
+                && history.is_unexcused(NAME, places.len() > 1, Excuse::ForgottenProducer, |circumstances| {
+                    pairs.all(|((tp, first), (other, second))| {
+                        tp == other && circumstances.may_have_forgotten(tp, *first, *second)
+                    })
                 })
         })
         .map(|((id, _), places)| {

@@ -50,9 +50,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
         // With either excuse, the log may hold both a record and its retry.
         let is_wrong = history.is_unexcused(NAME, excess > 0, Excuse::DroppedFsync, |it| it.has_loss(tp));
-        if history.is_unexcused(NAME, is_wrong, Excuse::ForgottenProducer, |it| {
+        if history.is_unexcused(NAME, is_wrong, Excuse::ForgottenProducer, |circumstances| {
             let own = attempts.iter().filter(|(to, ..)| to.may_equal(tp));
-            let repeated = own.filter(|(to, first, base, _)| it.may_have_forgotten(to, *first, *base));
+            let repeated = own.filter(|(to, first, base, _)| circumstances.may_have_forgotten(to, *first, *base));
             excess <= repeated.map(|(.., count)| count).sum::<i64>()
         }) {
             let detail = format!(

@@ -31,13 +31,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             commits.entry((group, tp)).or_default().push(Stored { offset: *offset, invoked: op.invoked, until });
         }
     }
-    for it in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
-        let Some(input) = &it.transaction.input else { continue };
-        let invoked = match it.transaction.commit_invoked {
-            Some(commit_invoked) if !it.is_exposed => commit_invoked,
-            _ => it.op.invoked,
+    for resolved in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
+        let Some(input) = &resolved.transaction.input else { continue };
+        let invoked = match resolved.transaction.commit_invoked {
+            Some(commit_invoked) if !resolved.is_exposed => commit_invoked,
+            _ => resolved.op.invoked,
         };
-        let until = if it.op.outcome == Outcome::Ok && !it.is_exposed { it.op.completed } else { u64::MAX };
+        let until =
+            if resolved.op.outcome == Outcome::Ok && !resolved.is_exposed { resolved.op.completed } else { u64::MAX };
         for (tp, offset) in &input.offsets {
             commits.entry((&input.group, tp)).or_default().push(Stored { offset: *offset, invoked, until });
         }
@@ -53,8 +54,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         // Among the commits acknowledged before the OffsetFetch was sent, take the latest start time. Any commit that
         // completed before that start time has been replaced.
         let replaced_until = acknowledged.map(|it| it.invoked).max();
-        let may_be_returned = |it: &&Stored| {
-            it.invoked <= op.completed && replaced_until.is_none_or(|replaced_until| it.until >= replaced_until)
+        let may_be_returned = |stored: &&Stored| {
+            stored.invoked <= op.completed && replaced_until.is_none_or(|replaced_until| stored.until >= replaced_until)
         };
         let is_valid = match returned {
             _ if history.exempts_stale(NAME, op) => *returned == -1 || commits.iter().any(|it| it.offset == *returned),

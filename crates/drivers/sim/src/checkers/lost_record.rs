@@ -40,9 +40,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             while bounds.next_if(|(_, bound)| *bound <= offset).is_some() {}
             let (Some((due, bound)), deliveries) = (bounds.peek(), deliveries.get(tp, offset)) else { break };
             let is_unfinished = !deliveries.iter().filter_map(finished_at).any(|at| at <= *due);
-            let is_wrong = history.is_unexcused(NAME, is_unfinished, Excuse::DroppedFsync, |it| {
+            let is_wrong = history.is_unexcused(NAME, is_unfinished, Excuse::DroppedFsync, |circumstances| {
                 // A share group cannot skip a corrupt batch, so it may never reach the end.
-                offset >= it.first_lost_offset(tp) || (*due == u64::MAX && it.has_loss(tp))
+                offset >= circumstances.first_lost_offset(tp) || (*due == u64::MAX && circumstances.has_loss(tp))
             });
             if history.is_unexcused(NAME, is_wrong, Excuse::UndoneDeletion, |_| {
                 was_briefly_deleted(history, tp, offset, *due)

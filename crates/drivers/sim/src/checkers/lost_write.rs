@@ -25,8 +25,8 @@ fn missing(history: &History) -> Vec<(&Operation, &Tp, u64, Option<i64>)> {
         for (i, (id, _)) in (0..).zip(values) {
             let offset = base.map(|b| b + i);
             let is_missing = !seen.contains(id) && !may_be_deleted(history, tp, offset);
-            if history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |it| {
-                offset.is_some_and(|offset| it.is_invalidated(tp, offset, op.completed))
+            if history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |circumstances| {
+                offset.is_some_and(|offset| circumstances.is_invalidated(tp, offset, op.completed))
             }) {
                 out.push((op, tp, *id, offset));
             }

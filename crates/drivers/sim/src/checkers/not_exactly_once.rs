@@ -24,14 +24,17 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let anomaly = |detail| Anomaly { name: NAME, detail };
     let mut partitions: OrdMap<_, Progress<'_>> = OrdMap::new();
     let mut found = Vec::new();
-    for it in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
-        let Some(input) = &it.transaction.input else { continue };
+    for resolved in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
+        let Some(input) = &resolved.transaction.input else { continue };
         for (tp, offset, _) in &input.records {
             let progress = partitions.entry((&input.group, tp)).or_default();
-            if it.is_exposed {
+            if resolved.is_exposed {
                 progress.uncertain.insert(*offset);
-            } else if let Some(first) = progress.committed.insert(*offset, it.op) {
-                found.push(anomaly(format!("{tp}@{offset} is in two committed transactions: {first}; and {}", it.op)));
+            } else if let Some(first) = progress.committed.insert(*offset, resolved.op) {
+                found.push(anomaly(format!(
+                    "{tp}@{offset} is in two committed transactions: {first}; and {}",
+                    resolved.op
+                )));
             }
         }
     }

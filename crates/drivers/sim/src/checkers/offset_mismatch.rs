@@ -33,8 +33,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let Ok(value) = &record.value else { continue };
         if let Some((acked_tp, offset)) = acked.get(&value.id)
             && acked_tp == tp
-            && history.is_unexcused(NAME, *offset != record.offset, Excuse::ForgottenProducer, |it| {
-                it.may_have_forgotten(tp, record.offset, *offset)
+            && history.is_unexcused(NAME, *offset != record.offset, Excuse::ForgottenProducer, |circumstances| {
+                circumstances.may_have_forgotten(tp, record.offset, *offset)
             })
         {
             let detail = format!(

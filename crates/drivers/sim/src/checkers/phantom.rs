@@ -26,9 +26,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let is_missing = record.offset >= final_log.log_start_offset
                     && !present.contains(&record.offset)
                     && !(final_log.is_compacted && is_superseded(value.id, record.offset));
-                if history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |it| {
+                if history.is_unexcused(NAME, is_missing, Excuse::DroppedFsync, |circumstances| {
                     // The newer record for which compaction has removed this one may itself be lost.
-                    record.offset >= it.first_lost_offset(tp) || (final_log.is_compacted && it.has_loss(tp))
+                    record.offset >= circumstances.first_lost_offset(tp)
+                        || (final_log.is_compacted && circumstances.has_loss(tp))
                 }) {
                     let detail = format!(
                         "process {} read value {} from {tp}@{} at {} us, but it is not in the final log",

@@ -20,8 +20,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         for (op, _, response) in polls {
             for record in response.records.iter().filter(|record| record.value.is_ok()) {
                 let skipped = retained.range((Included(next), Excluded(record.offset.max(next)))).next();
-                let is_exempt = history.exempts(NAME, Excuse::DroppedFsync, |it| {
-                    skipped.is_some_and(|skipped| *skipped >= it.first_lost_offset(tp))
+                let is_exempt = history.exempts(NAME, Excuse::DroppedFsync, |circumstances| {
+                    skipped.is_some_and(|skipped| *skipped >= circumstances.first_lost_offset(tp))
                 });
                 if !is_exempt && let Some(skipped) = skipped {
                     let detail = format!(

@@ -36,8 +36,8 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
         }
 
         // Offsets that were lost to a dropped fsync after the deletion may be reused.
-        if history.is_unexcused(NAME, !resurrected.is_empty(), Excuse::DroppedFsync, |it| {
-            resurrected.retain(|(offset, _, at)| !it.is_invalidated(tp, *offset, *at));
+        if history.is_unexcused(NAME, !resurrected.is_empty(), Excuse::DroppedFsync, |circumstances| {
+            resurrected.retain(|(offset, _, at)| !circumstances.is_invalidated(tp, *offset, *at));
             resurrected.is_empty()
         }) && let Some((offset, bound, _)) = resurrected.iter().min()
         {
@@ -95,8 +95,9 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
         let is_inherited = sent_to.has_same_name(tp) && !may_hold && !history.incarnations.is_empty();
         // A network partition can hold back an attempt until after its retry has succeeded. Before v13, Produce
         // identifies a topic by name only, so that attempt may reach a re-created topic.
-        if history.is_unexcused(NAME, is_inherited, Excuse::LateRequest, |it| {
-            let mut isolations = it.fault_windows.iter().filter(|window| window.kind == MachineFault::Isolated);
+        if history.is_unexcused(NAME, is_inherited, Excuse::LateRequest, |circumstances| {
+            let mut isolations =
+                circumstances.fault_windows.iter().filter(|window| window.kind == MachineFault::Isolated);
             isolations.any(|window| window.overlaps(op) && may_exist(window.until))
         }) {
             let detail = format!("value {} was sent to {sent_to} and is at {tp}@{}", value.id, record.offset);

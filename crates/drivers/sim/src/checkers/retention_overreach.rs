@@ -30,9 +30,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 .is_unexcused(NAME, is_wrong, Excuse::WrongClock, |it| is_old(final_log.now + it.max_clock_error_ms));
             // As in Apache Kafka, `retention.bytes` applies to the whole log, including uncommitted records. A replica
             // may therefore delete a segment because of records that it truncates or loses later.
-            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::UncommittedRecords, |it| {
-                it.retentions.iter().filter(|retention| retention.tp == *tp).any(|retention| {
-                    let lost = retention.end_offset.saturating_sub(it.first_lost_offset(tp));
+            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::UncommittedRecords, |circumstances| {
+                circumstances.retentions.iter().filter(|retention| retention.tp == *tp).any(|retention| {
+                    let lost = retention.end_offset.saturating_sub(circumstances.first_lost_offset(tp));
                     exceeds_size(retention.uncommitted.max(lost))
                 })
             });

@@ -39,8 +39,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         // have been appended later.
         let earlier = stable_records(history, final_log).filter(|r| r.offset < *offset);
         let skipped = earlier.filter(|r| r.timestamp >= *timestamp).last();
-        let is_exempt = history.exempts(NAME, Excuse::UndoneDeletion, |it| {
-            let undone = history.operations.iter().filter(|deletion| may_be_undone_after(it, deletion, op));
+        let is_exempt = history.exempts(NAME, Excuse::UndoneDeletion, |circumstances| {
+            let undone = history.operations.iter().filter(|deletion| may_be_undone_after(circumstances, deletion, op));
             history.is_replicated && skipped.is_some_and(|record| record.offset < deleted_up_to(undone, tp))
         });
         if !is_exempt && let Some(record) = skipped {

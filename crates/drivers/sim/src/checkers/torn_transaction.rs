@@ -11,22 +11,22 @@ use crate::history::History;
 const NAME: &str = "torn-transaction";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let describe = |it: &Resolved<'_>| {
-        let detail = format!("{}: {}", find_tear(it, history)?, it.op);
+    let describe = |resolved: &Resolved<'_>| {
+        let detail = format!("{}: {}", find_tear(resolved, history)?, resolved.op);
         Some(Anomaly { name: NAME, detail })
     };
     Transactions::of(history, NAME).all.iter().filter_map(describe).collect()
 }
 
-fn find_tear(it: &Resolved<'_>, history: &History) -> Option<String> {
-    let is_committed = it.is_committed()?;
+fn find_tear(resolved: &Resolved<'_>, history: &History) -> Option<String> {
+    let is_committed = resolved.is_committed()?;
     // Skip batches that have no marker. They are reported separately, as `hanging-transaction`.
-    let mut markers = it.batches.iter().filter_map(|(tp, batch)| Some((tp, batch.offsets.start, batch.marker?)));
+    let mut markers = resolved.batches.iter().filter_map(|(tp, batch)| Some((tp, batch.offsets.start, batch.marker?)));
     if let Some((tp, offset, marker)) = markers.find(|(.., marker)| marker.is_commit != is_committed) {
         let result = if marker.is_commit { "committed" } else { "aborted" };
         return Some(format!("the batch at {tp}@{offset} was {result} by the marker at offset {}", marker.offset));
     }
-    let is_stored = |id: &&u64| it.batches.iter().any(|(_, batch)| batch.values.contains(id));
-    let missing = it.transaction.values.iter().find(|id| is_committed && history.is_drained && !is_stored(id))?;
+    let is_stored = |id: &&u64| resolved.batches.iter().any(|(_, batch)| batch.values.contains(id));
+    let missing = resolved.transaction.values.iter().find(|id| is_committed && history.is_drained && !is_stored(id))?;
     Some(format!("value {missing} of a committed transaction is not in any log"))
 }

@@ -59,8 +59,8 @@ impl<'a> Transactions<'a> {
             }
         }
         for at in 0..all.len() {
-            let is_exposed = history.exempts(check, Excuse::LateRequest, |it| {
-                it.late_requests.iter().any(|late| exposes(late, &all[at], &all[at + 1..]))
+            let is_exposed = history.exempts(check, Excuse::LateRequest, |circumstances| {
+                circumstances.late_requests.iter().any(|late| exposes(late, &all[at], &all[at + 1..]))
             });
             all[at].is_exposed = is_exposed;
         }
@@ -87,10 +87,10 @@ fn exposes(late: &LateRequest, transaction: &Resolved<'_>, later: &[Resolved<'_>
         (ApiKey::WriteTxnMarkers, _) => (2, 0),
         _ => return false,
     };
-    let is_at_risk = |it: &Resolved<'_>| {
-        it.transaction.protocol == TransactionProtocol::Original
-            && it.transaction.producer == Some(late.producer)
-            && (sent..=late.arrived).contains(&it.op.invoked)
+    let is_at_risk = |resolved: &Resolved<'_>| {
+        resolved.transaction.protocol == TransactionProtocol::Original
+            && resolved.transaction.producer == Some(late.producer)
+            && (sent..=late.arrived).contains(&resolved.op.invoked)
     };
     is_at_risk(transaction) && later.iter().filter(|it| is_at_risk(it)).count() < count
 }

@@ -44,16 +44,16 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
         for (field, value) in fields {
             let (top, last) = highest.entry((op.process, tp, field)).or_insert((value, op));
-            let is_wrong = history.is_unexcused(NAME, value < *top, Excuse::NewReplica, |it| {
-                it.deleted_replicas.iter().any(|(machine, log, at)| {
+            let is_wrong = history.is_unexcused(NAME, value < *top, Excuse::NewReplica, |circumstances| {
+                circumstances.deleted_replicas.iter().any(|(machine, log, at)| {
                     let is_between = (last.invoked..op.completed).contains(at);
                     is_between && tp.may_be(*log) && field.1.is_some_and(|server| server.machine == *machine)
                 })
             });
             // If the simulated disk dropped an fsync, the offset may decrease, but only down to the first lost offset.
-            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::DroppedFsync, |it| {
+            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::DroppedFsync, |circumstances| {
                 let between = last.completed..op.completed;
-                it.losses_of(tp).any(|loss| between.contains(&loss.observed_until) && value >= loss.from)
+                circumstances.losses_of(tp).any(|loss| between.contains(&loss.observed_until) && value >= loss.from)
             });
             if is_wrong {
                 let name = field.0;

@@ -52,9 +52,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     // The group has finished the partitions that still exist.
     let is_finished = |tp| history.is_drained && history.final_log(tp).is_some();
     for (tp, offset, deliveries) in deliveries.iter().filter(|(tp, ..)| is_finished(tp)) {
-        let is_given_up = |it: &Delivery<'_>| {
-            let is_last = it.count >= rules.delivery_limit;
-            it.confirmed().any(|(_, verdict)| verdict == Verdict::Reject || (verdict == Verdict::Release && is_last))
+        let is_given_up = |delivery: &Delivery<'_>| {
+            let is_last = delivery.count >= rules.delivery_limit;
+            delivery
+                .confirmed()
+                .any(|(_, verdict)| verdict == Verdict::Reject || (verdict == Verdict::Release && is_last))
         };
         let is_unaccepted = !deliveries.iter().any(|it| it.may_have(Verdict::Accept)) && is_retained(tp, offset);
         let was_given_up = deliveries.iter().any(is_given_up);
@@ -78,9 +80,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 fn is_justified(letter: &DeadLetter, deliveries: &[Delivery<'_>], rules: ShareRules) -> bool {
     let is_accepted = deliveries.iter().flat_map(Delivery::confirmed).any(|(_, verdict)| verdict == Verdict::Accept);
     let mut last = deliveries.iter().filter(|it| letter.header("delivery.count").parse() == Ok(it.count));
-    let has_cause = last.any(|it| match letter.header("message") {
-        REJECTED => it.may_have(Verdict::Reject),
-        EXHAUSTED => it.count == rules.delivery_limit,
+    let has_cause = last.any(|delivery| match letter.header("message") {
+        REJECTED => delivery.may_have(Verdict::Reject),
+        EXHAUSTED => delivery.count == rules.delivery_limit,
         _ => false,
     });
     has_cause && !is_accepted && letter.header("group") == SHARE_GROUP

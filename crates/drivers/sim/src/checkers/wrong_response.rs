@@ -36,26 +36,32 @@ fn hides_existing_topic(history: &History, op: &Operation) -> bool {
     };
     let mut hidden = Vec::new();
     if let Some((topic, id)) = unknown {
-        let named = history.incarnations.iter().filter(|it| it.topic == *topic && id.is_none_or(|id| id == it.id));
+        let named = history
+            .incarnations
+            .iter()
+            .filter(|incarnation| incarnation.topic == *topic && id.is_none_or(|id| id == incarnation.id));
         hidden.extend(named.filter(|it| it.must_exist(op.invoked, op.completed)).map(|it| it.id));
     }
 
-    let is_wrong = history.is_unexcused(NAME, !hidden.is_empty(), Excuse::NewPartition, |it| {
-        it.is_on_new_partition(op, op.invoked) || hidden.iter().all(|id| it.may_lack_topic(op, *id))
+    let is_wrong = history.is_unexcused(NAME, !hidden.is_empty(), Excuse::NewPartition, |circumstances| {
+        circumstances.is_on_new_partition(op, op.invoked)
+            || hidden.iter().all(|id| circumstances.may_lack_topic(op, *id))
     });
     history.is_unexcused(NAME, is_wrong, Excuse::LeaderChange, |it| it.may_be_stale(op))
 }
 
 fn is_spurious_corruption_error(history: &History, op: &Operation) -> bool {
     let tp = if op.error == Some("CORRUPT_MESSAGE") { op.kind.tp() } else { None };
-    history.is_unexcused(NAME, tp.is_some(), Excuse::DroppedFsync, |it| tp.is_some_and(|tp| it.has_loss(tp)))
+    history.is_unexcused(NAME, tp.is_some(), Excuse::DroppedFsync, |circumstances| {
+        tp.is_some_and(|tp| circumstances.has_loss(tp))
+    })
 }
 
 fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for mut failed in storage_errors_by_operation(history) {
-        if history.is_unexcused(NAME, !failed.is_empty(), Excuse::StorageFault, |it| {
-            failed.retain(|op| !has_storage_fault(op, history, it));
+        if history.is_unexcused(NAME, !failed.is_empty(), Excuse::StorageFault, |circumstances| {
+            failed.retain(|op| !has_storage_fault(op, history, circumstances));
             failed.is_empty()
         }) {
             found.push(Anomaly { name: NAME, detail: format!("a storage error has no cause: {}", failed[0]) });
@@ -107,8 +113,8 @@ fn is_spurious_outage_error(history: &History, op: &Operation) -> bool {
     // The leader waits for all followers, so a timeout is expected only while some machine has a fault.
     let lacks_followers = matches!((&op.kind, op.error), (OpKind::DeleteRecords { .. }, Some("REQUEST_TIMED_OUT")));
 
-    history.is_unexcused(NAME, lacks_brokers || lacks_followers, Excuse::Outage, |it| {
-        let mut faults = it.faults_during(op);
+    history.is_unexcused(NAME, lacks_brokers || lacks_followers, Excuse::Outage, |circumstances| {
+        let mut faults = circumstances.faults_during(op);
         if lacks_brokers {
             faults.any(|fault| matches!(fault, MachineFault::Down | MachineFault::Isolated))
         } else {

@@ -76,9 +76,9 @@ pub fn read_except(bytes: &[u8], aborted: &[AbortedTransaction]) -> (Vec<ReadRec
             Ok(view) => {
                 let header = view.header();
                 next = Some(header.next_offset().get());
-                let covers = |it: &AbortedTransaction| {
-                    header.producer_id.is_some_and(|id| id.get() == it.producer_id)
-                        && it.first_offset <= header.last_offset().get()
+                let covers = |transaction: &AbortedTransaction| {
+                    header.producer_id.is_some_and(|id| id.get() == transaction.producer_id)
+                        && transaction.first_offset <= header.last_offset().get()
                 };
                 if is_commit_marker(&view) == Some(false) {
                     aborted.retain(|it| !covers(it));

@@ -129,14 +129,18 @@ impl Simulation {
 
     pub(super) fn check_intrusion(&mut self, at: usize, body: &ResponseBody) {
         let has_succeeded = match body {
-            ResponseBody::Produce(it) => {
-                it.responses.iter().flat_map(|it| &it.partition_responses).any(|it| it.error_code == 0)
+            ResponseBody::Produce(response) => response
+                .responses
+                .iter()
+                .flat_map(|topic| &topic.partition_responses)
+                .any(|partition| partition.error_code == 0),
+            ResponseBody::Fetch(response) => {
+                response.responses.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.error_code == 0)
             }
-            ResponseBody::Fetch(it) => it.responses.iter().flat_map(|it| &it.partitions).any(|it| it.error_code == 0),
-            ResponseBody::DeleteTopics(it) => it.responses.iter().any(|it| it.error_code == 0),
-            ResponseBody::CreateAcls(it) => it.results.iter().any(|it| it.error_code == 0),
-            ResponseBody::Metadata(it) => {
-                it.topics.len() != 1_501 || it.topics.iter().any(|it| !it.partitions.is_empty())
+            ResponseBody::DeleteTopics(response) => response.responses.iter().any(|topic| topic.error_code == 0),
+            ResponseBody::CreateAcls(response) => response.results.iter().any(|result| result.error_code == 0),
+            ResponseBody::Metadata(response) => {
+                response.topics.len() != 1_501 || response.topics.iter().any(|topic| !topic.partitions.is_empty())
             }
             _ => unreachable!("the intruder sends no other request"),
         };

@@ -69,11 +69,11 @@ impl Simulation {
             damaged_at.max(started_at) + NOTICED_WITHIN_US <= self.now && !self.pauses.is_paused(at)
         });
         is_noticed
-            && self.machines.iter().map(status).all(|it| {
-                it.is_some_and(|it| {
-                    (it.quorum.epoch, it.quorum.log_end_offset) == (first.quorum.epoch, first.applied_offset)
-                        && !it.quorum.is_recovering
-                        && !it.quorum.is_damaged
+            && self.machines.iter().map(status).all(|status| {
+                status.is_some_and(|status| {
+                    (status.quorum.epoch, status.quorum.log_end_offset) == (first.quorum.epoch, first.applied_offset)
+                        && !status.quorum.is_recovering
+                        && !status.quorum.is_damaged
                 })
             })
     }
@@ -107,8 +107,8 @@ impl Simulation {
         for at in gone.collect::<Vec<_>>() {
             self.open_fault_window(at, MachineFault::DiskFailed);
             let machine = &self.machines[at];
-            let is_missing = |(log, _, it): (_, _, &Partition)| {
-                it.replicas.contains(&machine.node_id()) && machine.end_of(log).is_none()
+            let is_missing = |(log, _, partition): (_, _, &Partition)| {
+                partition.replicas.contains(&machine.node_id()) && machine.end_of(log).is_none()
             };
             // A replica that has been deleted or moved away stays offline until the node learns of that.
             if machine.is_serving() && self.metadata.is_up_to_date(at) && !self.metadata.partitions().any(is_missing) {

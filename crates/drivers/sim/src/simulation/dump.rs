@@ -163,7 +163,9 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
         (id, state.epoch, batch, state.current_txn_first_offset)
     };
     let is_known = |(id, _): &(ProducerId, &ProducerState)| {
-        let first = |it: &ProducerState| it.current_txn_first_offset.or_else(|| Some(it.batches.last()?.base_offset()));
+        let first = |state: &ProducerState| {
+            state.current_txn_first_offset.or_else(|| Some(state.batches.last()?.base_offset()))
+        };
         start == Offset::ZERO || producers.get(*id).and_then(first) >= Some(start)
     };
     let last = |table: &ProducerTable| table.iter().filter(is_known).map(summarize).collect::<Vec<_>>();

@@ -262,7 +262,8 @@ impl Features {
     /// single node.
     #[must_use]
     pub fn only(replicas: Option<i16>, features: &[Feature]) -> Self {
-        let with_prerequisites = |it: &Feature| std::iter::successors(Some(*it), |it| it.prerequisite(replicas));
+        let with_prerequisites =
+            |feature: &Feature| std::iter::successors(Some(*feature), |feature| feature.prerequisite(replicas));
         Self { replicas, enabled: features.iter().flat_map(with_prerequisites).collect() }
     }
 

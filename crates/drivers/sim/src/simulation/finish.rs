@@ -127,8 +127,10 @@ impl Simulation {
                 _ => return None,
             };
             // A dropped fsync may since have made the log end, and therefore start, below that offset.
-            let is_outdated = self.history.exempts("retention-overreach", Excuse::DroppedFsync, |it| {
-                it.losses_of(tp).any(|loss| op.completed <= loss.observed_until && loss.recovered_end < start)
+            let is_outdated = self.history.exempts("retention-overreach", Excuse::DroppedFsync, |circumstances| {
+                circumstances
+                    .losses_of(tp)
+                    .any(|loss| op.completed <= loss.observed_until && loss.recovered_end < start)
             });
             (!is_outdated).then_some(start)
         });

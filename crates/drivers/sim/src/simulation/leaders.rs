@@ -180,22 +180,28 @@ fn served(body: &ResponseBody) -> Vec<Served<'_>> {
     match body {
         ResponseBody::Produce(respond) => {
             for topic in &respond.responses {
-                for it in &topic.partition_responses {
-                    add(&topic.name, topic.topic_id, it.index, it.error_code, Offset::from_wire(it.base_offset));
+                for partition in &topic.partition_responses {
+                    add(
+                        &topic.name,
+                        topic.topic_id,
+                        partition.index,
+                        partition.error_code,
+                        Offset::from_wire(partition.base_offset),
+                    );
                 }
             }
         }
         ResponseBody::Fetch(respond) => {
             for topic in &respond.responses {
-                for it in &topic.partitions {
-                    add(&topic.topic, topic.topic_id, it.partition_index, it.error_code, None);
+                for partition in &topic.partitions {
+                    add(&topic.topic, topic.topic_id, partition.partition_index, partition.error_code, None);
                 }
             }
         }
         ResponseBody::ListOffsets(respond) => {
             for topic in &respond.topics {
-                for it in &topic.partitions {
-                    add(&topic.name, TopicId::ZERO, it.partition_index, it.error_code, None);
+                for partition in &topic.partitions {
+                    add(&topic.name, TopicId::ZERO, partition.partition_index, partition.error_code, None);
                 }
             }
         }

@@ -28,8 +28,9 @@ pub(super) struct Move {
 
 impl Simulation {
     pub(super) fn maybe_reassign(&mut self) {
-        let is_over = |it: &mut Move| {
-            self.now > it.until || self.metadata.partition(it.log).is_none_or(|now| !now.replicas.contains(&it.source))
+        let is_over = |pending: &mut Move| {
+            self.now > pending.until
+                || self.metadata.partition(pending.log).is_none_or(|now| !now.replicas.contains(&pending.source))
         };
         if let Some(Move { log, from, .. }) = self.undone_move.take_if(is_over) {
             return self.reassign(log, &from);

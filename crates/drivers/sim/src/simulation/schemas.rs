@@ -93,9 +93,9 @@ impl Simulation {
             self.machines[at].node().map(|node| node.image()).and_then(|it: &Image| it.topics.by_name("_schemas"));
         let is_rejected = is_registered && code == ErrorCode::InvalidRecord.code();
         let is_wrongly_rejected =
-            self.history.is_unexcused("wrong-validation", is_rejected, Excuse::LeaderChange, |it| {
-                it.fault_windows.iter().filter(|window| window.until >= sent_at).any(|window| {
-                matches!(window.kind, MachineFault::DeposedLeader(log) if topic.is_some_and(|it| it.id == log.topic_id))
+            self.history.is_unexcused("wrong-validation", is_rejected, Excuse::LeaderChange, |circumstances| {
+                circumstances.fault_windows.iter().filter(|window| window.until >= sent_at).any(|window| {
+                matches!(window.kind, MachineFault::DeposedLeader(log) if topic.is_some_and(|circumstances| circumstances.id == log.topic_id))
             })
             });
         if is_wrongly_rejected || (!is_registered && code == 0) {

@@ -69,12 +69,16 @@ impl Simulation {
                 }
                 found => self.fail_setup(format!("FindCoordinator failed: {found:?}")),
             },
-            ResponseBody::IncrementalAlterConfigs(it) if it.responses.iter().all(|it| it.error_code == 0) => {
+            ResponseBody::IncrementalAlterConfigs(response)
+                if response.responses.iter().all(|resource| resource.error_code == 0) =>
+            {
                 self.disable_elr()
             }
             ResponseBody::UpdateFeatures(it) if it.error_code == 0 => self.create_acls(),
-            ResponseBody::CreateAcls(it) if it.results.iter().all(|it| it.error_code == 0) => self.create_quotas(),
-            ResponseBody::AlterClientQuotas(it) if it.entries.iter().all(|it| it.error_code == 0) => {
+            ResponseBody::CreateAcls(response) if response.results.iter().all(|result| result.error_code == 0) => {
+                self.create_quotas()
+            }
+            ResponseBody::AlterClientQuotas(response) if response.entries.iter().all(|entry| entry.error_code == 0) => {
                 self.create_topics()
             }
             ResponseBody::IncrementalAlterConfigs(_)

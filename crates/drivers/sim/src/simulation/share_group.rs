@@ -64,7 +64,7 @@ impl Simulation {
         // The lag counts only records below the high watermark.
         let is_committed = |(log, ..): (LogId, _, _)| {
             let leader = self.leader_of(log.topic_id, log.partition.get()).map(|at| &self.machines[at]);
-            leader.is_some_and(|it| it.end_of(log).is_some_and(|end| it.node_high_watermark(log) >= end))
+            leader.is_some_and(|machine| machine.end_of(log).is_some_and(|end| machine.node_high_watermark(log) >= end))
         };
         let is_consumed = |(log, ..): &(LogId, _, _)| self.topics.iter().any(|topic| topic.id == log.topic_id);
         let is_final = self.is_writing_done()
@@ -80,15 +80,18 @@ impl Simulation {
         let ResponseBody::DescribeShareGroupOffsets(response) = &body else { unreachable!("the APIs match") };
         let mut finished = Vec::new();
         for topic in response.groups.iter().flat_map(|group| &group.topics) {
-            for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
-                finished.extend((it.lag == 0).then_some((topic.topic_id, it.partition_index)));
+            for partition in topic.partitions.iter().filter(|it| it.error_code == 0) {
+                finished.extend((partition.lag == 0).then_some((topic.topic_id, partition.partition_index)));
                 let tp = Tp {
                     topic: Arc::from(&*topic.topic_name),
-                    partition: it.partition_index,
+                    partition: partition.partition_index,
                     id: Some(topic.topic_id),
                 };
-                let kind =
-                    OpKind::Share(Box::new(ShareOp::Describe { tp, start_offset: it.start_offset, lag: it.lag }));
+                let kind = OpKind::Share(Box::new(ShareOp::Describe {
+                    tp,
+                    start_offset: partition.start_offset,
+                    lag: partition.lag,
+                }));
                 let invoked = sent_at;
                 let completed = self.now;
                 let outcome = Outcome::Ok;

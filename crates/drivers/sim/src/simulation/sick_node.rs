@@ -213,7 +213,9 @@ impl Simulation {
             Sickness::UnreachableListener => self.block_broker_listener(at, until),
             Sickness::BlockedLinks { peer, outgoing, incoming } => {
                 let mut links = Vec::new();
-                for other in (0..self.machines.len()).filter(|it| *it != at && peer.is_none_or(|peer| peer == *it)) {
+                for other in
+                    (0..self.machines.len()).filter(|other| *other != at && peer.is_none_or(|peer| peer == *other))
+                {
                     links.extend(outgoing.then_some((Host::Machine(at), Host::Machine(other))));
                     links.extend(incoming.then_some((Host::Machine(other), Host::Machine(at))));
                 }
@@ -297,7 +299,8 @@ impl Simulation {
         let anomaly = |detail| Some(Anomaly { name: "wrong-stall", detail });
         let own_stalls = |machine: usize| -> Vec<StallKind> {
             let problems = self.machines[machine].node().into_iter().flat_map(|node| node.problems());
-            let kinds = problems.filter_map(|it| if let NodeProblem::Stall(it) = it { Some(it.kind) } else { None });
+            let kinds = problems
+                .filter_map(|problem| if let NodeProblem::Stall(stall) = problem { Some(stall.kind) } else { None });
             let mut kinds: Vec<_> = kinds.filter(|kind| *kind != StallKind::Follower).collect();
             kinds.dedup();
             kinds

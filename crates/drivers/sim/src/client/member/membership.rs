@@ -91,10 +91,11 @@ impl Membership {
         }
         if let Some(assignment) = &response.assignment {
             let topics = assignment.topic_partitions.iter();
-            self.assigned = topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index))).collect();
+            self.assigned =
+                topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index))).collect();
         }
         let topics = request.topic_partitions.iter().flatten();
-        let mut owned = topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index)));
+        let mut owned = topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index)));
         let is_revoking = owned.any(|partition| !self.assigned.contains(&partition));
         // The response that first carried this assignment may have been lost, so the coordinator may have been waiting
         // since the previous successful request.

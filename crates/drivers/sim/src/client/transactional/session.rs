@@ -162,8 +162,9 @@ impl Session {
         while let Some(event) = self.producer.poll_event() {
             self.sends.on_event(&event, cause, io);
             match (event, &mut self.open) {
-                (ProducerEvent::Sent { producer: Some(it), .. }, Some(open)) => {
-                    open.transaction.producer = Some(ProducerIdentity { id: it.id.get(), epoch: it.epoch.get() });
+                (ProducerEvent::Sent { producer: Some(identity), .. }, Some(open)) => {
+                    open.transaction.producer =
+                        Some(ProducerIdentity { id: identity.id.get(), epoch: identity.epoch.get() });
                 }
                 (ProducerEvent::Transaction(event), _) => outcome = self.on_event(event, cause, io).or(outcome),
                 _ => {}

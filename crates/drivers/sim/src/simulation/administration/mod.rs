@@ -87,22 +87,32 @@ impl Simulation {
 
 fn first_error(body: &ResponseBody) -> ErrorCode {
     let codes: Vec<i16> = match body {
-        ResponseBody::CreatePartitions(it) => it.results.iter().map(|it| it.error_code).collect(),
-        ResponseBody::IncrementalAlterConfigs(it) => it.responses.iter().map(|it| it.error_code).collect(),
-        ResponseBody::DescribeQuorum(it) => {
-            it.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).chain([it.error_code]).collect()
+        ResponseBody::CreatePartitions(response) => response.results.iter().map(|result| result.error_code).collect(),
+        ResponseBody::IncrementalAlterConfigs(response) => {
+            response.responses.iter().map(|resource| resource.error_code).collect()
         }
+        ResponseBody::DescribeQuorum(response) => response
+            .topics
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+            .map(|partition| partition.error_code)
+            .chain([response.error_code])
+            .collect(),
         ResponseBody::AddRaftVoter(it) => vec![it.error_code],
         ResponseBody::RemoveRaftVoter(it) => vec![it.error_code],
         ResponseBody::ConsumerGroupHeartbeat(it) => vec![it.error_code],
-        ResponseBody::OffsetCommit(it) => {
-            it.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
+        ResponseBody::OffsetCommit(response) => {
+            response.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code).collect()
         }
         ResponseBody::OffsetFetch(it) => vec![it.error_code],
-        ResponseBody::OffsetDelete(it) => {
-            it.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).chain([it.error_code]).collect()
-        }
-        ResponseBody::DeleteGroups(it) => it.results.iter().map(|it| it.error_code).collect(),
+        ResponseBody::OffsetDelete(response) => response
+            .topics
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+            .map(|partition| partition.error_code)
+            .chain([response.error_code])
+            .collect(),
+        ResponseBody::DeleteGroups(response) => response.results.iter().map(|result| result.error_code).collect(),
         _ => unreachable!("the operator sends no other request"),
     };
     codes.into_iter().find(|code| *code != 0).map_or(ErrorCode::None, ErrorCode::from_wire)

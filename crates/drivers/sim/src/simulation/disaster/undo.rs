@@ -63,8 +63,9 @@ impl Disaster {
         self.calmly(|disaster| {
             disaster.wait_for(at, |cluster| {
                 let mut statuses = cluster.sim.machines.iter().map(|machine| machine.node()?.remote_storage().backup);
-                let is_ready =
-                    statuses.all(|it| it.is_some_and(|it| it.retention_ms == DAY_MS && it.completed_purge >= purge));
+                let is_ready = statuses.all(|status| {
+                    status.is_some_and(|status| status.retention_ms == DAY_MS && status.completed_purge >= purge)
+                });
                 (!is_ready).then(|| "its last purge does not finish".to_owned())
             })
         })

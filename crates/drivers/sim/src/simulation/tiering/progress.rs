@@ -103,9 +103,9 @@ impl Simulation {
     fn find_reported_work(&self) -> Option<String> {
         self.machines.iter().find_map(|machine| {
             let node = machine.node()?;
-            let is_remote = |it: &NodeProblem| {
+            let is_remote = |problem: &NodeProblem| {
                 matches!(
-                    it,
+                    problem,
                     NodeProblem::RemoteStorageFailing(_) | NodeProblem::Tiering(_) | NodeProblem::BackupOverdue(_)
                 )
             };
@@ -123,10 +123,10 @@ impl Simulation {
         // Only its writer knows of a segment that has overtaken its deletion.
         let is_forgotten = |key: &String| {
             let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
-            self.history.exempts("tiering-behind", Excuse::LateRequest, |it| {
+            self.history.exempts("tiering-behind", Excuse::LateRequest, |circumstances| {
                 self.tiering.late_objects.contains(key)
                     && self.is_being_deleted(key)
-                    && listed.is_none_or(|listed| self.has_restarted_since(&listed.segment, it))
+                    && listed.is_none_or(|listed| self.has_restarted_since(&listed.segment, circumstances))
             })
         };
         let store = self.tiering.bucket.store();
@@ -136,10 +136,10 @@ impl Simulation {
     fn has_restarted_since(&self, segment: &RemoteSegment, circumstances: &Circumstances) -> bool {
         let created_at =
             (segment.created_at.get() - self.max_clock_error_ms() - self.epoch_ms).max(0).unsigned_abs() * 1000;
-        circumstances.fault_windows.iter().any(|it| {
-            it.kind == MachineFault::Down
-                && self.machines[it.machine].node_id() == segment.broker
-                && it.until >= created_at
+        circumstances.fault_windows.iter().any(|window| {
+            window.kind == MachineFault::Down
+                && self.machines[window.machine].node_id() == segment.broker
+                && window.until >= created_at
         })
     }
 
@@ -167,14 +167,18 @@ impl Simulation {
         let finished = listed.clone().filter(|(_, it)| it.state == SegmentState::CopyFinished);
         let postdated = finished.map(|(_, it)| &it.segment).filter(|it| it.max_timestamp.get() > self.wall());
         let kept_from = postdated.filter(|it| it.offsets.end > start).map(|it| it.offsets.start).min();
-        let is_expired = |it: &RemoteSegment| {
-            let is_kept = kept_from.is_some_and(|from| it.offsets.end > from);
-            self.history
-                .is_unexcused("tiering-behind", it.max_timestamp.get() < oldest_ms, Excuse::WrongClock, |_| is_kept)
+        let is_expired = |segment: &RemoteSegment| {
+            let is_kept = kept_from.is_some_and(|from| segment.offsets.end > from);
+            self.history.is_unexcused(
+                "tiering-behind",
+                segment.max_timestamp.get() < oldest_ms,
+                Excuse::WrongClock,
+                |_| is_kept,
+            )
         };
-        let stale = listed.find(|(_, it)| match it.state {
+        let stale = listed.find(|(_, listed)| match listed.state {
             SegmentState::CopyStarted | SegmentState::DeleteStarted => true,
-            SegmentState::CopyFinished => it.segment.offsets.end <= start || is_expired(&it.segment),
+            SegmentState::CopyFinished => listed.segment.offsets.end <= start || is_expired(&listed.segment),
             SegmentState::DeleteFinished => false,
         });
         if let Some((stem, listed)) = stale {

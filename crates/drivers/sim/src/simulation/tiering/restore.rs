@@ -193,9 +193,9 @@ impl Simulation {
 
 /// Returns the records that a `read_committed` consumer takes from a read.
 fn visible(slice: &ReadSlice) -> Vec<ReadRecord> {
-    let aborted = slice.aborted.iter().map(|it| AbortedTransaction {
-        producer_id: it.producer_id.get(),
-        first_offset: it.first_offset.get(),
+    let aborted = slice.aborted.iter().map(|transaction| AbortedTransaction {
+        producer_id: transaction.producer_id.get(),
+        first_offset: transaction.first_offset.get(),
         ..Default::default()
     });
     value::read_except(slice.records.in_memory().map_or(&[][..], |bytes| bytes), &aborted.collect::<Vec<_>>()).0
@@ -206,9 +206,9 @@ fn compare(restored: &[ReadRecord], committed: &[ReadRecord], is_compacted: bool
     let has = |records: &[ReadRecord], record: &ReadRecord| {
         records.binary_search_by_key(&record.offset, |it| it.offset).is_ok_and(|at| records[at] == *record)
     };
-    let key = |it: &ReadRecord| match &it.value {
+    let key = |record: &ReadRecord| match &record.value {
         Ok(value) if is_compacted => value::key_of(value.id),
-        _ => it.offset.unsigned_abs(),
+        _ => record.offset.unsigned_abs(),
     };
     let required: OrdMap<_, _> = committed.iter().map(|it| (key(it), it)).collect();
     match (restored.iter().find(|it| !has(committed, it)), required.values().find(|it| !has(restored, it))) {

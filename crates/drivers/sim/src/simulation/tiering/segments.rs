@@ -68,8 +68,8 @@ impl Simulation {
     /// Returns whether an object belongs to a segment of a deleted topic, or to one whose deletion has started.
     pub(super) fn is_being_deleted(&self, key: &str) -> bool {
         let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
-        listed.is_some_and(|it| {
-            it.state >= SegmentState::DeleteStarted || !self.metadata.has_topic(it.segment.log.topic_id)
+        listed.is_some_and(|listed| {
+            listed.state >= SegmentState::DeleteStarted || !self.metadata.has_topic(listed.segment.log.topic_id)
         })
     }
 
