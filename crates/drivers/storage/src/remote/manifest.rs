@@ -228,8 +228,10 @@ impl Manifest {
 
     /// Returns the size of the object with the indexes.
     pub(super) fn indexes_bytes(&self) -> u64 {
-        let it = &self.segment_indexes;
-        let spans = [it.offset, it.timestamp, it.producer_snapshot, it.leader_epoch].into_iter().chain(it.transaction);
+        let indexes = &self.segment_indexes;
+        let spans = [indexes.offset, indexes.timestamp, indexes.producer_snapshot, indexes.leader_epoch]
+            .into_iter()
+            .chain(indexes.transaction);
         spans.map(|span| span.range().end as u64).max().unwrap_or(0)
     }
 

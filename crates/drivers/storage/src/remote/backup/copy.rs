@@ -49,7 +49,8 @@ impl Copier<'_> {
 
     /// Returns whether a copy keeps records in the store that it should not.
     pub(super) fn has_garbage(&self, leader: &LogBackup, copy: &LogCopy) -> bool {
-        let must_move = |it: &LogManifest| it.parts.iter().any(|part| self.must_move(part, it.header.start));
+        let must_move =
+            |manifest: &LogManifest| manifest.parts.iter().any(|part| self.must_move(part, manifest.header.start));
         copy.current.offsets().start < leader.offsets.start
             || copy.current.header.purge < self.purge
             || ((self.is_purging || !self.retired.is_empty()) && copy.manifests().any(must_move))
