@@ -91,6 +91,7 @@ async fn purge(wait: Wait, confirm: Confirm, cx: &Context) -> Result<()> {
     let status = read(&cx.admin().await?).await?;
     let since = status.oldest_at_ms.map(|at| format!(" since {}", format_time(at))).unwrap_or_default();
     cx.note(format!("A purge keeps only the current state. No deletion or other change{since} can then be undone."));
+
     if !confirm.ask(cx, "Delete the earlier restore points?")? {
         return cx.print(&report(&status));
     }
@@ -103,10 +104,12 @@ async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) 
         BackupRequest::Update => "the backup",
         BackupRequest::Purge => "the purge",
     };
+
     let admin = cx.admin().await?;
     let submitted = request.submit(&admin, &read(&admin).await?).await;
     let number = submitted.map_err(|error| Error::from(error).context(format!("cannot request {work}")))?;
     let progress = cx.progress(format!("Waiting for {work}"), None);
+
     let deadline = Instant::now() + max_wait;
     let mut next_note_at = Instant::now() + SILENCE_MAX;
     loop {
@@ -125,6 +128,7 @@ async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) 
             }
             Err(error) => return Err(error.into()),
         };
+
         if Instant::now() >= deadline {
             return Err(Error::new(
                 Exit::TimedOut,
@@ -133,10 +137,12 @@ async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) 
             .why(obstacle)
             .hint("the brokers keep trying; follow them with `ottla backup status --watch`"));
         }
+
         if Instant::now() >= next_note_at {
             cx.note(format!("Waiting for {work}: {obstacle}"));
             next_note_at = Instant::now() + NOTE_INTERVAL;
         }
+
         progress.set_message(obstacle);
         sleep(POLL_INTERVAL).await;
     }

@@ -76,9 +76,11 @@ async fn read(cx: &Context, query: ClientQuery) -> Result<ClientListing> {
 async fn list(cx: &Context, with_old: bool) -> Result<Report> {
     let mut listing = read(cx, ClientQuery::default()).await?;
     listing.items.retain(|it| with_old || it.connections > 0 || it.last_seen_ms >= now_ms() - RECENT_MS);
+
     let rows = listing.items.iter().map(|client| {
         let mut topics = BTreeSet::from_iter(client.produces.iter().map(|it| &it.topic));
         topics.extend(client.consumes.iter().map(|it| &it.topic));
+
         [
             (&client.client_id).into(),
             (&client.user).into(),
@@ -92,6 +94,7 @@ async fn list(cx: &Context, with_old: bool) -> Result<Report> {
             findings(client),
         ]
     });
+
     let header =
         ["CLIENT", "USER", "STATE", "CONNECTIONS", "LIBRARY", "WRITE/S", "READ/S", "REQUESTS/S", "TOPICS", "FINDINGS"];
     let report =
@@ -104,6 +107,7 @@ async fn list_topic(cx: &Context, topic: &str) -> Result<Report> {
     if listing.items.is_empty() {
         crate::topic::find(cx, topic).await?;
     }
+
     let rows = listing.items.iter().map(|client| {
         let writes = client.produces.iter().find(|it| it.topic == topic);
         let reads = client.consumes.iter().find(|it| it.topic == topic);
@@ -119,6 +123,7 @@ async fn list_topic(cx: &Context, topic: &str) -> Result<Report> {
             findings(client),
         ]
     });
+
     let header = ["CLIENT", "USER", "STATE", "WRITE/S", "LAST-WRITE", "READ/S", "LAST-READ", "GROUPS", "FINDINGS"];
     let report =
         Report::new("Client", &listing.items).table(Table::new(header, rows)).text(explain_problems(&listing.problems));
@@ -133,18 +138,22 @@ async fn describe(cx: &Context, client_id: &str) -> Result<Report> {
         let message = format!("no broker knows the client {client_id:?}");
         return Err(Error::new(Exit::NotFound, message).hint("`ottla client list --all` shows the known clients"));
     }
+
     let mut report = Report::new("Client", &listing.items).with_warnings(&listing.warnings);
     for client in &listing.items {
         report = report.fields(fields(client));
         report = report.table(writes_table(client)).table(reads_table(client)).table(errors_table(client));
+
         for finding in &client.findings {
             let lesson = finding.lesson.map(|path| format!("\n  In the console: /{path}")).unwrap_or_default();
             report = report.text(explain_problem(finding) + &lesson);
         }
+
         if client.is_truncated {
             report = report.warning("the client has more addresses, libraries, groups or topics than the brokers keep");
         }
     }
+
     Ok(report)
 }
 

@@ -70,6 +70,7 @@ impl ClientArgs {
             properties: connection.effective(),
             flags: self.connection.flags(&connection),
         };
+
         clients.admin.clone().connect().await?;
         Ok(clients)
     }

@@ -144,8 +144,10 @@ impl Command {
 fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<()> {
     let failed = |error: std::io::Error| Error::new(Exit::Failure, "cannot start the command").why(error);
     cx.listen_for_signals().map_err(failed)?;
+
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
     let result = runtime.block_on(Box::pin(cx.supervise(command)));
+
     // Do not wait for background tasks, because a pending DNS lookup would delay the exit.
     runtime.shutdown_background();
     result
@@ -188,6 +190,7 @@ impl FromArgMatches for Command {
         while let Some((_, inner)) = command.subcommand() {
             command = inner;
         }
+
         let read = if matches!(kind, Kind::Log(_) | Kind::Fault(_)) {
             GlobalArgs::without_connection
         } else {

@@ -56,10 +56,12 @@ impl Confirm {
         if self.dry_run.stops(cx) {
             return Ok(false);
         }
+
         cx.end_wait();
         if !self.yes {
             prompt(question.as_ref())?;
         }
+
         cx.begin_wait();
         Ok(true)
     }
@@ -91,9 +93,11 @@ fn prompt(question: &str) -> Result<()> {
             .why(format!("there is no terminal on which to ask \"{question}\""))
             .hint("add --yes to confirm, or --dry-run to see what would change"));
     }
+
     anstream::eprint!("{question} [y/N] ");
     let mut reply = String::new();
     stdin().read_line(&mut reply).map_err(|error| Error::new(Exit::Failure, "cannot read the reply").why(error))?;
+
     match reply.trim().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _ => Err(not_confirmed("not confirmed; nothing was changed")),

@@ -112,9 +112,11 @@ impl ConnectionArgs {
         if let Some(name) = &self.profile {
             connection.add(format!("profile \"{name}\""), without_identity(Profiles::locate()?.read(name)?))?;
         }
+
         if let Some(path) = &self.config_file {
             connection.add(path.display().to_string(), without_identity(read_properties(path)?))?;
         }
+
         connection.add("-X".to_owned(), self.properties.clone())?;
         connection.add("--bootstrap".to_owned(), self.bootstrap.iter().map(|it| bootstrap_property(it)).collect())?;
         connection.properties.extend(self.registry.clone().map(registry_property));
@@ -130,9 +132,11 @@ impl ConnectionArgs {
         if let Some(urls) = std::env::var(REGISTRY_VARIABLE).ok().filter(|urls| !urls.is_empty()) {
             explicit.properties.insert(0, registry_property(urls));
         }
+
         if explicit.origin.is_some() {
             return Ok(explicit);
         }
+
         let mut connection = Connection { properties: vec![bootstrap_property(DEFAULT_BOOTSTRAP)], origin: None };
         if let Some(servers) = std::env::var(BOOTSTRAP_VARIABLE).ok().filter(|servers| !servers.is_empty()) {
             let invalid = |why| Error::usage(format!("invalid {BOOTSTRAP_VARIABLE} \"{servers}\"")).why(why);
@@ -143,6 +147,7 @@ impl ConnectionArgs {
         {
             connection.add(format!("profile \"{name}\""), without_identity(profiles.read(&name)?))?;
         }
+
         connection.properties.extend(explicit.properties);
         Ok(connection)
     }
@@ -179,6 +184,7 @@ impl Connection {
             // Keep the default `request.timeout.ms`, because a consumer's requests include long polls.
             ClientKind::Consumer | ClientKind::ShareConsumer => vec![("default.api.timeout.ms", timeout)],
         };
+
         let timeouts = timeouts.into_iter().map(|(key, value)| (key.to_owned(), value.as_millis().max(1).to_string()));
         timeouts.chain(self.properties.iter().cloned()).filter(|(key, _)| client.knows(key)).collect()
     }
@@ -187,9 +193,11 @@ impl Connection {
         for (key, value) in &properties {
             check(key, value).map_err(|error| error.context(format!("invalid client property in {origin}")))?;
         }
+
         if value_of(&properties, BOOTSTRAP_SERVERS).is_some() {
             self.origin = Some(origin);
         }
+
         self.properties.extend(properties);
         Ok(())
     }
@@ -223,9 +231,11 @@ pub(crate) fn tls_connector(mut properties: BTreeMap<String, String>) -> Result<
 pub(crate) fn masked(key: &str, value: &str) -> String {
     const HIDDEN: &str = "(hidden)";
     const SECRET_SUFFIXES: [&str; 6] = ["password", "secret", ".jaas.config", ".key", ".key.pem", ".user.info"];
+
     if SECRET_SUFFIXES.iter().any(|suffix| key.ends_with(suffix)) {
         return HIDDEN.to_owned();
     }
+
     match (value.split_once("://"), value.rsplit_once('@')) {
         (Some((scheme, _)), Some((_, rest))) if key.ends_with(".url") => format!("{scheme}://{HIDDEN}@{rest}"),
         _ => value.to_owned(),
@@ -255,11 +265,13 @@ fn check(key: &str, value: &str) -> Result<()> {
     if let Some(client) = ClientKind::ALL.into_iter().find(|client| client.knows(key)) {
         return Ok(client.check(key, value).map_err(ottla_client::Error::Config)?);
     }
+
     // The registry's properties are validated on use, so that they affect only the commands that need them.
     let others = [REGISTRY_URL, registry::USER_INFO, registry::CREDENTIALS_SOURCE];
     if others.contains(&key) {
         return Ok(());
     }
+
     let producer = ProducerConfig::default().entries();
     let consumer = ConsumerConfig::default().entries();
     let known: BTreeSet<&str> = producer.into_keys().chain(consumer.into_keys()).collect();
@@ -285,14 +297,17 @@ fn parse_bootstrap(text: &str) -> Result<String, String> {
         if address.trim_matches(['[', ']']).parse::<Ipv6Addr>().is_ok() {
             return Some(format!("[{}]:{DEFAULT_PORT}", address.trim_matches(['[', ']'])));
         }
+
         let (host, port) = match address.rsplit_once(':') {
             Some((host, port)) => (host, port.parse().ok()?),
             None => (address, DEFAULT_PORT),
         };
+
         // Reject a bare number. It is probably a port without a host, but a resolver would read it as an IPv4 address.
         let is_host = !host.contains('/') && !host.bytes().all(|byte| byte.is_ascii_digit());
         is_host.then(|| format!("{host}:{port}"))
     };
+
     let addresses: Option<Vec<String>> = text.split(',').map(str::trim).map(parse).collect();
     addresses
         .map(|addresses| addresses.join(","))

@@ -55,6 +55,7 @@ pub(crate) async fn run(args: ConnectorArgs, cx: &Context) -> Result<()> {
         Command::Restart { name, task } => (name, Action::Restart(task), "restart"),
     };
     args.connect.control(&name, action, cx.timeout()).await?;
+
     let report = Report::new("ConnectorAction", [json!({ "name": name, "action": verb })]);
     cx.print(&report.text(format!("The worker has accepted the request to {verb} {name}.")))
 }

@@ -91,6 +91,7 @@ impl Context {
             ColorChoice::Always => anstream::ColorChoice::Always.write_global(),
             ColorChoice::Never => anstream::ColorChoice::Never.write_global(),
         }
+
         let progress = MultiProgress::new();
         let (connection, admin, forwarder, probe, watchdog, signals) = Default::default();
         Self { args, connection, is_dry_run, admin, forwarder, probe, watchdog, signals, progress }
@@ -112,6 +113,7 @@ impl Context {
         if self.is_dry_run {
             return Error::outage(outage);
         }
+
         self.warn(self.watchdog.record(outage));
         pending().await
     }
@@ -157,6 +159,7 @@ impl Context {
             None => self.connect(Admin::builder("").set_all(self.properties(ClientKind::Admin)?).connect()).await?,
         };
         let admin = if self.is_dry_run { admin.avoiding(&self.probe(&admin).await) } else { admin };
+
         // Only the first call sets it.
         _ = self.admin.set(admin.clone());
         Ok(admin)
@@ -176,6 +179,7 @@ impl Context {
             Some(forwarder) => forwarder.clone(),
             None => Admin::builder("").set_all(self.properties(ClientKind::Admin)?).build()?,
         };
+
         let probe = self.probe(&admin).await;
         Ok((admin.avoiding(&probe), responsive::forwarder(self.forwarder.get_or_init(|| forwarder), &probe)))
     }
@@ -189,6 +193,7 @@ impl Context {
         if let Some(probe) = self.probe.get() {
             return probe.clone();
         }
+
         let probe = responsive::probe_for_report(admin).await;
         self.watchdog.ignore_brokers();
         if self.is_dry_run { self.probe.get_or_init(|| probe).clone() } else { probe }
@@ -199,8 +204,10 @@ impl Context {
         let connection = self.connection()?;
         let servers = connection.bootstrap();
         self.begin_wait();
+
         let _progress = self.progress(format!("Connecting to {servers}"), None);
         tracing::debug!(%servers, "Connecting to the cluster");
+
         let (why, is_refused) = match tokio::time::timeout(self.timeout(), connect).await {
             Ok(Ok(client)) => {
                 tracing::debug!(%servers, "Connected to the cluster");
@@ -212,6 +219,7 @@ impl Context {
             },
             Err(_) => (format!("no response within {}", format_duration(self.timeout())), false),
         };
+
         let error = Error::new(Exit::CannotConnect, format!("no broker is reachable at {servers}")).why(why);
         Err(match &connection.origin {
             None if is_refused => error.hint("start a node with `ottla start`, or name a cluster with -b HOST:PORT"),
@@ -244,14 +252,17 @@ impl Context {
         let cluster = self.connection.get().and_then(|it| it.as_ref().ok()).map(Connection::bootstrap);
         let text = report.render(self.format(), cluster, jiff::Timestamp::now());
         self.progress.suspend(|| output::write(&text))?;
+
         if self.format() == Format::Table
             && let Some(note) = report.empty_note()
         {
             self.note(note);
         }
+
         if self.format() != Format::Json {
             report.warnings().iter().for_each(|warning| self.warn(warning));
         }
+
         Ok(())
     }
 

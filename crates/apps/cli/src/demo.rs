@@ -116,6 +116,7 @@ async fn create_topic(cluster: OwnCluster<'_>, brokers: usize, schema: Option<&R
     let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
     let mut topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
     topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
+
     if schema.is_some() {
         topic = topic.config("ottla.value.payload.validation", "true");
     }
@@ -137,8 +138,10 @@ async fn produce(cluster: OwnCluster<'_>, source: &Source, schema: Option<&Regis
     let mut seed = crate::units::now_ms().unsigned_abs() ^ u64::from(source.interval.subsec_nanos());
     let mut ticks = tokio::time::interval(source.interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
     loop {
         ticks.tick().await;
+
         let (key, value) = (source.record)(split_mix(&mut seed));
         let json = value.to_string();
         let value = schema.map(|schema| schema.encode(&json)).unwrap_or_else(|| json.into_bytes());
@@ -156,9 +159,11 @@ async fn consume(cluster: OwnCluster<'_>, group: &str, number: u32, commit_inter
         ("auto.commit.interval.ms", commit_interval_ms),
         ("allow.auto.create.topics", "false"),
     ];
+
     let mut consumer =
         cluster.builder::<ConsumerConfig>().client_id(format!("{group}-{number}")).set_all(properties).build()?;
     consumer.subscribe([TOPIC])?;
+
     loop {
         consumer.recv().await?;
     }

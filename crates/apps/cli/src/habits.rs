@@ -63,11 +63,13 @@ pub fn explain_habit(mut error: clap::Error, program: &clap::Command, args: &[Os
         command = inner;
         path.push(inner.get_name());
     }
+
     // A complete command may have failed for another reason, so only the rejected argument counts.
     let rejected = [ContextKind::InvalidValue, ContextKind::InvalidArg].into_iter().find_map(|kind| error.get(kind));
     let rejected = rejected.map(ToString::to_string).unwrap_or_default();
     let suspects = if command.has_subcommands() { &args[path.len()..] } else { &[&*rejected] };
     let is_suspect = |word: &&str| suspects.iter().any(|it| it.trim_end_matches(".sh").split('=').next() == Some(word));
+
     let follows = |after: &str| after == path.join(" ") || (after.is_empty() && command.has_subcommands());
     let habit = HABITS.iter().find(|(after, words, _)| follows(after) && words.iter().any(is_suspect));
     if error.use_stderr()
@@ -77,6 +79,7 @@ pub fn explain_habit(mut error: clap::Error, program: &clap::Command, args: &[Os
         error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![format!("try `{equivalent}`").into()]));
     }
+
     error
 }
 

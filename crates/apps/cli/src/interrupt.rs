@@ -72,6 +72,7 @@ impl Signals {
             let _guard = runtime.enter();
             (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?)
         };
+
         let Self { sender, risk } = self.clone();
         let listener = async move {
             let mut signal = next(&mut interrupt, &mut terminate).await;
@@ -87,6 +88,7 @@ impl Signals {
                             drop(write_in_background(display, note));
                         });
                     }
+
                     loop {
                         let signal = next(&mut interrupt, &mut terminate).await;
                         if caught_at.elapsed() >= DUPLICATE_INTERVAL {
@@ -94,6 +96,7 @@ impl Signals {
                         }
                     }
                 };
+
                 if let Ok(second) = timeout(limit, second_signal).await {
                     signal = second;
                 } else {
@@ -102,14 +105,17 @@ impl Signals {
                     let _ = timeout(WRITE_TIMEOUT, write_in_background(display, warning)).await;
                 }
             }
+
             // End the line of a progress bar or a prompt. Write to the descriptor directly, because the command may be
             // holding the lock of `io::stderr`.
             if io::stderr().is_terminal() {
                 let newline = tokio::task::spawn_blocking(|| rustix::io::write(io::stderr(), b"\n"));
                 let _ = timeout(WRITE_TIMEOUT, newline).await;
             }
+
             signal.end_process();
         };
+
         std::thread::Builder::new().name("signals".to_owned()).spawn(move || runtime.block_on(listener))?;
         Ok(())
     }

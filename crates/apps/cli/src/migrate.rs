@@ -38,6 +38,7 @@ pub(crate) async fn run(args: MigrateArgs, cx: &Context, support: &dyn NodeSuppo
     let (admin, forwarder) = cx.responsive_admins().await?;
     let assessment = migration::check(&admin, &forwarder, support, server_config.as_deref()).await?;
     cx.print(&report(&assessment))?;
+
     match assessment.plan.method {
         Method::Takeover if assessment.blockers() == 0 => Ok(()),
         Method::Takeover => Err(Error::new(Exit::CheckFailed, "the migration is blocked")),
@@ -50,16 +51,19 @@ fn report(assessment: &Assessment) -> Report {
         let findings = assessment.findings.iter().filter(|it| it.severity == severity);
         Vec::from_iter(findings.map(describe))
     };
+
     let steps = Vec::from_iter((1..).zip(&assessment.plan.steps).map(|(number, step)| format!("  {number}. {step}")));
     let title = match assessment.plan.method {
         Method::Takeover => "Steps, one node at a time (see docs/migrating.md)",
         Method::Mirror => "Steps to copy the data instead (see docs/migrating.md)",
     };
+
     let sections = [
         ("Blockers", list(Severity::Blocker), "none"),
         ("Differences", list(Severity::Difference), "none in the settings"),
         (title, steps, "none, because every node runs Ottla"),
     ];
+
     let report =
         sections.into_iter().fold(Report::new("Migration", [assessment]), |report, (title, lines, if_empty)| {
             report.text(if lines.is_empty() {
@@ -68,6 +72,7 @@ fn report(assessment: &Assessment) -> Report {
                 format!("{title}:\n{}", lines.join("\n"))
             })
         });
+
     report.text(
         "Monitoring: Ottla has no JMX, so alerts on kafka_* metrics would never fire again. Before the first step, \
          add deploy/monitoring/kafka-names.yml to the rules of Prometheus (see docs/monitoring.md).",

@@ -20,11 +20,13 @@ pub(crate) fn all_succeeded<T, E: Into<Error>>(
         total += 1;
         failures.extend(result.err().map(|error| (item.to_string(), error.into())));
     }
+
     let Some((_, first)) = failures.first() else { return Ok(()) };
     let names = abbreviate(&Vec::from_iter(failures.iter().map(|(item, _)| item)));
     if failures.len() == total {
         return Err(first.clone().context(format!("cannot {action} {names}")));
     }
+
     let message = format!("cannot {action} {} of {}: {names}", failures.len(), plural(total, noun));
     Err(first.clone().context(message).with_exit(Exit::Partial))
 }

@@ -46,6 +46,7 @@ impl Pace {
             tokio::time::sleep_until(due_at).await;
             self.woke_at = Instant::now();
         }
+
         self.sent += 1;
         due_at.max(self.woke_at)
     }

@@ -32,6 +32,7 @@ impl ProducerArgs {
 /// batch with other records.
 pub(crate) fn delivery_error(error: ottla_client::Error, is_small: bool) -> Error {
     const RAISE_TOPIC_LIMIT: &str = "raise the topic's max.message.bytes, or add --compression zstd";
+
     let cause = error.produce_error();
     let error = Error::from(error);
     match cause {

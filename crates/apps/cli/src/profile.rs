@@ -85,6 +85,7 @@ pub(crate) fn run(args: ProfileArgs, cx: &Context) -> Result<()> {
         Verb::Use { name: Some(name), .. } => {
             let profile = Profile { is_current: true, ..load(&profiles, &name)? };
             profiles.set_current(Some(&name))?;
+
             if std::env::var_os(BOOTSTRAP_VARIABLE).is_some_and(|servers| !servers.is_empty()) {
                 cx.warn("OTTLA_BOOTSTRAP is set, and takes precedence over the current profile");
             }
@@ -111,6 +112,7 @@ pub fn save(name: &str, properties: &[(String, String)]) -> Result<bool, String>
     let save = || -> Result<bool> {
         let profiles = Profiles::locate()?;
         profiles.write(name, &properties.iter().cloned().collect())?;
+
         let is_first = profiles.current()?.is_none();
         if is_first {
             profiles.set_current(Some(name))?;
@@ -162,6 +164,7 @@ fn set(profiles: &Profiles, name: &str, changes: Properties, unset: &[String]) -
     let mut properties = if exists { profiles.read(name)? } else { Properties::new() };
     properties.retain(|(key, _)| !unset.contains(key));
     properties.extend(changes.into_iter().map(with_absolute_path));
+
     if value_of(&properties, BOOTSTRAP_SERVERS).is_none() {
         return Err(Error::usage("a profile needs the address of a broker").hint("add -b HOST:PORT"));
     }

@@ -48,6 +48,7 @@ impl Progress {
     pub(crate) fn start(mode: ProgressMode, display: &MultiProgress, label: String, total: Option<u64>) -> Self {
         let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::hidden()).with_prefix(label);
         bar.set_style(style(if total.is_some() { WITH_TOTAL } else { WITHOUT_TOTAL }));
+
         let refresher = match mode {
             ProgressMode::Auto => Some(tokio::spawn(refresh(display.clone(), bar.clone()))),
             ProgressMode::Plain => Some(tokio::spawn(print_lines(bar.clone(), plain_line, PLAIN_INTERVAL))),
@@ -99,6 +100,7 @@ impl Drop for Progress {
     fn drop(&mut self) {
         self.refresher.iter().for_each(JoinHandle::abort);
         self.bar.finish_and_clear();
+
         match self.mode {
             ProgressMode::Plain => write_diagnostic(&plain_line(&self.bar)),
             ProgressMode::Json => write_diagnostic(&json_line(&self.bar)),
@@ -127,8 +129,10 @@ async fn print_lines(bar: ProgressBar, line: fn(&ProgressBar) -> String, interva
             if bar.is_finished() {
                 return;
             }
+
             write_diagnostic(&line);
         }
+
         tokio::time::sleep(interval).await;
     }
 }
@@ -141,12 +145,14 @@ fn plain_line(bar: &ProgressBar) -> String {
     if bar.is_finished() {
         return printable(&format!("{task}: ended after {elapsed}"));
     }
+
     let percent = bar.length().and_then(|total| bar.position().min(total).saturating_mul(100).checked_div(total));
     let mut parts = Vec::from_iter(percent.map(|percent| format!("{percent}%")));
     let message = bar.message();
     if !message.is_empty() {
         parts.push(message);
     }
+
     parts.push(format!("{elapsed} elapsed"));
     printable(&format!("{task}: {}", parts.join(", ")))
 }

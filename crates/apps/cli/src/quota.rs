@@ -149,6 +149,7 @@ fn list(quotas: &Quotas, filter: &QuotaEntity) -> Report {
         key,
         value,
     });
+
     let rows = all.iter().map(|&(entity, (key, &value))| [entity.to_string().into(), key.into(), cell(key, value)]);
     Report::new("Quota", items).table(Table::new(["ENTITY", "QUOTA", "VALUE"], rows)).if_empty("No quotas.")
 }
@@ -159,11 +160,13 @@ async fn set(args: &SetArgs, cx: &Context) -> Result<()> {
     if entity.parts().any(|(_, name)| name.to_wire().is_some_and(|name| name == "<default>")) {
         cx.warn("\"<default>\" is an ordinary name here; use --default-user or --default-client-id");
     }
+
     let quotas = load(cx).await?;
     let entity = quotas.as_stored(entity);
     if !args.dry_run.stops(cx) {
         apply(cx, &entity, &changes, &quotas).await?;
     }
+
     cx.print(&report(&entity, &changes, &quotas))
 }
 
@@ -171,12 +174,14 @@ async fn delete(args: &DeleteArgs, cx: &Context) -> Result<()> {
     let entity = args.entity.required()?;
     let quotas = load(cx).await?;
     let entity = quotas.as_stored(entity);
+
     let keys = QuotaKey::ALL.iter().filter(|key| args.keys.is_empty() || args.keys.contains(key));
     let changes: Vec<_> =
         keys.filter(|key| quotas.get(&entity, key.name()).is_some()).map(|key| (*key, None)).collect();
     if changes.is_empty() {
         return Err(Error::new(Exit::NotFound, format!("{entity} has no such quota")).hint("ottla quota list"));
     }
+
     cx.print(&report(&entity, &changes, &quotas))?;
     let question = format!("Delete {} of {entity}?", plural(changes.len(), "quota"));
     if args.confirm.ask(cx, question)? { apply(cx, &entity, &changes, &quotas).await } else { Ok(()) }
@@ -195,6 +200,7 @@ fn report(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Qu
         old_value: before.get(entity, key.name()),
         new_value,
     });
+
     let rows = items.clone().map(|Change { key, old_value, new_value }| {
         let [old, new] =
             [old_value, new_value].map(|value| value.map_or_else(|| "(not set)".into(), |number| cell(key, number)));
@@ -213,10 +219,12 @@ fn undo_commands(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], befo
             None => delete.push(flag(key).to_owned()),
         }
     }
+
     let entity = entity.parts().map(|(kind, name)| match name {
         EntityName::Named(name) => shell_flag(kind, name),
         EntityName::Default => format!("--default-{kind}"),
     });
+
     let entity = Vec::from_iter(entity).join(" ");
     let commands = [("set", set), ("delete", delete)].into_iter().filter(|(_, words)| !words.is_empty());
     commands.map(|(verb, words)| format!("ottla quota {verb} {entity} {}", words.join(" "))).collect()
@@ -254,6 +262,7 @@ impl SetArgs {
             (QuotaKey::ConnectionCreationRate, self.connections),
         ];
         changes.retain(|(_, value)| value.is_some());
+
         let is_ip = self.entity.entity().ip.is_some();
         match changes.iter().find(|(key, _)| (*key == QuotaKey::ConnectionCreationRate) != is_ip) {
             Some((key, _)) if is_ip => Err(Error::usage(format!("--{} does not apply to an IP address", flag(*key)))),

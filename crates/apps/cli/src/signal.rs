@@ -25,6 +25,7 @@ impl Signal {
             Self::Interrupt => SignalKind::interrupt(),
             Self::Terminate => SignalKind::terminate(),
         };
+
         // This call returns only if it fails to end the process. In that case, exit normally.
         let _ = signal_hook::low_level::emulate_default_handler(kind.as_raw_value());
         std::process::exit(self.exit_code().into())

@@ -98,6 +98,7 @@ pub(crate) async fn run(args: TxnArgs, cx: &Context) -> Result<()> {
 async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
     let mut listing = transactions::list(&cx.responsive_admin().await?).await?;
     listing.items.retain(|it| !args.open || it.open_ms.is_some());
+
     let rows = listing.items.iter().map(|transaction| {
         let open_for = transaction.open_ms.map(Cell::millis).into();
         let partitions = Cell::partitions(&transaction.partitions);
@@ -109,6 +110,7 @@ async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
             partitions,
         ]
     });
+
     let table = Table::new(["ID", "STATE", "PRODUCER", "OPEN-FOR", "PARTITIONS"], rows);
     let report = Report::new("Transaction", &listing.items).table(table).with_warnings(&listing.warnings);
     Ok(report.if_empty(if args.open { "No open transactions." } else { "No transactional ids." }))
@@ -117,6 +119,7 @@ async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
 async fn list_hanging(cx: &Context) -> Result<Report> {
     let admin = cx.responsive_admin().await?;
     let _progress = cx.progress("Searching all partitions", None);
+
     let metadata = admin.metadata().await?;
     let (online, offline): (Vec<_>, Vec<_>) = metadata.partitions().partition(|(_, it)| it.leader.is_some());
     let mut open =
@@ -130,6 +133,7 @@ async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
     let transaction = find(&cx.admin().await?, id).await?;
     abort::require_ongoing(&transaction)?;
     cx.print(&details(&transaction))?;
+
     if confirm.ask(cx, format!("Abort the transaction of {id}, and fence its producer?"))? {
         let result = cx.admin().await?.fence_producer(id).await;
         result.map_err(|error| Error::from(error).context(format!("cannot abort the transaction of \"{id}\"")))?;
@@ -137,6 +141,7 @@ async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
             "Fenced the producer of {id}. Its transaction is aborted, unless it had just begun to commit."
         ));
     }
+
     Ok(())
 }
 
@@ -144,14 +149,17 @@ async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, ar
     let admin = cx.admin().await?;
     let transaction = abort::find_hanging(&admin, partition, offset).await?;
     cx.print(&open_transactions(std::slice::from_ref(&transaction)))?;
+
     if !args.force {
         abort::require_idle(&transaction)?;
     }
+
     if args.confirm.ask(cx, "Abort this transaction?")? {
         let result = abort::abort_hanging(&admin, &transaction).await;
         result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
         cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
     }
+
     Ok(())
 }
 

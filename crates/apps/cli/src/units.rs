@@ -58,6 +58,7 @@ pub fn parse_time(text: &str) -> Result<i64, String> {
         let local = || TimeZone::system().to_timestamp(text.parse::<DateTime>().ok()?).ok();
         text.parse::<Timestamp>().ok().or_else(local).map(|time| time.as_millisecond())
     };
+
     // Reject times before 1970, because negative timestamps are sentinel values in requests.
     timestamp_ms.filter(|timestamp_ms| *timestamp_ms >= 0).ok_or_else(|| {
         "expected a time since 1970, such as now, -2h, 2026-11-30, 2026-11-30T12:00Z or @1796040000000".to_owned()

@@ -35,24 +35,29 @@ impl Watch {
     pub(crate) async fn run(self, cx: &Context, mut query: impl AsyncFnMut() -> Result<Report>) -> Result<()> {
         let mut result: Result<Report> = Ok(query().await?);
         cx.end_wait();
+
         let Some(interval) = self.watch else { return cx.print(&result?) };
         let is_table = cx.format() == Format::Table;
         let mut ticks = tokio::time::interval(interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         ticks.reset();
+
         loop {
             let is_screen = is_table && stdout().is_terminal();
             if is_screen {
                 redraw(interval, result.as_ref().ok())?;
             }
+
             match &result {
                 Ok(report) if is_screen => report.empty_note().into_iter().for_each(|note| cx.note(note)),
                 Ok(report) => cx.print_to_reader(report)?,
                 Err(error) => error.report(cx.format()),
             }
+
             if is_table && !is_screen {
                 output::write("\n")?;
             }
+
             ticks.tick().await;
             result = query().await;
         }
@@ -67,10 +72,12 @@ fn redraw(interval: Duration, report: Option<&Report>) -> Result<()> {
         text.extend(report.warnings().iter().map(|warning| warning_line(warning) + "\n"));
         text.push_str(&report.render(Format::Table, None, jiff::Timestamp::now()));
     }
+
     // A terminal that does not know its size reports zeros.
     if let Some(size) = tcgetwinsize(stdout()).ok().filter(|size| size.ws_row > 0 && size.ws_col > 0) {
         text = fit(&text, size.ws_row.into(), size.ws_col.into());
     }
+
     output::write_bytes(CLEAR_SCREEN.as_bytes())?;
     output::write(&text)
 }
@@ -88,9 +95,11 @@ fn fit(text: &str, rows: usize, columns: usize) -> String {
         });
         fitting.count()
     };
+
     if count_within(rows) == lines.len() {
         return text.to_owned();
     }
+
     let footer = |hidden: usize| format!("({} hidden)", plural(hidden, "line"));
     let shown = count_within(rows.saturating_sub(height(&footer(lines.len()), columns)));
     let footer = footer(lines.len() - shown);
@@ -108,6 +117,7 @@ fn height(line: &str, columns: usize) -> usize {
         }
         column += width;
     }
+
     rows
 }
 

@@ -38,6 +38,7 @@ impl Watchdog {
         if self.wait.borrow().is_some() {
             return;
         }
+
         self.is_avoiding_brokers.set(false);
         self.findings.take();
         self.wait.send_replace(Some((connection.clone(), timeout)));
@@ -89,6 +90,7 @@ impl Watchdog {
 
     async fn check(&self, connection: &Connection, limit: Duration) -> Vec<String> {
         sleep(scaled(CHECK_DELAY, limit)).await;
+
         let warning_due = sleep(scaled(WARNING_DELAY, limit));
         let admin = match timeout(scaled(WARNING_DELAY, limit), connect(connection, limit)).await {
             Ok(Some(admin)) => admin.avoiding(&probe(&admin).await),
@@ -96,8 +98,10 @@ impl Watchdog {
             Ok(None) => return Vec::new(),
             Err(_) => return vec![format!("no broker responds at {}", connection.bootstrap())],
         };
+
         let leaders = admin.metadata().await.ok().and_then(|metadata| missing_leaders(&metadata, |_| true));
         warning_due.await;
+
         let brokers = if self.is_avoiding_brokers.get() { None } else { late_brokers(&admin) };
         brokers.into_iter().chain(leaders).collect()
     }

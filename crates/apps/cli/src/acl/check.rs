@@ -57,6 +57,7 @@ struct Verdict {
 pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
     let actions = args.actions()?;
     let acls = super::load(cx, None).await?;
+
     let (authorizer, mut warnings) = match describe_settings(cx).await {
         Ok(entries) => authorizer(&entries),
         Err(error) => {
@@ -64,6 +65,7 @@ pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
             (Authorizer::default(), vec![format!("cannot read a broker's settings ({error}); {assumed}")])
         }
     };
+
     let effective = if args.host.is_some() { acls.iter().cloned().collect() } else { for_other_hosts(&acls) };
     let verdicts: Vec<_> = actions.iter().map(|action| verdict(&authorizer, &effective, action)).collect();
     if args.host.is_none() {
@@ -73,6 +75,7 @@ pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
                 .extend(exceptions.map(|acl| format!("the result depends on --host, because of the ACL \"{acl}\"")));
         }
     }
+
     cx.print(&report(&verdicts).with_warnings(distinct(&warnings)))?;
     let Some(denied) = verdicts.iter().find(|verdict| !verdict.is_allowed) else { return Ok(()) };
     let operation = spelling(denied.operation);
@@ -92,6 +95,7 @@ impl CheckArgs {
             let action = |&operation| Action { principal, host, operation, resource_type, resource_name };
             actions.extend(operations.iter().map(action));
         }
+
         Ok(actions)
     }
 }
@@ -121,6 +125,7 @@ fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
             _ => {}
         }
     }
+
     (authorizer, assumptions)
 }
 
@@ -171,6 +176,7 @@ fn fixes(authorizer: &Authorizer, mut acls: Acls, action: &Action<'_>) -> Vec<St
         commands.extend(command("remove", acl));
         acls = acls.iter().map(|(_, other)| other).filter(|other| *other != acl).cloned().collect();
     }
+
     if !authorizer.decide(&acls, action).is_allowed() {
         let grant = Acl {
             resource_type: action.resource_type,
@@ -183,6 +189,7 @@ fn fixes(authorizer: &Authorizer, mut acls: Acls, action: &Action<'_>) -> Vec<St
         };
         commands.extend(command("add", &grant));
     }
+
     commands
 }
 
@@ -192,6 +199,7 @@ fn report(verdicts: &[Verdict]) -> Report {
         let [operation, kind] = [verdict.operation, verdict.resource_type].map(|name| spelling(name).into());
         [result, operation, kind, (&verdict.resource_name).into(), (&verdict.reason).into()]
     };
+
     let table = Table::new(["RESULT", "OPERATION", "RESOURCE", "NAME", "REASON"], verdicts.iter().map(row));
     let report = Report::new("AclCheck", verdicts).table(table);
     let fixes = distinct(verdicts.iter().flat_map(|verdict| &verdict.fixes));

@@ -144,6 +144,7 @@ async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
         let applies = |(kind, name): &(ResourceType, &str)| acl.resource_type == *kind && acl.matches_name(name);
         (resources.is_empty() || resources.iter().any(applies)) && (!args.deny || acl.permission == Permission::Deny)
     });
+
     Ok(report(&acls).if_empty("No ACLs."))
 }
 
@@ -248,6 +249,7 @@ impl RemoveArgs {
             operation,
             ..any.clone()
         };
+
         let resources = self.resources.all();
         if !self.operations.is_empty() {
             let selected = self.operations.on(&self.resources)?;
@@ -277,12 +279,14 @@ fn report(acls: &[Acl]) -> Report {
         pattern_type: acl.pattern_type.name(),
         host: &acl.host,
     });
+
     let row = |acl: &Acl| {
         let names = [acl.permission.name(), acl.operation.name(), acl.resource_type.name(), acl.pattern_type.name()];
         let [permission, operation, kind, pattern] = names.map(|name| Cell::from(spelling(name)));
         let permission = if acl.permission == Permission::Deny { permission.bad() } else { permission };
         [(&acl.principal).into(), permission, operation, kind, (&acl.resource_name).into(), pattern, (&acl.host).into()]
     };
+
     let header = ["PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "PATTERN", "HOST"];
     Report::new("Acl", items).table(Table::new(header, acls.iter().map(row)))
 }

@@ -66,33 +66,40 @@ impl Operations {
         if self.is_empty() {
             return Err(Error::usage("name the operations").hint("add --operation, --producer or --consumer"));
         }
+
         if self.consumer && (resources.topic.is_empty() || resources.group.is_empty()) {
             return Err(Error::usage("--consumer needs --topic and --group"));
         }
         if self.producer && resources.topic.is_empty() {
             return Err(Error::usage("--producer needs --topic"));
         }
+
         let mut pairs = BTreeSet::new();
         for (kind, name) in resources.all() {
             pairs.extend(self.of(kind)?.into_iter().map(|operation| (kind, name, operation)));
         }
+
         if pairs.is_empty() {
             return Err(Error::usage("name a resource").hint("add --topic, --group, --transactional-id or --cluster"));
         }
+
         Ok(pairs)
     }
 
     fn of(&self, kind: ResourceType) -> Result<Vec<Operation>> {
         use Operation::{All, Create, Describe, Read, Write};
+
         let roles: [(bool, ResourceType, &[Operation]); 4] = [
             (self.producer, ResourceType::Topic, &[Write, Describe, Create]),
             (self.producer, ResourceType::TransactionalId, &[Write, Describe]),
             (self.consumer, ResourceType::Topic, &[Read, Describe]),
             (self.consumer, ResourceType::Group, &[Read]),
         ];
+
         let roles = roles.into_iter().filter(|(is_set, of, _)| *is_set && *of == kind);
         let operations: Vec<_> = roles.flat_map(|(.., it)| it).chain(&self.operation).copied().collect();
         let flag = spelling(kind.name());
+
         let valid = kind.operations();
         let message = match operations.iter().find(|it| **it != All && !valid.contains(it)) {
             Some(operation) => format!("the operation {} does not apply to --{flag}", spelling(operation.name())),

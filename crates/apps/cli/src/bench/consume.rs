@@ -18,12 +18,14 @@ const RECORDS_PER_PROGRESS_UPDATE: u64 = 1024;
 pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result<(Consumer, Vec<TopicPartition>)> {
     let topic = bench.cx.admin().await?.describe_topic(bench.topic).await?;
     let partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
+
     // A fetch from empty partitions returns only after `fetch.max.wait.ms`. Keep that wait short, because it is part of
     // the measured time.
     let builder = Consumer::builder("")
         .fetch_max_wait(Duration::from_millis(20))
         .set_all(bench.cx.properties(ClientKind::Consumer)?);
     let builder = builder.auto_offset_reset(start).partition_end_events(true);
+
     // Clear any `group.id` from a profile. Otherwise the benchmark would commit that group's offsets.
     let mut consumer = bench.cx.connect(builder.group_id("").connect()).await?;
     consumer.assign(partitions.iter().cloned())?;
@@ -35,6 +37,7 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
     let (mut consumer, partitions) = connect(bench, AutoOffsetReset::Earliest).await?;
     let mut unfinished = BTreeSet::from_iter(partitions);
     let progress = bench.cx.progress("Consuming", None);
+
     let mut measurement = Measurement::new("consume");
     let started_at = Instant::now();
     let receive_all = async {
@@ -45,12 +48,14 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
                 Some(event) => event?,
                 None => tokio::time::timeout(bench.cx.timeout(), consumer.recv_event()).await.map_err(stalled)??,
             };
+
             #[allow(clippy::wildcard_enum_match_arm, reason = "a consumer without a group has no other events")]
             match event {
                 ConsumerEvent::Record(record) => {
                     measurement.records += 1;
                     measurement.bytes +=
                         [record.key, record.value].iter().flatten().map(|it| it.len() as u64).sum::<u64>();
+
                     if measurement.records.is_multiple_of(RECORDS_PER_PROGRESS_UPDATE) {
                         progress.update(|| measurement.progress(started_at.elapsed()));
                         // Yield, so that Ctrl-C is handled even if a record is always ready.
@@ -61,8 +66,10 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
                 _ => {}
             }
         }
+
         Ok(())
     };
+
     bench.until_interrupted(receive_all).await?;
     measurement.elapsed = started_at.elapsed();
     Ok(measurement)

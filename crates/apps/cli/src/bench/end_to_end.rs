@@ -38,14 +38,17 @@ impl Stamps {
 pub(super) async fn measure(bench: &Bench<'_>, load: &Load, records: u64, rate: NonZeroU64) -> Result<Measurement> {
     let too_small = || Error::usage(format!("--size must be at least {STAMP_BYTES} bytes, to hold a timestamp"));
     let values = Values::new(load.size.checked_sub(STAMP_BYTES).ok_or_else(too_small)?);
+
     // Disable lingering, which would otherwise account for most of the latency.
     let producer = load.connect(bench, &[("linger.ms", "0")]).await?;
     let (mut consumer, partitions) = consume::connect(bench, AutoOffsetReset::Latest).await?;
     for partition in &partitions {
         consumer.position(partition).await?;
     }
+
     let run_id = (now_ms() ^ (i64::from(std::process::id()) << 42)).to_be_bytes();
     let stamps = Stamps { run_id, started_at: Instant::now() };
+
     let progress = bench.cx.progress("Measuring", Some(records));
     let mut measurement = Measurement::new("e2e");
     let receive_all = async {
@@ -57,13 +60,16 @@ pub(super) async fn measure(bench: &Bench<'_>, load: &Load, records: u64, rate: 
             measurement.bytes += value.len() as u64;
             progress.update(|| measurement.progress(stamps.started_at.elapsed()));
         }
+
         Ok(())
     };
+
     let send_and_wait = async {
         send_all(bench, &producer, values, &stamps, records, rate).await?;
         tokio::time::sleep(bench.cx.timeout()).await;
         Err(Error::new(Exit::TimedOut, format!("not all of the {} records arrived", format_count(records))))
     };
+
     let exchange = async {
         tokio::select! {
             received = receive_all => received,
@@ -85,6 +91,7 @@ async fn send_all(
 ) -> Result<()> {
     let size = STAMP_BYTES + values.size;
     let failed = |error| delivery_failed(error, producer, size);
+
     let mut pace = Pace::new(rate);
     let mut value = Vec::new();
     for _ in 0..records {
@@ -96,5 +103,6 @@ async fn send_all(
         // A sender that is behind its schedule never sleeps. Yield, or it would starve the receiver on this task.
         tokio::task::coop::consume_budget().await;
     }
+
     producer.flush().await.map_err(failed)
 }

@@ -76,11 +76,13 @@ impl Measurement {
             bytes_per_second: per_second(self.bytes, self.elapsed),
             latency_us: self.latencies.percentiles(),
         };
+
         let latencies = item.latency_us.as_ref().map(|it| [it.p50, it.p90, it.p99, it.p999, it.max]);
         let latency =
             |index: usize| latencies.map(|micros| Cell::duration(Duration::from_micros(micros[index]))).into();
         let [p50, p90, p99, p999, max] = std::array::from_fn(latency);
         let records = Cell::count(item.records);
+
         let time = Cell::duration(self.elapsed);
         let record_rate = Cell::count(item.records_per_second);
         let byte_rate = Cell::bytes(item.bytes_per_second);

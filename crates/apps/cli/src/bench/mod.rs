@@ -95,15 +95,18 @@ struct Bench<'a> {
 pub(crate) async fn run(args: BenchArgs, cx: &Context) -> Result<()> {
     let (Verb::Produce { topic, .. } | Verb::Consume { topic, .. } | Verb::E2e { topic, .. }) = &args.verb;
     let admin = cx.admin().await?;
+
     // Catch Ctrl-C from here on, so that it cannot leave the temporary topic behind.
     let interrupt = cx.catch_interrupt("a temporary topic may remain");
     let name = prepare_topic(topic, cx).await?;
     let measured = measure(&args.verb, &Bench { cx, topic: &name, interrupt: &interrupt }).await;
+
     if topic.topic.is_none()
         && let Err(error) = admin.delete_topic(&name).await
     {
         cx.warn(format!("cannot delete the temporary topic \"{name}\": {error}"));
     }
+
     cx.print(&measured?.report())?;
     interrupt.check()
 }
@@ -112,6 +115,7 @@ async fn prepare_topic(args: &TopicArgs, cx: &Context) -> Result<String> {
     if let Some(name) = &args.topic {
         return crate::topic::find(cx, name).await.map(|_| name.clone());
     }
+
     let name = format!("ottla-bench-{}-{}", now_ms(), std::process::id());
     let topic = NewTopic::new(&name).partitions(args.partitions);
     let topic = args.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);

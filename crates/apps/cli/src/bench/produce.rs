@@ -41,6 +41,7 @@ impl Load {
         if producer.config().transactional_id.is_some() {
             return Err(Error::usage("the benchmarks do not use transactions").hint("remove -X transactional.id"));
         }
+
         producer.partition_count(bench.topic).await?;
         Ok(producer)
     }
@@ -76,12 +77,14 @@ pub(super) async fn measure(
 ) -> Result<Measurement> {
     let producer = load.connect(bench, &[]).await?;
     let failed = |error| delivery_failed(error, &producer, load.size);
+
     let mut values = Values::new(load.size);
     let (samples, receiver) = mpsc::unbounded_channel();
     let timer = tokio::spawn(time_deliveries(receiver));
     let progress = bench.cx.progress("Producing", Some(records));
     let mut measurement = Measurement::new("produce");
     let started_at = Instant::now();
+
     let mut pace = rate.map(Pace::new);
     let stride = records.div_ceil(SAMPLES);
     let send_all = async {
@@ -93,16 +96,20 @@ pub(super) async fn measure(
             };
             let since = measurement.records.is_multiple_of(stride).then(|| due_at.unwrap_or_else(Instant::now));
             let delivery = producer.send(Record::new(bench.topic).value(values.next())).await.map_err(failed)?;
+
             measurement.records += 1;
             measurement.bytes += load.size as u64;
+
             if let Some(since) = since {
                 // Ignore a send error, because the loop's condition already checks for a closed channel.
                 let _ = samples.send((delivery, since));
                 progress.update(|| measurement.progress(started_at.elapsed()));
             }
         }
+
         Ok(())
     };
+
     bench.until_interrupted(send_all).await?;
     producer.flush().await.map_err(failed)?;
     measurement.elapsed = started_at.elapsed();

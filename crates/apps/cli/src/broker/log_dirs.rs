@@ -67,19 +67,24 @@ pub(super) async fn empty(EmptyArgs { broker, path, options }: EmptyArgs, cx: &C
     if !options.confirm(cx, &moves, format!("Cordon {path}, and move {}?", plural(moves.len(), "replica")))? {
         return Ok(());
     }
+
     let cordoned = log_dirs::cordon(&admin, broker, &source.path, true).await;
     cordoned.map_err(|error| Error::from(error).context(format!("cannot cordon {path}")))?;
+
     // A replica can be created in the directory until the broker has applied the cordon.
     loop {
         options.execute(cx, &admin, broker, &moves).await?;
         let dirs = log_dirs::read(&admin, broker).await?;
         let source = log_dirs::find(&dirs, &path)?;
         moves = log_dirs::plan(&dirs, source, None, |_| true)?;
+
         if moves.is_empty() && source.is_cordoned {
             break;
         }
+
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+
     cx.note(format!("{path} has no partitions, and stays cordoned. It may still hold the metadata log."));
     cx.note_undo(&format!("ottla config unset --broker {broker} cordoned.log.dirs"));
     Ok(())
@@ -90,19 +95,23 @@ pub(super) async fn move_replicas(args: MoveArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let dirs = log_dirs::read(&admin, broker).await?;
     let target = log_dirs::find(&dirs, &to)?;
+
     let is_selected = |replica: &TopicPartition| {
         *replica.topic == *topic && (partitions.is_empty() || partitions.contains(&replica.partition.get()))
     };
     if !dirs.iter().flat_map(|it| it.replica_bytes.keys()).any(is_selected) {
         return Err(Error::new(Exit::NotFound, format!("broker {broker} has no such replica of topic \"{topic}\"")));
     }
+
     let mut moves = Vec::new();
     for source in dirs.iter().filter(|it| it.path != target.path) {
         moves.extend(log_dirs::plan(&dirs, source, Some(target), is_selected)?);
     }
+
     if options.confirm(cx, &moves, format!("Move {} to {to}?", plural(moves.len(), "replica")))? {
         options.execute(cx, &admin, broker, &moves).await?;
     }
+
     Ok(())
 }
 
@@ -120,6 +129,7 @@ impl Options {
         if moves.is_empty() {
             return Ok(());
         }
+
         let resource = ConfigResource::Broker(NodeId::new(broker));
         let set_throttle = async |rate: Option<u64>| {
             admin.alter_configs(&resource, &[(THROTTLE.to_owned(), rate.map(|it| it.to_string()))]).await
@@ -127,13 +137,16 @@ impl Options {
         if self.throttle.is_some() {
             set_throttle(self.throttle).await?;
         }
+
         let mut by_target = BTreeMap::<&str, Vec<TopicPartition>>::new();
         for dir_move in moves {
             by_target.entry(&dir_move.to).or_default().push(dir_move.topic_partition());
         }
+
         for (path, partitions) in by_target {
             admin.alter_replica_log_dirs(NodeId::new(broker), path, &partitions).await?;
         }
+
         let interrupt = cx.catch_interrupt("the moves continue");
         let result = tokio::select! {
             result = follow(cx, admin, broker, moves) => result,
@@ -142,9 +155,11 @@ impl Options {
                 return Err(signal.into());
             }
         };
+
         if self.throttle.is_some() {
             set_throttle(None).await?;
         }
+
         result
     }
 }
@@ -155,6 +170,7 @@ async fn follow(cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> 
     loop {
         let dirs = log_dirs::read(admin, broker).await?;
         let mut copied_bytes = 0;
+
         let mut running = 0;
         let mut failed = Vec::new();
         for dir_move in moves {
@@ -163,10 +179,12 @@ async fn follow(cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> 
             let size_in = |dir: &LogDir| dir.replica_bytes.get(&name).copied();
             let copy_bytes = dirs.iter().filter(|dir| dir.path == dir_move.to).find_map(size_in);
             let is_elsewhere = dirs.iter().any(|dir| dir.path != dir_move.to && size_in(dir).is_some());
+
             copied_bytes += copy_bytes.unwrap_or(0).min(dir_move.size_bytes);
             running += usize::from(is_elsewhere && copy_bytes.is_some());
             failed.extend((is_elsewhere && copy_bytes.is_none()).then_some(name));
         }
+
         if running == 0 && failed.is_empty() {
             cx.note(format!("Moved {}.", plural(moves.len(), "replica")));
             return Ok(());
@@ -174,6 +192,7 @@ async fn follow(cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> 
             let error = Error::new(Exit::Partial, format!("broker {broker} has not moved {}", abbreviate(&failed)));
             return Err(error.hint("look for `replica.move.failed` in its log, and run the command again"));
         }
+
         bar.set_position(copied_bytes);
         bar.set_message(format!("{} of {}", format_bytes(copied_bytes), format_bytes(total_bytes)));
         tokio::time::sleep(POLL_INTERVAL).await;

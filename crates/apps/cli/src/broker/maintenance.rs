@@ -48,26 +48,31 @@ pub(super) async fn run(args: MaintenanceArgs, cx: &Context) -> Result<()> {
     if !args.end && !args.force {
         state.check_start()?;
     }
+
     if args.dry_run.is_set() {
         cx.print(&report(&state).with_warnings(state.risks.iter().chain(&state.waiting_for)))?;
         args.dry_run.stops(cx);
         return Ok(());
     }
+
     if args.end { end(&args, &admin, state, cx).await } else { begin(&args, &admin, state, cx).await }
 }
 
 async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &Context) -> Result<()> {
     let id = args.broker;
     state.set(admin, true).await?;
+
     if args.no_wait {
         return cx.print(&report(&Maintenance { is_active: true, ..state }));
     }
+
     let state = wait(cx, admin, id, |progress| {
         let leaders =
             (progress.leaders > 0).then(|| format!("it still leads {}", plural(progress.leaders, "partition")));
         progress.waiting_for.first().cloned().or(leaders)
     });
     let state = state.await?;
+
     // Another operator may have begun at the same time.
     if !args.force
         && let Err(error) = state.check_start()
@@ -75,6 +80,7 @@ async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &C
         state.set(admin, false).await?;
         return Err(error.into());
     }
+
     let verdict = if state.risks.is_empty() { "It is safe to stop" } else { "It has handed over what it can" };
     let text = format!("{} {id} is in maintenance. {verdict}.", noun(&state));
     cx.print(&report(&state).text(text).with_warnings(&state.risks))?;
@@ -92,13 +98,16 @@ async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: 
         };
         state = wait(cx, admin, id, pending).await?;
     }
+
     state.set(admin, false).await?;
+
     let metadata = admin.metadata().await?;
     let is_own = |name: &_| metadata.partition(name).is_some_and(|it| it.replicas.first() == Some(&NodeId::new(id)));
     let changes = elections::plan(&metadata, Election::Preferred, is_own).items;
     let results =
         elections::run(admin, Election::Preferred, changes.iter().map(LeaderChange::topic_partition).collect());
     state.leaders += results.await.values().filter(|it| it.is_ok()).count();
+
     let text = format!("{} {id} has left maintenance.", noun(&state));
     cx.print(&report(&Maintenance { is_active: false, ..state }).text(text))
 }

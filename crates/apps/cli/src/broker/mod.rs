@@ -76,21 +76,25 @@ async fn drain(DrainArgs { brokers, execution }: DrainArgs, cx: &Context) -> Res
     let plan = read_layout(cx, None).await?.plan_drain(&brokers)?;
     let report = execution.report(cx, &plan).await?;
     cx.print(&if plan.moves.is_empty() { report.text("There are no replicas to move.") } else { report })?;
+
     let question = format!("Cordon the brokers, and reassign {}?", plural(plan.moves.len(), "partition"));
     let is_confirmed =
         if plan.moves.is_empty() { !execution.is_dry_run() } else { execution.confirm.ask(cx, question)? };
     if !is_confirmed {
         return Ok(());
     }
+
     let admin = cx.admin().await?;
     for broker in admin.brokers().await?.iter().map(|it| it.id.get()).filter(|id| brokers.contains(id)) {
         if let Err(error) = cordon(&admin, broker, ALL_LOG_DIRS, true).await {
             cx.warn(format!("cannot cordon broker {broker}, so it can get new replicas: {error}"));
         }
     }
+
     if !plan.moves.is_empty() {
         execution.execute(cx, &plan).await?;
     }
+
     check_no_new_replicas(cx, &brokers, &plan).await
 }
 
@@ -104,9 +108,11 @@ async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Re
         let unplanned = hosted.map(|it| it.id.get()).filter(|index| !planned.contains(&(&topic.name, *index)));
         new.extend(unplanned.map(|index| format!("{}-{index}", topic.name)));
     }
+
     if new.is_empty() {
         return Ok(());
     }
+
     Err(Error::new(Exit::Partial, format!("the brokers still have replicas of {}", abbreviate(&new)))
         .why("these replicas were created during the drain")
         .hint("run the command again"))
@@ -116,6 +122,7 @@ async fn list(cx: &Context) -> Result<Report> {
     let (admin, forwarder) = cx.responsive_admins().await?;
     let mut brokers = brokers::list(&admin, &admin.metadata().await?).await;
     brokers::add_statuses(&mut brokers.items, &forwarder).await;
+
     let header = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE", "FREE"];
     let table = Table::new(header, brokers.items.iter().map(row));
     Ok(Report::new("Broker", &brokers.items).table(table).with_warnings(&brokers.warnings))
@@ -131,12 +138,14 @@ fn row(broker: &BrokerSummary) -> [Cell; 8] {
             name.bad()
         }
     };
+
     let state = match broker.restriction {
         None => state,
         Some(Restriction::Cordoned) => state.annotated("cordoned"),
         Some(Restriction::Maintenance) => state.annotated("maintenance"),
         Some(Restriction::Removing) => state.annotated("removing"),
     };
+
     let [leaders, replicas] = [broker.leaders, broker.replicas].map(Cell::count);
     let [size, free] = [broker.size_bytes, broker.free_bytes].map(|bytes| bytes.map(Cell::bytes).into());
     [

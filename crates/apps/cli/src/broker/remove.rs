@@ -37,33 +37,41 @@ pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx
         }
         return Ok(());
     }
+
     let Some(mut removal) = read(cx, broker).await? else {
         cx.warn(format!("broker {broker} is not in the cluster, so there is nothing to remove"));
         return Ok(());
     };
+
     let execution = execution.throttled_by_default(removal.balancer.as_ref().map(|it| it.throttle_bytes_per_second));
     let report = execution.report(cx, &removal.plan).await?.text(describe_steps(&removal));
     cx.print(&report.with_warnings(&removal.warnings))?;
+
     let noun = if removal.controller_directory.is_some() { "controller" } else { "broker" };
     if !execution.confirm.ask(cx, format!("Remove {noun} {broker} from the cluster?"))? {
         return Ok(());
     }
+
     removal.begin(&admin).await.map_err(|error| Error::from(error).context("cannot cordon the broker"))?;
     let resume = |error: Error| error.hint(format!("run `ottla broker remove {broker}` again to continue"));
     for _ in 0..MAX_ROUNDS {
         if !removal.plan.moves.is_empty() {
             execution.execute(cx, &removal.plan).await.map_err(resume)?;
         }
+
         if !execution.waits() && !removal.is_empty() {
             cx.note(format!("Run `ottla broker remove {broker}` again to finish the removal."));
             return Ok(());
         }
+
         if !removal.running.is_empty() {
             follow(cx, &removal.running).await.map_err(resume)?;
         }
         tokio::time::sleep(ROUND_PAUSE).await;
+
         let Some(remaining) = read(cx, broker).await.map_err(resume)? else { return Ok(()) };
         removal = remaining;
+
         if removal.is_empty() {
             let _progress = cx.progress("Removing", None);
             removal.finish(&admin).await?;
@@ -71,9 +79,11 @@ pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx
                 "Removed {noun} {broker}. Disable its service. To add the machine again, start it with --join and an \
                  empty data directory."
             ));
+
             return Ok(());
         }
     }
+
     Err(resume(Error::new(Exit::Partial, format!("broker {broker} keeps getting new replicas"))))
 }
 
@@ -88,12 +98,14 @@ fn describe_steps(removal: &Removal) -> String {
     if !removal.running.is_empty() {
         steps.push(format!("waits for {} in progress", plural(removal.running.len(), "move")));
     }
+
     if removal.is_voter {
         steps.push(format!("removes voter {} from the quorum", removal.broker));
     }
     if removal.controller_directory.is_some() {
         steps.push(format!("stops controller {} for good", removal.broker));
     }
+
     if removal.is_registered {
         steps.push(format!("unregisters broker {}", removal.broker));
     }

@@ -45,6 +45,7 @@ pub(super) async fn run(args: EventsArgs, cx: &Context) -> Result<()> {
     if args.until.is_some_and(|until| until < args.since) {
         return Err(Error::usage("--until is before --since").hint("set --since too; it defaults to -24h"));
     }
+
     let topic = args.topic.map(|name| Id::Topic(name.into()));
     let group = args.group.map(|name| Id::Group(name.into()));
     let about = topic.or(group).or(args.broker.map(Id::Broker));
@@ -59,6 +60,7 @@ async fn report(cx: &Context, query: &EventQuery, with_causes: bool) -> Result<R
             .why("only Ottla does, unless ottla.event.history.max.bytes is 0")
             .hint("read the logs of the controllers and the brokers"));
     }
+
     timeline.incidents.reverse();
     let mut rows = Vec::new();
     for incident in &timeline.incidents {
@@ -66,17 +68,21 @@ async fn report(cx: &Context, query: &EventQuery, with_causes: bool) -> Result<R
         if !incident.summary.is_empty() {
             text = text.annotated(&incident.summary);
         }
+
         let duration = if incident.is_ongoing {
             "ongoing".into()
         } else {
             Cell::millis(incident.ended_at_ms.abs_diff(incident.started_at_ms))
         };
+
         let time = format_time(incident.started_at_ms);
         rows.push([time.into(), duration, Cell::count(incident.events.len()), styled(text, incident.level)]);
+
         if with_causes && incident.events.len() > 1 {
             rows.extend(event_rows(incident));
         }
     }
+
     let gaps = timeline.gaps.iter().map(|gap| {
         let time = format_time(gap.before_ms);
         format!(
@@ -84,6 +90,7 @@ async fn report(cx: &Context, query: &EventQuery, with_causes: bool) -> Result<R
             gap.category.name()
         )
     });
+
     let report =
         Report::new("Incident", &timeline.incidents).table(Table::new(["TIME", "LASTED", "EVENTS", "WHAT"], rows));
     Ok(report.with_warnings(&timeline.warnings).with_warnings(gaps).if_empty("No events in this range."))
@@ -104,8 +111,10 @@ fn event_rows(incident: &Incident) -> Vec<[Cell; 4]> {
             text = format!("{text}, {because} {clause}");
             effect = cause;
         }
+
         rows.push([format_time(event.time_ms).into(), "".into(), "".into(), styled(text.into(), event.level)]);
     }
+
     rows
 }
 

@@ -88,20 +88,25 @@ async fn update(
             let error = Error::usage(format!("{feature} is at level {current}"));
             return Err(error.hint(format!("use `ottla cluster features {verb}`")));
         }
+
         updates.extend((level != current).then_some(FeatureUpdate { feature, level, is_downgrade }));
     }
+
     let before = |it: &FeatureUpdate| features[&it.feature].level;
     let items =
         updates.iter().map(|it| json!({ "name": it.feature, "level_before": before(it), "level_after": it.level }));
+
     let rows = updates.iter().map(|it| [(&it.feature).into(), before(it).into(), it.level.into()]);
     let report = Report::new("FeatureChange", items).table(Table::new(["FEATURE", "FROM", "TO"], rows));
     let becomes_dynamic = updates.iter().any(|update| update.feature == KRAFT_VERSION && !is_downgrade);
     let warning =
         becomes_dynamic.then(|| format!("kraft.version=1 makes the quorum dynamic. {DYNAMIC_QUORUM_WARNING}"));
     cx.print(&report.if_empty("The features already have these levels.").with_warnings(&warning))?;
+
     if updates.is_empty() {
         return Ok(());
     }
+
     let admin = cx.admin().await?;
     let failed = |error: ottla_client::Error| {
         let is_rejected = error.code() == Some(ottla_client::ErrorCode::InvalidUpdateVersion);
@@ -109,10 +114,12 @@ async fn update(
         if is_rejected { error.with_exit(Exit::Conflict) } else { error }
     };
     admin.update_features(&updates, true).await.map_err(failed)?;
+
     if confirm.ask(cx, format!("Change {}? Not every change can be undone.", plural(updates.len(), "feature")))? {
         admin.update_features(&updates, false).await.map_err(failed)?;
         cx.note(format!("Changed {}.", plural(updates.len(), "feature")));
     }
+
     Ok(())
 }
 

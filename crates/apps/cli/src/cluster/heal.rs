@@ -21,19 +21,23 @@ pub(super) async fn run(HealArgs { execution }: HealArgs, cx: &Context) -> Resul
         let _progress = cx.progress("Planning", None);
         Recommendation::read(&admin, &admin).await?
     };
+
     let Recommendation { plan, pause, obstacles, .. } = &recommendation;
     if let Some(pause) = pause {
         return Err(Error::new(Exit::Unsafe, "the cluster cannot be healed now").why(pause));
     }
+
     let execution = execution.throttled_by_default(Some(recommendation.throttle_bytes_per_second));
     let report = execution.report(cx, plan).await?.with_warnings(obstacles);
     if !recommendation.has_changes() {
         return cx.print(&report.text("There is nothing that can be healed."));
     }
+
     cx.print(&report.text(format!("The plan is to {}.", recommendation.summary().join(", and to "))))?;
     if !execution.confirm.ask(cx, "Apply the plan?")? {
         return Ok(());
     }
+
     recommendation.replace_voter(&admin).await?;
     if plan.moves.is_empty() { Ok(()) } else { execution.execute(cx, plan).await }
 }

@@ -87,6 +87,7 @@ async fn info(cx: &Context) -> Result<Report> {
         Err(error) if error.is_retriable() => (None, Some("no active controller responds".to_owned())),
         Err(error) => (None, Some(format!("cannot determine the active controller: {error}"))),
     };
+
     let topics = metadata.topics.iter().filter(|topic| !topic.is_internal);
     let info = Info {
         controller: controller.map(|id| id.get()),
@@ -96,6 +97,7 @@ async fn info(cx: &Context) -> Result<Report> {
         features: features?,
         cluster_id: metadata.cluster_id,
     };
+
     let fields = [
         ("Cluster id", info.cluster_id.as_ref().into()),
         ("Controller", info.controller.into()),
@@ -103,6 +105,7 @@ async fn info(cx: &Context) -> Result<Report> {
         ("Topics", Cell::count(info.topic_count)),
         ("Partitions", Cell::count(info.partition_count)),
     ];
+
     let features = info.features.iter().map(|(name, level)| (name.as_str(), Cell::from(*level)));
     Ok(Report::new("Cluster", [&info])
         .fields(fields)
@@ -120,6 +123,7 @@ async fn quorum(cx: &Context) -> Result<Report> {
         ("Epoch", quorum.leader_epoch.into()),
         ("High watermark", quorum.high_watermark.into()),
     ];
+
     let rows = quorum.replicas.iter().map(|replica| {
         let role = match replica.role {
             Role::Leader => "leader",
@@ -136,6 +140,7 @@ async fn quorum(cx: &Context) -> Result<Report> {
             replica.directory_id.as_ref().into(),
         ]
     });
+
     let table = Table::new(["NODE", "ROLE", "END", "LAG", "LAST-FETCH", "STATUS", "DIRECTORY"], rows);
     Ok(Report::new("Quorum", [&quorum]).fields(fields).table(table))
 }

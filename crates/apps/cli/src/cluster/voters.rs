@@ -52,6 +52,7 @@ pub(super) async fn run(args: VoterArgs, cx: &Context) -> Result<()> {
             if voters::check_addition(&quorum, node)?.is_none() {
                 return cx.print(&report(node, count, count).text(format!("Node {node} is already a voter.")));
             }
+
             cx.print(&report(node, count, count + 1))?;
             if !dry_run.stops(cx) {
                 let _progress = cx.progress("Adding", None);
@@ -63,6 +64,7 @@ pub(super) async fn run(args: VoterArgs, cx: &Context) -> Result<()> {
             if voters::check_removal(&admin, &quorum, node).await?.is_none() {
                 return cx.print(&report(node, count, count).text(format!("Node {node} is not a voter.")));
             }
+
             cx.print(&report(node, count, count - 1))?;
             if confirm.ask(cx, format!("Remove voter {node}?"))? {
                 let _progress = cx.progress("Removing", None);
@@ -71,6 +73,7 @@ pub(super) async fn run(args: VoterArgs, cx: &Context) -> Result<()> {
             }
         }
     }
+
     Ok(())
 }
 
@@ -79,6 +82,7 @@ fn report(node: i32, before: usize, after: usize) -> Report {
     if before == after {
         return report;
     }
+
     let failures = plural((after - 1) / 2, "failure");
     report.text(format!("The quorum will have {}, and tolerate {failures}.", plural(after, "voter")))
 }

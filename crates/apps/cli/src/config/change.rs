@@ -83,6 +83,7 @@ async fn apply(
     let admin = cx.admin().await?;
     let values = Vec::from_iter(values);
     let entries = describe(cx, &admin, resource, &keys).await?;
+
     // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would silently have
     // no effect.
     if !options.force {
@@ -90,37 +91,45 @@ async fn apply(
             find_entry(&entries, key, resource)?;
         }
     }
+
     let explain = |error: ottla_client::Error| {
         let is_invalid = error.code() == Some(ottla_client::ErrorCode::InvalidRequest);
         let error = Error::from(error).context(format!("cannot change the configs of {resource}"));
         if is_invalid { error.with_exit(Exit::Usage) } else { error }
     };
+
     let changes: Vec<_> = values.iter().map(|(key, value)| change(key, value.as_deref(), &entries, resource)).collect();
     let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
     let report = Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows));
+
     let effective = ConfigChange::plan(&admin, resource, &entries, &values).await?;
     if options.confirm.dry_run.is_set() || effective.iter().any(ConfigChange::is_destructive) {
         let (responsive, forwarder) = cx.responsive_admins().await?;
         let (validation, impact) =
             join(forwarder.validate_configs(resource, &values), Impact::of_configs(&responsive, resource, &effective))
                 .await;
+
         // Without a controller the plan is still known. The change itself is validated when it is applied.
         let unchecked = validation.err().map(|error| missing_controller(&forwarder, &error).ok_or(error));
         let unchecked = unchecked.transpose().map_err(explain)?;
         cx.print(&impact?.iter().fold(report, with_impact))?;
+
         match unchecked.map(|cause| Error::outage(cause).context("cannot validate the change")) {
             Some(error) if cx.is_dry_run() => return Err(error),
             Some(error) => cx.warn(error.to_string()),
             None => {}
         }
+
         if !options.confirm.ask(cx, question(resource, &effective))? {
             return Ok(());
         }
+
         admin.alter_configs(resource, &values).await.map_err(explain)?;
     } else {
         admin.alter_configs(resource, &values).await.map_err(explain)?;
         cx.print(&report)?;
     }
+
     undo_commands(resource, &changes).for_each(|command| cx.note_undo(&command));
     Ok(())
 }
@@ -168,6 +177,7 @@ fn undo_commands(resource: &ConfigResource, changes: &[Change<'_>]) -> impl Iter
         ConfigResource::Cluster => "--cluster".to_owned(),
         ConfigResource::Group(id) => format!("--group {}", shell_word(id)),
     };
+
     let mut set = Vec::new();
     let mut unset = Vec::new();
     for change in changes.iter().filter(|it| !it.is_sensitive && it.old_value != it.new_value) {
@@ -176,6 +186,7 @@ fn undo_commands(resource: &ConfigResource, changes: &[Change<'_>]) -> impl Iter
             None => unset.push(shell_word(change.key)),
         }
     }
+
     let commands = [("set", set), ("unset", unset)].into_iter().filter(|(_, words)| !words.is_empty());
     commands.map(move |(verb, words)| format!("ottla config {verb} {flag} {}", words.join(" ")))
 }

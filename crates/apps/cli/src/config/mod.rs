@@ -116,6 +116,7 @@ async fn list(cx: &Context, resource: &ConfigResource, keys: &[String], all: boo
     } else {
         keys.iter().map(|key| find_entry(&entries, key, resource)).collect::<Result<_, _>>()?
     };
+
     let table = Table::new(
         ["KEY", "SOURCE", "VALUE"],
         shown.iter().map(|it| [(&it.name).into(), it.source.name().into(), value(it)]),
@@ -195,6 +196,7 @@ async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: 
         let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
         return Err(error.hint("`ottla broker list` shows the brokers"));
     }
+
     match (read_entries(admin, resource, keys).await, resource) {
         (Ok(entries), _) => Ok(entries),
         (Err(error), ConfigResource::Topic(name)) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {

@@ -70,12 +70,14 @@ impl<'a> Decoder<'a> {
         let case = if args.ignore_case { Case::Insensitive } else { Case::Sensitive };
         let filter = Filter::parse(args.filter.as_deref().unwrap_or_default(), case);
         let filter = filter.map_err(|why| Error::usage("invalid --filter").why(why))?;
+
         let mode = args.decode;
         let headers = args.header_format.clone().unwrap_or_default();
         let formats = Formats { key: args.key_format.clone(), value: args.value_format.clone(), headers };
         if mode == DecodeMode::Never && formats != Formats::default() {
             return Err(Error::usage("a format cannot be combined with --decode never"));
         }
+
         let fields = if mode == DecodeMode::Never { Vec::new() } else { [printed, filter.fields()].concat() };
         let limit = if mode == DecodeMode::Auto { AUTO_TIMEOUT_MAX } else { Duration::MAX };
         let schemas = registry::Decoder::new(crate::registry::locate(cx.connection()?, cx.timeout().min(limit)));
@@ -100,6 +102,7 @@ impl<'a> Decoder<'a> {
                 self.report(error.context(format!("cannot decode the {} at {place}", field.name())))?;
             }
         }
+
         Ok(self.filter.matches(record, &decoded, &self.records.formats().headers).then_some(decoded))
     }
 
@@ -110,6 +113,7 @@ impl<'a> Decoder<'a> {
             let records = plural(doubts.undecided_records, "record");
             self.cx.warn(format!("the filter may have missed {records} that it could not decode or compare"));
         }
+
         for field in doubts.absent_fields {
             self.cx.warn(format!("no record has {field}; check its spelling and the format"));
         }
@@ -119,6 +123,7 @@ impl<'a> Decoder<'a> {
         if let Err(error) = decoded.of(field) {
             return Some(error.clone().into());
         }
+
         // Require a schema id only for values, because topics often combine plain keys with schema-encoded values.
         let is_required = self.mode == DecodeMode::Always && field == Field::Value && self.fields.contains(&field);
         let is_missing = is_required && record.value.is_some() && decoded.certain(field).is_none();
@@ -129,11 +134,13 @@ impl<'a> Decoder<'a> {
         if self.mode == DecodeMode::Always {
             return Err(error);
         }
+
         self.has_warned = true;
         self.cx.warn(format!(
             "{error}\nSuch data is printed as it is. Choose its format with --key-format or --value-format, or add \
              `--decode never`."
         ));
+
         Ok(())
     }
 }

@@ -75,6 +75,7 @@ impl Ends {
         if self.bounds.log_end && progress.log_end.is_none() {
             progress.log_end = log_end();
         }
+
         let is_reached = |offset| [self.bounds.offset, progress.log_end].into_iter().flatten().any(|end| offset >= end);
         let place = if is_reached(record.offset) || self.bounds.time_ms.is_some_and(|ms| record.timestamp.get() >= ms) {
             Place::Beyond
@@ -83,6 +84,7 @@ impl Ends {
         } else {
             Place::Inside
         };
+
         progress.is_caught_up = false;
         progress.is_finished = place != Place::Inside;
         place

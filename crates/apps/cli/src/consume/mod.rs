@@ -120,8 +120,10 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
         consumer.subscribe(&args.topics);
         return ShareReader::new(cx, consumer, decoder, printer).run(limit).await;
     }
+
     let bounds = args.bounds()?;
     let pattern = args.pattern()?;
+
     let mut consumer = cx.connect(args.builder(cx)?.connect()).await?;
     let mut from = if args.group.is_none() { args.from } else { None };
     if let Some(pattern) = pattern {
@@ -130,11 +132,13 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
             // future matching topic are new, and starting at that topic's end would skip some of them.
             from = from.filter(|from| !matches!(from, Position::Latest | Position::Shift(..0)));
         }
+
         consumer.subscribe_pattern(pattern)?;
     } else {
         let partitions = args.find_partitions(cx).await?;
         if partitions.is_empty() { consumer.subscribe(&args.topics) } else { consumer.assign(partitions) }?;
     }
+
     Reader::new(cx, consumer, decoder, printer, Ends::new(bounds), from, limit).run().await
 }
 
@@ -156,6 +160,7 @@ impl ConsumeArgs {
         let start = format!("before a new group's first member joins, run `{}`", share::start_command(group));
         let isolation = format!("ottla config set {} share.isolation.level=read_committed", shell_flag("group", group));
         let unordered = "a share group delivers records in no fixed order, and reports no end";
+
         let count = "use --limit";
         let browse = "to look at records without taking them, leave out --share-group";
         let rules = [
@@ -172,6 +177,7 @@ impl ConsumeArgs {
             ),
             ("--regex", self.regex, "a share group subscribes to topics by name", "name each topic"),
         ];
+
         rules.into_iter().find(|(_, is_given, ..)| *is_given).map_or(Ok(()), |(flag, _, why, hint)| {
             Err(Error::usage(format!("{flag} cannot be combined with --share-group")).why(why).hint(hint))
         })
@@ -184,6 +190,7 @@ impl ConsumeArgs {
         {
             return Err(Error::usage("--from must not be after --to").hint("swap the two positions"));
         }
+
         let bounds = Bounds { log_end: self.exit_at_end, ..Bounds::default() };
         match self.to {
             None => Ok(bounds),
@@ -212,12 +219,14 @@ impl ConsumeArgs {
             .group_id(self.group.as_deref().unwrap_or_default())
             .auto_commit(false)
             .partition_end_events(true);
+
         if let Some(isolation) = self.isolation {
             builder = builder.isolation_level(match isolation {
                 Isolation::ReadUncommitted => IsolationLevel::ReadUncommitted,
                 Isolation::ReadCommitted => IsolationLevel::ReadCommitted,
             });
         }
+
         match (&self.group, self.from) {
             (None, _) => Ok(builder.group_instance_id("")),
             (_, None) => Ok(builder),
@@ -249,11 +258,13 @@ async fn check_pattern(cx: &Context, pattern: &TopicPattern, bounds: Bounds) -> 
     if topics.iter().any(|topic| !topic.is_internal && pattern.matches(&topic.name)) {
         return Ok(true);
     }
+
     if bounds.is_bounded() {
         return Err(Error::new(Exit::NotFound, "no topic matches the pattern")
             .why("a pattern must match the whole name")
             .hint("ottla topic list"));
     }
+
     cx.note("No topic matches the pattern yet.");
     Ok(false)
 }

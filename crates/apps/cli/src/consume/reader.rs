@@ -89,15 +89,18 @@ impl<'a> Reader<'a> {
             result = self.read(&interrupt) => result,
             signal = interrupt.wait() => Err(signal.into()),
         };
+
         let commit = self.rewind().and_then(|()| self.commit()).map(|()| self.last_commit.take());
         let stopping_since = Instant::now();
         let committed = match commit {
             Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
             other => other.map(drop),
         };
+
         // Ignore a timeout. If the member cannot leave in time, the group removes it when its session expires.
         let remaining = self.cx.timeout().saturating_sub(stopping_since.elapsed());
         timeout(remaining, self.consumer.close()).await.unwrap_or(Ok(()))?;
+
         if let (Err(error), Some(signal)) = (&committed, interrupt.received())
             && error.exit() == Exit::TimedOut
         {
@@ -106,10 +109,12 @@ impl<'a> Reader<'a> {
             self.cx.warn(error.to_string());
             return Err(signal.into());
         }
+
         if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
             self.decoder.report_doubts();
             self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
         }
+
         // A commit error takes precedence over a signal. A read error takes precedence over a commit error, because it
         // usually caused the commit to fail.
         if interrupt.received().is_some() { committed.and(read) } else { read.and(committed) }
@@ -122,12 +127,15 @@ impl<'a> Reader<'a> {
         if !assigned.is_empty() {
             self.begin(&assigned).await?;
         }
+
         while self.count < self.limit {
             if let Some(signal) = interrupt.received() {
                 return Err(signal.into());
             }
+
             let event = self.next_event().await?;
             self.idle_time = if event.is_some() { Duration::ZERO } else { self.idle_time + IDLE_INTERVAL };
+
             let may_be_finished = match event {
                 Some(ConsumerEvent::Record(record)) => self.print(&record).await? != Place::Inside,
                 Some(event) => self.handle(event).await.map(|()| true)?,
@@ -136,8 +144,10 @@ impl<'a> Reader<'a> {
             if may_be_finished && self.ends.is_finished() {
                 break;
             }
+
             self.commit_if_due()?;
         }
+
         Ok(())
     }
 
@@ -146,6 +156,7 @@ impl<'a> Reader<'a> {
         if let Some(event) = unconstrained(self.consumer.recv_event()).now_or_never() {
             return Ok(Some(event?));
         }
+
         self.printer.flush()?;
         tokio::select! {
             event = self.consumer.recv_event() => Ok(Some(event?)),
@@ -159,11 +170,13 @@ impl<'a> Reader<'a> {
             self.unprinted = Some((record.partition.clone(), record.offset));
             let decoded = self.decoder.decode(record).await?;
             self.unprinted = None;
+
             if let Some(decoded) = decoded {
                 self.printer.push(record, None, &decoded, self.decoder.header_formats())?;
                 self.count += 1;
             }
         }
+
         if place != Place::Inside {
             self.consumer.pause([&record.partition])?;
             // Seek to just after the last printed record, so that no commit covers an unprinted one. The seek also
@@ -173,6 +186,7 @@ impl<'a> Reader<'a> {
                 self.consumer.seek(&record.partition, SeekTo::Offset(position))?;
             }
         }
+
         Ok(place)
     }
 
@@ -212,6 +226,7 @@ impl<'a> Reader<'a> {
             }
             _ => {}
         }
+
         Ok(())
     }
 
@@ -226,12 +241,14 @@ impl<'a> Reader<'a> {
     fn idle(&mut self) -> Result<()> {
         self.printer.check_reader()?;
         self.check_last_commit();
+
         let failure = self.consumer.connection_error();
         match &failure {
             Some(error) if self.warnings.insert(error.to_string()) => self.cx.warn(error.to_string()),
             Some(_) => {}
             None => self.ends.expire(now_ms()),
         }
+
         if self.idle_time >= self.cx.timeout()
             && let Some(partition) = self.ends.first_unread()
         {
@@ -242,6 +259,7 @@ impl<'a> Reader<'a> {
                 .why(why)
                 .hint("`ottla cluster health`, or a longer --timeout"));
         }
+
         if !self.has_noted_end && self.ends.is_caught_up() && !self.ends.is_finished() {
             self.has_noted_end = true;
             self.cx.note(if self.ends.is_bounded() {
@@ -251,6 +269,7 @@ impl<'a> Reader<'a> {
                 "Waiting for new records. Press Ctrl-C to stop."
             });
         }
+
         Ok(())
     }
 
@@ -278,6 +297,7 @@ impl<'a> Reader<'a> {
         let Some(result) = self.last_commit.as_mut().and_then(|commit| unconstrained(commit).now_or_never()) else {
             return;
         };
+
         self.last_commit = None;
         if let Err(error) = result {
             self.cx.warn(format!("a commit failed, so records may be consumed again: {error}"));

@@ -29,6 +29,7 @@ pub(super) fn builder(cx: &Context, group: &str, is_limited: bool, max_wait: Dur
         .set_all(cx.properties(ClientKind::ShareConsumer)?)
         .group_id(group)
         .acknowledgement_mode(AcknowledgementMode::Explicit);
+
     // A record that is acquired but not printed uses up a delivery attempt, and is archived after a few of them.
     Ok(if is_limited { builder.acquire_mode(AcquireMode::RecordLimit) } else { builder })
 }
@@ -64,8 +65,10 @@ impl<'a> ShareReader<'a> {
             result = self.read(limit, &interrupt) => result,
             signal = interrupt.wait() => Err(signal.into()),
         };
+
         let flushed = self.flush();
         let commits = self.commit.take().into_iter().chain([self.consumer.commit()]);
+
         let deadline = Instant::now() + self.cx.timeout();
         let mut accepted = Ok(());
         for commit in commits {
@@ -74,14 +77,17 @@ impl<'a> ShareReader<'a> {
                 Err(_) => Err(Error::new(Exit::TimedOut, "the broker has not responded")),
             });
         }
+
         // Ignore the outcome. If the member cannot leave in time, its locks and its session expire.
         _ = timeout_at(deadline, self.consumer.close()).await;
+
         let accepted = accepted.map_err(|error| error.context("the latest records may be delivered again"));
         let summary = format!("Consumed {}.", plural(self.count, "record"));
         if let Some(signal) = interrupt.received() {
             accepted.map_or_else(|error| self.cx.warn(error.to_string()), |()| self.cx.note(summary));
             return Err(signal.into());
         }
+
         read.and(flushed).and(accepted)?;
         self.cx.note(summary);
         Ok(())
@@ -100,18 +106,22 @@ impl<'a> ShareReader<'a> {
                     Err(_) => self.idle(idle_since.elapsed())?,
                 }
             }
+
             for record in records.drain(..) {
                 interrupt.check()?;
                 let decoded = self.decoder.decode(&record).await?.expect("--share-group rejects --filter");
                 self.printer.push(&record, Some(record.delivery_count), &decoded, self.decoder.header_formats())?;
                 self.unflushed.push(record);
+
                 if self.printer.is_flushed() {
                     self.flush()?;
                 }
             }
+
             self.flush()?;
             idle_since = Instant::now();
         }
+
         Ok(())
     }
 
@@ -128,6 +138,7 @@ impl<'a> ShareReader<'a> {
     async fn confirm(&mut self) -> Result<()> {
         let results = self.commit.insert(self.consumer.commit()).await;
         self.commit = None;
+
         if let Err(error) = results?.into_result() {
             self.cx.warn(format!("the latest records may be delivered again: {error}"));
         }
@@ -141,6 +152,7 @@ impl<'a> ShareReader<'a> {
             self.cx.note(describe_assignment(&assignment));
             self.assignment = assignment;
         }
+
         if let Some(error) = self.consumer.connection_error() {
             if self.reported.insert(error.to_string()) {
                 self.cx.warn(error.to_string());
@@ -148,6 +160,7 @@ impl<'a> ShareReader<'a> {
         } else if idle_time + IDLE_INTERVAL >= SILENCE_MAX && self.reported.insert(self.describe_wait()) {
             self.cx.note(self.describe_wait());
         }
+
         Ok(())
     }
 
@@ -155,10 +168,12 @@ impl<'a> ShareReader<'a> {
         if self.assignment.is_empty() {
             return "Waiting for the group to assign partitions.".to_owned();
         }
+
         let note = "Waiting for records. Press Ctrl-C to stop.";
         if self.count > 0 {
             return note.to_owned();
         }
+
         format!(
             "{note}\nOther members may hold the available records. A new share group starts at the end of each \
              partition, unless `{}` ran before its first member joined.",

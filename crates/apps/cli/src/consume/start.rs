@@ -25,6 +25,7 @@ async fn seek_within(
 ) -> Result<()> {
     // Pause the partitions, because fetches from the temporary positions would delay the lookups.
     consumer.pause(partitions)?;
+
     let starts = look_up(consumer, partitions, SeekTo::Earliest).await?;
     let ends = look_up(consumer, partitions, SeekTo::Latest).await?;
     let offsets = starts.into_iter().zip(ends).map(|(start, end)| Offset::new(choose(start, end).min(end).max(start)));

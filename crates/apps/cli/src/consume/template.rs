@@ -116,6 +116,7 @@ impl FromStr for Template {
                 _ => template.push_literal(next.encode_utf8(&mut [0; 4]).as_bytes()),
             }
         }
+
         Ok(template)
     }
 }
@@ -147,6 +148,7 @@ fn write_headers(record: &ConsumerRecord, formats: &HeaderFormats, encoding: Enc
     for (index, header) in record.headers.iter().enumerate() {
         out.extend((index > 0).then_some(b','));
         Encoding::Printable.write(&header.key, out);
+
         if let Some(value) = &header.value {
             out.push(b'=');
             let decoded = formats.decode(&header.key, value).ok().flatten().filter(|it| !it.is_guess);
@@ -215,6 +217,7 @@ fn parse_modifier<T: Clone>(rest: &mut Chars<'_>, choices: &[(&str, T)]) -> Resu
             return Ok(Some(choice.clone()));
         }
     }
+
     let names: Vec<_> = choices.iter().map(|(name, _)| format!("{{{name}}}")).collect();
     Err(format!("expected the modifier {}; write %{{ for a brace", names.join(" or ")))
 }

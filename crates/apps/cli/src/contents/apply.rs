@@ -117,6 +117,7 @@ async fn report(plan: &Plan<'_>, cx: &Context) -> Result<Report> {
             (_, None) => "delete",
             (Some(_), Some(_)) => "change",
         };
+
         let [field, old, new] = [field, old_value, new_value].map(|it| Cell::from(it.as_ref()));
         [change.into(), (*kind).into(), name.into(), field, old, new]
     });

@@ -61,6 +61,7 @@ impl fmt::Display for Endpoints {
             Some(id) => write!(f, "cluster {id} at {}", self.bootstrap)?,
             None => write!(f, "the cluster at {}", self.bootstrap)?,
         }
+
         if let Some(url) = &self.registry_url {
             write!(f, " and the schema registry at {url}")?;
         }

@@ -54,17 +54,21 @@ pub(crate) async fn run(cx: &Context) -> Result<()> {
     let probe = Probe::new(cx)?;
     let mut config = AdminConfig::default();
     config.set(BOOTSTRAP_SERVERS, cx.connection()?.bootstrap()).map_err(ottla_client::Error::Config)?;
+
     let progress = cx.progress("Checking", None);
     progress.set_message("the bootstrap addresses");
+
     let mut hops = check_bootstrap(cx, &probe, &config.client.bootstrap_servers).await;
     if let Some(first) = hops.iter().find_map(|hop| hop.result.as_ref().ok()) {
         progress.set_message("the advertised addresses");
         let mut brokers: Vec<_> = first.metadata.brokers.iter().collect();
         brokers.sort_by_key(|broker| broker.node_id);
+
         let checks = brokers.into_iter().map(|broker| check_broker(cx, &probe, broker, first));
         let advertised = join_all(checks).await;
         hops.extend(advertised);
     }
+
     drop(progress);
     let printed = cx.print(&report(&probe, &hops));
     diagnose(&hops).map_or(printed, Err)?;
@@ -88,6 +92,7 @@ async fn check_bootstrap(cx: &Context, probe: &Probe, addresses: &[Address]) -> 
         address: address.clone(),
         result: explain_wait(cx, address, probe.reach(address)).await,
     };
+
     let mut hops = join_all(addresses.iter().map(check)).await;
     let cluster_id = hops.iter().find_map(|hop| hop.result.as_ref().ok()).map(Reached::cluster_id);
     for hop in &mut hops {
@@ -97,6 +102,7 @@ async fn check_bootstrap(cx: &Context, probe: &Probe, addresses: &[Address]) -> 
             hop.result = Err(failure);
         }
     }
+
     hops
 }
 
@@ -109,6 +115,7 @@ async fn check_broker(cx: &Context, probe: &Probe, broker: &MetadataResponseBrok
         reached.check_broker_id(broker.node_id).await?;
         Ok(reached)
     };
+
     let result = explain_wait(cx, format!("broker {} at {address}", broker.node_id), check).await;
     Hop { broker_id: Some(broker.node_id), address, result }
 }
@@ -119,6 +126,7 @@ async fn explain_wait<T>(cx: &Context, server: impl Display, check: impl Future<
     if let Ok(result) = tokio::time::timeout(SILENCE_MAX, &mut check).await {
         return result;
     }
+
     cx.note(format!("Waiting up to {} for {server}, which has not responded yet.", format_duration(cx.timeout())));
     check.await
 }
@@ -131,6 +139,7 @@ fn report(probe: &Probe, hops: &[Hop]) -> Report {
         error: hop.result.as_ref().err().map(|failure| failure.cause.as_str()),
         round_trip_ms: hop.result.as_ref().ok().map(|reached| reached.round_trip.as_micros() as f64 / 1000.0),
     });
+
     let row = |hop: &Hop| {
         let role = hop.broker_id.map_or_else(|| "bootstrap".to_owned(), |id| format!("broker {id}"));
         let failed = hop.result.as_ref().err().map(|failure| failure.step);
@@ -140,10 +149,12 @@ fn report(probe: &Probe, hops: &[Hop]) -> Report {
             Some(_) | None if !probe.takes(step) => "".into(),
             Some(_) | None => Cell::from("ok").good(),
         });
+
         let round_trip = hop.result.as_ref().ok().map(|reached| Cell::duration(reached.round_trip)).into();
         let address = hop.address.to_string().into();
         [address, role.into(), resolve, connect, tls, sasl, protocol, metadata, identity, round_trip]
     };
+
     let header = ["ADDRESS", "ROLE", "DNS", "TCP", "TLS", "SASL", "KAFKA", "METADATA", "IDENTITY", "ROUND-TRIP"];
     let report = Report::new("ConnectionCheck", items).table(Table::new(header, hops.iter().map(row)));
     match hops.first().map(|hop| &hop.result) {
@@ -170,10 +181,12 @@ fn diagnose(hops: &[Hop]) -> Option<Error> {
         Step::Identity if broker_id.is_some() => "leads to another broker",
         Step::Identity => "belongs to another cluster",
     };
+
     let message = match broker_id {
         Some(id) => format!("broker {id} advertises {address}, which {problem}"),
         None => format!("the bootstrap address {address} {problem}"),
     };
+
     let hint = match (broker_id, failure.step) {
         (_, Step::Tls) => "check security.protocol and the ssl.* properties against this listener".to_owned(),
         (_, Step::Sasl) => "check security.protocol, sasl.mechanism and the credentials".to_owned(),

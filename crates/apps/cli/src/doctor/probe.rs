@@ -95,9 +95,11 @@ impl Probe {
         if complete.protocol().uses_tls() {
             layers.push((Step::Tls, tls_connector(properties)?));
         }
+
         if complete.protocol().uses_sasl() {
             layers.push((Step::Sasl, complete));
         }
+
         Ok(Self {
             builder: Admin::builder("").set_all(cx.properties(ClientKind::Admin)?),
             layers,
@@ -116,14 +118,17 @@ impl Probe {
         for (step, connector) in &self.layers {
             step.run(timeout, Box::pin(connector.connect(address))).await?;
         }
+
         let builder = self.builder.clone().set("bootstrap.servers", address.to_string());
         let admin = Step::Kafka.run(timeout, builder.connect()).await?;
+
         let sent_at = Instant::now();
         let request = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
         let metadata = Step::Metadata.run(timeout, admin.call(Target::Any, request)).await?;
         if metadata.brokers.is_empty() {
             return Err(Step::Metadata.failed("the metadata lists no brokers for this listener"));
         }
+
         Ok(Reached { admin, metadata, round_trip: sent_at.elapsed() })
     }
 }
@@ -150,6 +155,7 @@ impl Reached {
             configuration_keys: Some(vec!["node.id".to_owned()]),
             ..Default::default()
         };
+
         let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
         let results = self.admin.call(Target::Any, request).await.map(|response| response.results).unwrap_or_default();
         match results.into_iter().find(|result| result.error_code == ErrorCode::InvalidRequest.code()) {

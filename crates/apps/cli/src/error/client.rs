@@ -15,6 +15,7 @@ impl From<ClientError> for Error {
         if let Some(connection) = error.connection_error().filter(|it| is_security_failure(it)) {
             return connection.into();
         }
+
         let exit = match &error {
             ClientError::Connection(connection) => return connection.into(),
             ClientError::Config(_) | ClientError::InvalidArgument(_) => Exit::Usage,
@@ -25,8 +26,10 @@ impl From<ClientError> for Error {
             }
             other => other.code().map_or(Exit::Failure, exit_for),
         };
+
         let mut converted = Self::new(exit, as_message(&error.to_string()));
         converted.0.kafka = error.code();
+
         match (error.connection_error(), exit) {
             (Some(_), _) => converted.hint(DOCTOR_HINT),
             (None, Exit::TimedOut) => converted.hint(TIMEOUT_HINT),

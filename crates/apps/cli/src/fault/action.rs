@@ -125,6 +125,7 @@ impl TryFrom<Value> for Action {
             let names = Vec::from_iter(all.get_subcommands().map(|it| it.get_name().replace('-', "_")));
             return Err(format!("`action` must be one of {}", names.join(", ")));
         };
+
         match action.map_err(|error| error.to_string())? {
             Self::Client(ClientAction::MoveCoordinator { group, transactional_id, .. })
                 if group.is_some() == transactional_id.is_some() =>

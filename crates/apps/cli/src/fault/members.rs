@@ -20,9 +20,11 @@ pub(super) async fn evict(admin: &Admin, id: &str, client_id: Option<&str>) -> R
         let suffix = client_id.map(|it| format!(" with the client id {it}")).unwrap_or_default();
         return Err(Error::usage(format!("the group {id} has no member{suffix}")));
     }
+
     for member in &members {
         admin.remove_group_member(id, &group, member).await?;
     }
+
     Ok(members)
 }
 
@@ -34,6 +36,7 @@ pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>)
     if selected.is_empty() {
         return Err(Error::usage(format!("the group {id} has no such offsets")));
     }
+
     let message =
         format!("Deleted the offsets of {}.", Vec::from_iter(selected.iter().map(ToString::to_string)).join(", "));
     groups::delete_offsets(admin, id, &group, selected).await?;
@@ -46,10 +49,12 @@ pub(super) async fn offsets(admin: &Admin, id: &str, kind: GroupType) -> Result<
     if kind != GroupType::Share {
         return Ok(admin.list_group_offsets(ids).await.remove(id).transpose()?.unwrap_or_default());
     }
+
     let mut offsets = BTreeMap::new();
     for (partition, listed) in admin.list_share_group_offsets(ids).await.remove(id).transpose()?.unwrap_or_default() {
         offsets.extend(listed.map_err(ottla_client::Error::from)?.start_offset.map(|offset| (partition, offset)));
     }
+
     Ok(offsets)
 }
 

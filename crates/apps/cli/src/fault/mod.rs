@@ -144,6 +144,7 @@ pub(crate) async fn run(args: FaultArgs, cx: &Context) -> Result<()> {
             (Method::POST, "/wait".to_owned(), json!(condition))
         }
     };
+
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let response: Value = server.json(method, &path, body.into(), timeout).await?;
     cx.print(&match (response["message"].as_str(), response.as_array()) {
@@ -160,10 +161,12 @@ fn report(rules: &[Value]) -> Report {
             let is_default = value.is_null() || (matches!(name.as_str(), "skip" | "seed") && **value == 0);
             !is_default && !matches!(name.as_str(), "id" | "effect" | "when" | "hits")
         };
+
         let details = rule.as_object().into_iter().flatten().filter(is_detail);
         let [id, effect, when, hits] = ["id", "effect", "when", "hits"].map(|name| Cell::from(text(&rule[name])));
         [id, effect, when, hits, Cell::list(details.map(|(name, value)| format!("{name}={}", text(value))))]
     });
+
     let table = Table::new(["ID", "EFFECT", "WHEN", "HITS", "DETAILS"], rows);
     Report::new("FaultRule", rules).table(table).if_empty("No rules.")
 }

@@ -21,6 +21,7 @@ const HIGH_WATERMARK: i64 = -1;
 pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node: Option<i32>) -> Result<NodeId> {
     let metadata = admin.metadata().await?;
     let state = metadata.partition(partition).ok_or_else(|| Error::usage(format!("{partition} does not exist")))?;
+
     // The metadata lists a killed broker until its session expires.
     let mut running = Vec::new();
     for broker in &metadata.brokers {
@@ -28,11 +29,13 @@ pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node:
             running.push(broker.id);
         }
     }
+
     let mut candidates = Vec::from_iter(state.isr.iter().copied().filter(|it| running.contains(it)));
     // A broker that is not in sync has to copy the records from the leader.
     if state.leader.is_some_and(|it| running.contains(&it)) {
         candidates.extend(running);
     }
+
     let leader = candidates
         .into_iter()
         .find(|candidate| node.map_or(Some(*candidate) != state.leader, |id| id == candidate.get()))
@@ -40,10 +43,12 @@ pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node:
             let broker = node.map_or("another node".to_owned(), |id| format!("node {id}"));
             Error::usage(format!("this needs {broker} to be running, and to have or get the records of {partition}"))
         })?;
+
     // A broker without a replica replaces the last one, so that the replication factor stays.
     let others = state.replicas.iter().copied().filter(|it| *it != leader);
     let replicas = [leader].into_iter().chain(others).take(state.replicas.len()).collect();
     all(admin.alter_partition_reassignments([(partition.clone(), Some(replicas))]).await)?;
+
     while admin.metadata().await?.partition(partition).is_none_or(|it| it.leader != Some(leader)) {
         let is_pending = |code| matches!(code, ErrorCode::PreferredLeaderNotAvailable | ErrorCode::ElectionNotNeeded);
         match all(admin.elect_leaders(Election::Preferred, [partition.clone()]).await) {
@@ -51,6 +56,7 @@ pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node:
             _ => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
+
     Ok(leader)
 }
 
@@ -65,6 +71,7 @@ pub(super) async fn move_coordinator(admin: &Admin, is_group: bool, id: &str, no
         }
     };
     wait_for_coordinator().await;
+
     let topic = if is_group { OFFSETS_TOPIC } else { TRANSACTIONS_TOPIC };
     let count = admin.describe_topic(topic).await?.partitions.len().try_into().unwrap_or(i32::MAX);
     let leader = move_leader(admin, &TopicPartition::new(topic, coordinator_partition(id, count).get()), node).await?;
@@ -83,19 +90,23 @@ pub(super) async fn delete_records(
         described.topic_partitions().filter(|name| partition.is_none_or(|index| index == name.partition.get()));
     let offset = Offset::new(offset.map_or(HIGH_WATERMARK, |it| it.try_into().unwrap_or(i64::MAX)));
     let mut starts = Vec::new();
+
     let mut results = admin.delete_records(Vec::from_iter(selected.map(|it| (it, offset)))).await;
     let shorter = results
         .iter()
         .filter(|(_, result)| result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::OffsetOutOfRange)));
     let shorter = Vec::from_iter(shorter.map(|(partition, _)| (partition.clone(), Offset::new(HIGH_WATERMARK))));
     results.extend(admin.delete_records(shorter).await);
+
     for (partition, start) in results {
         let start = start.map_err(|error| Error::from(error).context(format!("cannot delete from {partition}")))?;
         starts.push(format!("{partition} starts at offset {start}."));
     }
+
     if starts.is_empty() {
         return Err(Error::usage(format!("the topic {topic} has no such partition")));
     }
+
     Ok(starts.join(" "))
 }
 

@@ -59,6 +59,7 @@ impl TemporaryMembers {
     pub(super) async fn add(&self, cluster: OwnCluster<'_>, admin: &Admin, id: &str) -> Result<()> {
         let group = describe(admin, id).await?;
         check(id, &group, cluster.client_id)?;
+
         let timeouts = ["request.timeout.ms", "default.api.timeout.ms"].map(|key| (key, JOIN_TIMEOUT_MS));
         let joiner = cluster.builder::<AdminConfig>().set_all(timeouts).connect().await?;
         let (sender, outcome) = oneshot::channel();
@@ -70,6 +71,7 @@ impl TemporaryMembers {
             id: format!("{}-{}", cluster.client_id, ottla_operations::now_ms()),
             outcome: Some(sender),
         };
+
         tokio::spawn(member.run(self.dismissal.subscribe()));
         outcome.await.unwrap_or_else(|_| Err(Error::usage("a reset has cancelled the rebalance")))
     }
@@ -83,6 +85,7 @@ fn check(id: &str, group: &GroupDescription, own_client_id: &str) -> Result<()> 
             return Err(Error::usage(format!("{id} is a {} group; use evict_member", group.group_type.name())));
         }
     };
+
     if group.state != STABLE || group.members.iter().any(|it| it.client_id == own_client_id) {
         return Err(Error::usage(format!("the group {id} is empty or rebalancing; wait until it has its partitions")));
     }
@@ -90,10 +93,12 @@ fn check(id: &str, group: &GroupDescription, own_client_id: &str) -> Result<()> 
         let assignor = &group.assignor;
         return Err(Error::usage(format!("the assignor {assignor} of {id} may revoke nothing; use evict_member")));
     }
+
     let needed = if is_eager(group) { 1 } else { 2 };
     if group.members.iter().flat_map(|it| &it.assignment).all(|partitions| partitions.len() < needed) {
         return Err(nothing_to_revoke(id));
     }
+
     Ok(())
 }
 
@@ -114,14 +119,17 @@ impl Member {
                 self.run_consumer().await
             }
         };
+
         let result = tokio::select! {
             result = Box::pin(stay) => result,
             _ = dismissal.changed() => Ok(()),
         };
+
         // The coordinator may have moved. If this fails, the member's session expires.
         if let Ok(group) = describe(&self.admin, &self.group_id).await {
             drop(self.admin.remove_group_member(&self.group_id, &group, &self.id).await);
         }
+
         match (result, self.outcome) {
             (Ok(()), _) => {}
             (Err(error), Some(outcome)) => drop(outcome.send(Err(error))),
@@ -156,22 +164,27 @@ impl Member {
             topic_partitions: Some(Vec::new()),
             ..Default::default()
         };
+
         loop {
             let response = self.admin.call(self.coordinator(), heartbeat.clone()).await?;
             ottla_client::Error::check(response.error_code, response.error_message.as_deref())?;
             heartbeat.member_epoch = response.member_epoch;
+
             let request = ConsumerGroupDescribeRequest { group_ids: vec![self.group_id.clone()], ..Default::default() };
             let group = self.admin.call(self.coordinator(), request).await?.groups.pop().unwrap_or_default();
             ottla_client::Error::check(group.error_code, group.error_message.as_deref())?;
+
             let own = group.members.into_iter().find(|it| it.member_id == self.id).unwrap_or_default();
             if !own.target_assignment.topic_partitions.is_empty() {
                 self.report_joined();
             } else if group.assignment_epoch == group.group_epoch {
                 return Err(nothing_to_revoke(&self.group_id));
             }
+
             if !own.assignment.topic_partitions.is_empty() {
                 return Ok(());
             }
+
             sleep(POLL_INTERVAL).await;
         }
     }
@@ -186,8 +199,10 @@ impl Member {
         if first.error_code != ErrorCode::MemberIdRequired.code() {
             ottla_client::Error::check(first.error_code, None)?;
         }
+
         self.id = first.member_id;
         join.member_id.clone_from(&self.id);
+
         loop {
             let mut joining = Box::pin(joiner.call(coordinator, join.clone()));
             let joined = tokio::select! {
@@ -201,12 +216,15 @@ impl Member {
                     joining.await?
                 }
             };
+
             ottla_client::Error::check(joined.error_code, None)?;
             self.report_joined();
+
             // This member leads only if the previous leader has left.
             if is_eager(&self.group) || joined.leader == self.id {
                 return Ok(());
             }
+
             let sync = SyncGroupRequest {
                 group_id: self.group_id.clone(),
                 generation_id: joined.generation_id,
@@ -215,6 +233,7 @@ impl Member {
                 protocol_name: joined.protocol_name,
                 ..Default::default()
             };
+
             let error_code = joiner.call(coordinator, sync).await?.error_code;
             if error_code != ErrorCode::RebalanceInProgress.code() {
                 ottla_client::Error::check(error_code, None)?;
@@ -227,11 +246,13 @@ impl Member {
         let request = DescribeGroupsRequest { groups: vec![self.group_id.clone()], ..Default::default() };
         let group = self.admin.call(self.coordinator(), request).await?.groups.pop().unwrap_or_default();
         let mut metadata = group.members.first().map(|it| it.member_metadata.clone()).unwrap_or_default();
+
         // A copy of another member's subscription suits any assignor, but would claim that member's partitions.
         if !is_eager(&self.group) {
             metadata = new_subscription(self.topics(), metadata)
                 .ok_or_else(|| Error::usage("the subscription of a member has an unknown format"))?;
         }
+
         Ok(JoinGroupRequest {
             group_id: self.group_id.clone(),
             session_timeout_ms: TIMEOUT_MS,
@@ -252,15 +273,18 @@ impl Member {
     async fn wait_for_revocation(&self, generation_id: i32) -> Result<()> {
         let count = |group: &GroupDescription| group.members.iter().flat_map(|it| &it.assignment).flatten().count();
         let group = describe(&self.admin, &self.group_id).await?;
+
         // If no partition is on its way to this member, no second rebalance follows.
         if group.state != STABLE || count(&group) >= count(&self.group) {
             return Ok(());
         }
+
         let group_id = self.group_id.clone();
         let heartbeat = HeartbeatRequest { group_id, generation_id, member_id: self.id.clone(), ..Default::default() };
         while self.admin.call(self.coordinator(), heartbeat.clone()).await?.error_code == 0 {
             sleep(POLL_INTERVAL).await;
         }
+
         Ok(())
     }
 }

@@ -101,10 +101,12 @@ async fn end_transactions(admin: &Admin) -> Result<()> {
         let current = open_transactions(admin).await?;
         open.retain(|transaction| current.contains(transaction));
     }
+
     for (id, _) in open {
         tracing::warn!("The reset fences the producer of {id}, because its transaction is still open");
         admin.fence_producer(&id).await?;
     }
+
     Ok(())
 }
 
@@ -126,6 +128,7 @@ async fn empty(admin: &Admin, contents: &Contents, skip_to: SkipTo<'_>) -> Resul
     for (partition, end) in &ends {
         skip_to(topics[&*partition.topic].id.unwrap_or_default(), partition.partition.get(), end.get());
     }
+
     ends.retain(|partition, end| starts.get(partition) != Some(end));
     delete(&admin.limited_to(DELETE_TIMEOUT), ends).await
 }
@@ -141,6 +144,7 @@ async fn rewind_groups(admin: &Admin, contents: &Contents) -> Result<()> {
             }
         }
     }
+
     // Read the offsets first, so that a commit in between cannot seem to be beyond the end.
     let committed = admin.list_group_offsets(ids).await;
     let topics = application_topics(admin, contents).await?;
@@ -155,10 +159,12 @@ async fn rewind_groups(admin: &Admin, contents: &Contents) -> Result<()> {
                 rewound.push((partition, end));
             }
         }
+
         if !rewound.is_empty() {
             all(admin.alter_group_offsets(&id, rewound).await)?;
         }
     }
+
     Ok(())
 }
 
@@ -178,6 +184,7 @@ async fn delete(admin: &Admin, ends: BTreeMap<TopicPartition, Offset>) -> Result
             Err(error) => return Err(Error::from(error).context(format!("cannot delete from {partition}"))),
         }
     }
+
     join_all(compacted.into_iter().map(|(topic, ends)| delete_compacted(admin, topic, ends)))
         .await
         .into_iter()
@@ -190,6 +197,7 @@ async fn delete_compacted(admin: &Admin, topic: String, ends: Vec<(TopicPartitio
     let entries = admin.describe_configs([resource.clone()]).await.remove(&resource).transpose()?.unwrap_or_default();
     let own = entries.into_iter().find(|it| it.name == CLEANUP_POLICY && it.source == ConfigSource::Topic);
     admin.alter_configs(&resource, &[(CLEANUP_POLICY.to_owned(), Some("compact,delete".to_owned()))]).await?;
+
     let deadline = Instant::now() + DELETE_TIMEOUT;
     let deleted = loop {
         match all(admin.delete_records(ends.clone()).await) {
@@ -200,6 +208,7 @@ async fn delete_compacted(admin: &Admin, topic: String, ends: Vec<(TopicPartitio
             result => break result,
         }
     };
+
     admin.alter_configs(&resource, &[(CLEANUP_POLICY.to_owned(), own.and_then(|it| it.value))]).await?;
     Ok(deleted?)
 }

@@ -82,6 +82,7 @@ impl Condition {
         let timeout = self.timeout();
         let deadline = tokio::time::Instant::now() + timeout;
         let admin = cluster.admin().await.map_err(|error| error.to_string())?;
+
         let mut check_deadline = deadline.max(tokio::time::Instant::now() + FIRST_CHECK_TIMEOUT);
         let mut missing = "the cluster does not respond".to_owned();
         loop {
@@ -91,6 +92,7 @@ impl Condition {
                 Ok(Err(error)) => missing = error.to_string(),
                 Err(_) => return Err(format!("after {} ms, {missing}", timeout.as_millis())),
             }
+
             check_deadline = deadline;
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -107,6 +109,7 @@ impl Condition {
         if group.members.iter().any(|it| group.state != STABLE || it.client_id == own_client_id) {
             return Err(Error::usage(format!("the group {id} is rebalancing; do its consumers poll?")));
         }
+
         let offsets = offsets(admin, id, group.group_type).await?;
         let snapshot = Snapshot { admin, id, group, offsets, metadata: admin.metadata().await? };
         match self {
@@ -122,7 +125,9 @@ impl Snapshot<'_> {
         if group.members.len() < members {
             return Err(Error::usage(format!("the group {id} has {} of {members} members", group.members.len())));
         }
+
         fetches.on_stable(id, group.members.iter().map(|it| (it.id.clone(), it.client_id.clone())).collect());
+
         let partitions = self.remaining(&self.subscription()).await?;
         let mut all_members = Vec::new();
         for (partition, _, is_committed) in &partitions {
@@ -133,14 +138,17 @@ impl Snapshot<'_> {
             if *is_committed && !fetches.is_out_of_range(client_id, topic, partition.partition.get()) {
                 continue;
             }
+
             // A consumer that has yet to look up the latest offset would miss the next record.
             let fetchers = fetches.fetchers(client_id, topic, partition.partition.get());
             if fetchers == 0 || group.group_type == GroupType::Share {
                 return Err(Error::usage(format!("{client_id} has not fetched from {partition}; does it poll?")));
             }
+
             if all_members.is_empty() {
                 all_members = self.fetching_members().await?;
             }
+
             // A Fetch names no group, so all owners with this client id must have fetched.
             let owners = all_members.iter().filter(is_owner).filter(|it| it.client_id == *client_id).count();
             if fetchers < owners {
@@ -150,6 +158,7 @@ impl Snapshot<'_> {
                 )));
             }
         }
+
         Ok(format!("The group {id} has {}.", plural(partitions.len(), "partition")))
     }
 
@@ -160,6 +169,7 @@ impl Snapshot<'_> {
         for listed in self.admin.list_groups().await?.into_values() {
             ids.extend(listed?.into_iter().filter(|it| it.state.as_deref() != Some("Empty")).map(|it| it.id));
         }
+
         let mut members = Vec::new();
         for (id, group) in self.admin.describe_groups(ids).await {
             let group = group.map_err(|error| Error::from(error).context(format!("cannot describe the group {id}")))?;
@@ -167,6 +177,7 @@ impl Snapshot<'_> {
                 members.extend(group.members);
             }
         }
+
         Ok(members)
     }
 
@@ -177,10 +188,12 @@ impl Snapshot<'_> {
             None if group.members.is_empty() => self.offsets.keys().map(|it| &*it.topic).collect(),
             None => self.subscription(),
         };
+
         for (partition, offsets, _) in self.remaining(&topics).await? {
             if offsets.is_empty() {
                 continue;
             }
+
             let next = next_record_offset(admin, &partition, offsets.start.get()).boxed();
             if let Some(offset) =
                 next.await.map_err(|error| Error::usage(format!("cannot read {partition}: {error}")))?
@@ -188,6 +201,7 @@ impl Snapshot<'_> {
                 return Err(Error::usage(format!("the group {id} has not committed offset {offset} of {partition}")));
             }
         }
+
         Ok(format!("The group {id} has caught up."))
     }
 
@@ -196,6 +210,7 @@ impl Snapshot<'_> {
     async fn remaining(&self, topics: &BTreeSet<&str>) -> Result<Vec<(TopicPartition, Range<Offset>, bool)>> {
         let partitions = self.partitions(topics)?;
         let starts = list_offsets(self.admin, &partitions, OffsetSpec::Earliest).await?;
+
         let ends = list_offsets(self.admin, &partitions, OffsetSpec::Latest).await?;
         let mut remaining = Vec::new();
         for ((partition, start), end) in starts.into_iter().zip(ends.into_values()) {
@@ -204,9 +219,11 @@ impl Snapshot<'_> {
                 // A share group continues at the log start offset, whatever its `share.auto.offset.reset` is.
                 committed = committed.map(|offset| offset.max(start));
             }
+
             let valid = committed.filter(|offset| (start..=end).contains(offset));
             remaining.push((partition, valid.unwrap_or(start)..end, valid.is_some()));
         }
+
         Ok(remaining)
     }
 

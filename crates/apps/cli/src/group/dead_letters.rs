@@ -100,17 +100,20 @@ async fn redrive(letters: &DeadLetters, confirm: Confirm, cx: &Context) -> Resul
     if letters.items.is_empty() {
         return cx.print(&report);
     }
+
     let admin = cx.admin().await?;
     let preview = Box::pin(letters.preview(&admin)).await?;
     let hidden = letters.items.len().saturating_sub(PREVIEW_ROWS);
     let report = report.text(if hidden > 0 { format!("... and {hidden} more") } else { String::new() });
     cx.print(&report.text(preview.summary.join("\n")).with_warnings(preview.warnings))?;
+
     let count = plural(letters.items.len(), "dead letter");
     if confirm.ask(cx, format!("Redrive {count} of group {}? Records cannot be recalled.", letters.group))? {
         let producer = Producer::builder("").set_all(cx.properties(ClientKind::Producer)?);
         let Redriven { sent, skipped } = Box::pin(letters.redrive(&admin, producer)).await?;
         cx.note(format!("Sent {} back, and skipped {}.", plural(sent, "record"), plural(skipped, "dead letter")));
     }
+
     Ok(())
 }
 
@@ -130,6 +133,7 @@ fn report(letters: &DeadLetters, rows: usize) -> Report {
         key_text: letter.key_text(),
         value_text: letter.value_text(),
     });
+
     let header = ["SOURCE", "TIME", "DELIVERIES", "STATUS", "KEY", "VALUE", "REASON"];
     Report::new("DeadLetter", items)
         .table(Table::new(header, letters.items.iter().take(rows).map(row)))
@@ -141,6 +145,7 @@ fn row(letter: &DeadLetter) -> [Cell; 7] {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     };
+
     let status = Cell::from(letter.status.name());
     let status = if letter.status.is_sent() { status } else { status.warn() };
     [

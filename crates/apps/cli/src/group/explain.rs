@@ -102,6 +102,7 @@ fn fields(finding: &Finding) -> impl Iterator<Item = (&str, Cell)> {
             rates.consumed_per_second, rates.produced_per_second
         )
     });
+
     let fields = [
         ("Verdict", finding.verdict.map(|it| verdict(Some(it)))),
         ("Partitions", Some(abbreviate(&finding.partitions).into())),

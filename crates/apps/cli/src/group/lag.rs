@@ -49,6 +49,7 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
     let mut behind = Vec::new();
     let mut is_complete = true;
+
     let mut has_unclaimed = false;
     let query = async || {
         let Listing { items: mut groups, warnings } = measure_groups(cx, &mut client, &args.groups).await?;
@@ -73,6 +74,7 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
             .with_warnings(missing))
     };
     args.watch.run(cx, query).await?;
+
     match args.max_lag {
         Some(max) if !behind.is_empty() => {
             let message =
@@ -83,6 +85,7 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
                     .why("a partition has records, but no committed offset")
                     .hint("if the consumers assign themselves only some partitions, add --committed-only");
             }
+
             Err(error)
         }
         Some(_) if !is_complete => Err(Error::new(Exit::CheckFailed, "the lag of some groups is unknown")),
@@ -114,6 +117,7 @@ async fn measure_groups(cx: &Context, client: &mut LagClient, named: &[String]) 
     if named.is_empty() {
         return Ok(client.measure_all().await?);
     }
+
     let mut items = Vec::new();
     for (id, lag) in client.measure(&named.iter().cloned().collect()).await? {
         match lag {
@@ -121,6 +125,7 @@ async fn measure_groups(cx: &Context, client: &mut LagClient, named: &[String]) 
             Err(error) => return Err(explain_error(cx, &id, error).await),
         }
     }
+
     Ok(Listing { items, warnings: Vec::new() })
 }
 
@@ -153,12 +158,14 @@ fn details(lag: &GroupLag) -> Report {
         ("Members", group.members.len().into()),
         ("Lag", lag.records().map(Cell::count).into()),
     ];
+
     let report = Report::new("GroupLag", [json::group(lag)]).fields(fields);
     let members = group.members.iter();
     let report = match group.group_type {
         GroupType::Share => with_share_partitions(report, lag),
         GroupType::Classic | GroupType::Consumer | GroupType::Streams => report.table(partitions(lag)),
     };
+
     let report = report.table(match group.group_type {
         GroupType::Streams => Table::new(
             ["MEMBER", "CLIENT", "HOST", "INSTANCE", "ACTIVE-TASKS", "STANDBY-TASKS", "WARMUP-TASKS"],
@@ -204,8 +211,10 @@ fn with_share_partitions(report: Report, lag: &GroupLag) -> Report {
             verdict(partition.conclusive_verdict()),
         ]
     });
+
     let header =
         ["TOPIC", "PARTITION", "START", "END", "LAG", "BEHIND", "IN-FLIGHT", "DELAYED", "REDELIVERIES", "VERDICT"];
+
     let holders = lag.partitions.iter().flat_map(|partition| {
         partition.delivery().into_iter().flat_map(|delivery| &delivery.holders).map(|holder| {
             [
@@ -217,6 +226,7 @@ fn with_share_partitions(report: Report, lag: &GroupLag) -> Report {
             ]
         })
     });
+
     let is_unknown = lag.partitions.iter().any(|it| it.delivery().is_none());
     let note = "Records in flight are unknown where the leader is unavailable or runs Apache Kafka.";
     report

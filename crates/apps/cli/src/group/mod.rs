@@ -93,6 +93,7 @@ async fn list(cx: &Context) -> Result<Report> {
             group.coordinator.into(),
         ]
     });
+
     let table = Table::new(["GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR"], rows);
     let report = Report::new("Group", &groups.items).table(table);
     Ok(report.if_empty(no_groups(groups.warnings.is_empty())).with_warnings(&groups.warnings))
@@ -117,6 +118,7 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
             Err(error) => return Err(explain_error(cx, &id, error).await),
         }
     }
+
     let offsets = groups::offsets_of_each(&admin, types).await;
     let topics = offsets.iter().map(|(id, offsets)| {
         (id, offsets.as_ref().ok().map(|offsets| BTreeSet::from_iter(offsets.partitions().map(|it| &*it.topic))))
@@ -124,12 +126,14 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let items = topics.clone().map(|(id, topics)| json!({ "group": id, "topics": topics }));
     let table = Table::new(["GROUP", "TOPICS"], topics.map(|(id, topics)| [id.into(), topics.map(Cell::list).into()]));
     cx.print(&Report::new("DeletedGroup", items).table(table))?;
+
     if !args
         .confirm
         .ask(cx, format!("Permanently delete {} with all committed offsets?", abbreviate(&Vec::from_iter(&ids))))?
     {
         return Ok(());
     }
+
     let results = groups::delete(&admin, ids.into_iter().collect()).await;
     results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
     all_succeeded("delete", "group", results)
@@ -144,6 +148,7 @@ pub(crate) async fn explain_error(cx: &Context, id: &str, error: ottla_client::E
     if error.code() != Some(ErrorCode::GroupIdNotFound) {
         return Error::from(error).context(format!("cannot describe group \"{id}\""));
     }
+
     // Ignore a failure to list the groups, because the list only makes the error more helpful.
     let groups = async { groups::list(&cx.responsive_admin().await.ok()?).await.ok() }
         .await

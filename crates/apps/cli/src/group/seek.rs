@@ -65,9 +65,11 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
         }
         Err(error) => return Err(explain_error(cx, id, error).await),
     };
+
     if args.share && group.group_type != GroupType::Share {
         return Err(Error::new(Exit::Conflict, format!("\"{id}\" exists, and is a {} group", group.group_type.name())));
     }
+
     // Allow a dry run on an active group, so that users can preview the seek before they stop the consumers.
     let active = require_empty(id, &group).err();
     if !args.confirm.dry_run.is_set()
@@ -75,6 +77,7 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     {
         return Err(error);
     }
+
     let offsets = groups::offsets(&admin, id, group.group_type).await?;
     let plan = plan_seek(&targets(&args, &offsets, cx).await?, group.group_type, &offsets)
         .map_err(|error| Error::new(Exit::Conflict, error.to_string()).hint("use an offset or a time for --to"))?;
@@ -82,21 +85,26 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
         &preview(&plan)
             .with_warnings(active.map(|_| format!("group {id} is active; stop its consumers before you seek"))),
     )?;
+
     let count = plan.iter().filter_map(Seek::change).count();
     if count == 0 {
         cx.note("The group is already there.");
         return Ok(());
     }
+
     if !args.confirm.ask(cx, format!("Move {} of group {id}?", plural(count, "offset")))? {
         return Ok(());
     }
+
     let (results, undo) = commit(&admin, id, &plan).await;
     let results = results.into_iter().map(|(partition, result)| (partition, result.map_err(explain)));
     let result =
         all_succeeded("move", "offset", results).inspect(|()| cx.note(format!("Moved {}.", plural(count, "offset"))));
+
     if !undo.is_empty() {
         cx.note_undo(&format!("ottla group seek {} --offsets {undo}", crate::output::shell_word(id)));
     }
+
     result
 }
 
@@ -106,13 +114,16 @@ async fn targets(args: &SeekArgs, offsets: &Offsets, cx: &Context) -> Result<BTr
     for name in BTreeSet::from_iter(&args.topics) {
         partitions.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
     }
+
     if args.topics.is_empty() {
         partitions = default_partitions(&cx.admin().await?, offsets).await?;
     }
+
     if partitions.is_empty() {
         return Err(Error::usage(format!("group \"{}\" has no committed offsets", args.group))
             .hint("name a topic with --topic"));
     }
+
     topic::locate(cx, &partitions, position).await
 }
 
@@ -124,6 +135,7 @@ async fn exact_targets(
     for (name, indexes) in partitions.chunk_by(|a, b| a.topic == b.topic).map(|it| (&it[0].topic, it.iter())) {
         topic::select(&topic::find(cx, name).await?, &Vec::from_iter(indexes.map(|it| it.partition.get())))?;
     }
+
     let mut targets = topic::locate(cx, &partitions, Position::Latest).await?;
     targets.iter_mut().for_each(|(partition, target)| *target = target.at(Offset::new(offsets[partition])));
     Ok(targets)
@@ -142,6 +154,7 @@ fn preview(plan: &[Seek]) -> Report {
             lag,
         ]
     });
+
     let total = |count: fn(&Seek) -> u64| plural(plan.iter().map(count).fold(0, u64::saturating_add), "record");
     let replayed = total(|it| it.replayed_records);
     let skipped = total(|it| it.skipped_records);
@@ -149,12 +162,14 @@ fn preview(plan: &[Seek]) -> Report {
         true => format!("The group will consume {replayed} again, and skip {skipped}."),
         false => format!("The group will start {} behind.", total(|it| it.lag_records)),
     };
+
     let summary = match plan.iter().any(|it| it.is_share && it.committed_offset.is_some()) {
         true => {
             format!("{summary} It forgets its acknowledgements and delivery counts, which an undo does not restore.")
         }
         false => summary,
     };
+
     let clamped = plan.iter().filter(|it| it.is_clamped).count();
     let warning =
         format!("the position is outside the log in {}; the nearest offset is used", plural(clamped, "partition"));

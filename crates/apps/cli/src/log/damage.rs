@@ -39,6 +39,7 @@ pub(super) fn verify(source: &Source, cx: &Context) -> Result<()> {
     if ranges.is_empty() {
         return Ok(());
     }
+
     Err(Error::new(Exit::CheckFailed, format!("found {}", plural(ranges.len(), "damaged range")))
         .hint("start Ottla on this directory, which repairs the damage from the other replicas")
         .hint("if no replica has an intact copy, give up the records with `ottla log repair`"))
@@ -119,6 +120,7 @@ fn check_owner(source: &Source) -> Result<()> {
     if owner == rustix::process::geteuid().as_raw() {
         return Ok(());
     }
+
     Err(Error::new(Exit::Unsafe, format!("{} belongs to another user", source.path.display()))
         .hint(format!("run this command as the node's user, for example with `sudo -u '#{owner}'`")))
 }
@@ -135,9 +137,12 @@ fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>
                 Found::Damage(damage) => ranges.push(DamagedRange::new(segment, damage)?),
             }
         }
+
         progress.set_position(done);
     }
+
     drop(progress);
+
     let rows = ranges.iter().map(|range| {
         let last = range.last_offset.map_or("unknown".into(), Cell::from);
         [
@@ -151,6 +156,7 @@ fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>
             (&range.reason).into(),
         ]
     });
+
     let table = Table::new(["PARTITION", "FIRST", "LAST", "FILE", "POSITION", "SIZE", "VALID-RECORDS", "REASON"], rows);
     let summary = format!("No damage in {} with {batches} batches.", plural(logs.segments.len(), "file"));
     cx.print(&Report::new("DamagedRange", &ranges).table(table).if_empty(summary).with_warnings(&logs.warnings))?;

@@ -32,6 +32,7 @@ pub(super) struct DumpArgs {
 pub(super) fn run(args: &DumpArgs, cx: &Context) -> Result<()> {
     let logs = args.source.open(false)?;
     logs.warnings.iter().for_each(|warning| cx.warn(warning));
+
     let disk = RealDisk::default();
     for segment in &logs.segments {
         print(cx, "segment", &[("path", segment.path.to_string_lossy().into())])?;
@@ -49,6 +50,7 @@ pub(super) fn run(args: &DumpArgs, cx: &Context) -> Result<()> {
             }
         }
     }
+
     Ok(())
 }
 
@@ -85,18 +87,21 @@ fn print_damage(Damage { bytes, offsets, reason, .. }: Damage, cx: &Context) -> 
 fn print_records(bytes: &[u8], cx: &Context) -> Result<()> {
     let undecodable = |reason: String| print(cx, "undecodable", &[("reason", reason.into())]);
     let parsed = BatchView::parse(bytes).map_err(|error| error.to_string());
+
     let decompressed =
         |batch: BatchView<'_>| batch.decompressed(MAX_BATCH_BYTES).map(|it| (*batch.header(), it.into_owned()));
     let (header, body) = match parsed.and_then(|batch| decompressed(batch).map_err(|error| error.to_string())) {
         Ok(decoded) => decoded,
         Err(reason) => return undecodable(reason),
     };
+
     for record in RecordIter::new(&header, &body) {
         let record = match record {
             Ok(record) => record,
             Err(error) => return undecodable(error.to_string()),
         };
         let control = if header.attributes.is_control() { record.key.and_then(ControlType::from_key) } else { None };
+
         let headers = record.headers().map(|it| json!({ "key": data(Some(it.key)), "value": data(it.value) }));
         let fields = [
             ("offset", record.offset.get().into()),
@@ -108,6 +113,7 @@ fn print_records(bytes: &[u8], cx: &Context) -> Result<()> {
         ];
         print(cx, "record", &fields)?;
     }
+
     Ok(())
 }
 

@@ -81,14 +81,17 @@ impl Source {
             Error::new(Exit::Conflict, format!("a running node is using {}", self.path.display()))
                 .hint("stop the node first, or run `ottla cluster health` to see the damage that it has found")
         })?;
+
         if logs.segments.is_empty() {
             return Err(Error::new(Exit::NotFound, format!("there is no segment at {}", self.path.display()))
                 .hint("name a directory of log.dirs, a partition directory such as orders-0, or a .log file"));
         }
+
         if logs.has_journal {
             let warning = "the node has crashed, so the newest records may be only in its journal, and appear damaged";
             logs.warnings.push(warning.into());
         }
+
         Ok(logs)
     }
 }

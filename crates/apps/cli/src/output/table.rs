@@ -51,6 +51,7 @@ pub(super) fn align(rows: &[&[Cell]]) -> String {
         (width, rows.iter().any(|row| row[index].is_number))
     };
     let columns: Vec<(usize, bool)> = (0..rows.first().map_or(0, |row| row.len())).map(column).collect();
+
     let pad = |(Cell { text, style, .. }, (width, is_numeric)): (&Cell, &(usize, bool))| {
         let padding = " ".repeat(width - text.width());
         if *is_numeric {
@@ -59,6 +60,7 @@ pub(super) fn align(rows: &[&[Cell]]) -> String {
             format!("{style}{text}{style:#}{padding}")
         }
     };
+
     let line = |row: &&[Cell]| row.iter().zip(&columns).map(pad).collect::<Vec<_>>().join(COLUMN_GAP);
     rows.iter().map(|row| format!("{}\n", line(row).trim_end())).collect()
 }

@@ -40,6 +40,7 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
         Some(name) => Some(BTreeSet::from_iter(topic::select(&topic::find(cx, name).await?, &args.partitions)?)),
         None => None,
     };
+
     let election = if args.unclean { Election::Unclean } else { Election::Preferred };
     let is_selected = |partition: &_| selected.as_ref().is_none_or(|set| set.contains(partition));
     let Listing { items: plan, warnings } = elections::plan(&admin.metadata().await?, election, is_selected);
@@ -47,9 +48,11 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
         let new_leader = election.new_leader.map_or_else(|| Cell::from("chosen by the controller"), Cell::from);
         [(*election.topic).into(), election.partition.into(), election.leader.into(), new_leader]
     });
+
     let report = Report::new("Election", &plan).table(Table::new(["TOPIC", "PARTITION", "LEADER", "NEW-LEADER"], rows));
     let if_empty = if args.unclean { "No partition is offline." } else { "No leader to elect." };
     cx.print(&report.with_warnings(warnings).if_empty(if_empty))?;
+
     let count = plural(plan.len(), "leader");
     let proceeds = match args.unclean {
         _ if plan.is_empty() => false,
@@ -61,5 +64,6 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
         all_succeeded("elect a leader for", "partition", results)?;
         cx.note(format!("Elected {count}."));
     }
+
     Ok(())
 }

@@ -66,10 +66,12 @@ impl Execution {
         if plan.moves.is_empty() {
             return cx.print(&report.text(if_empty));
         }
+
         cx.print(&report)?;
         if self.confirm.ask(cx, format!("Reassign {}?", plural(plan.moves.len(), "partition")))? {
             self.execute(cx, plan).await?;
         }
+
         Ok(())
     }
 
@@ -87,11 +89,13 @@ impl Execution {
     pub(crate) async fn execute(self, cx: &Context, plan: &Plan) -> Result<()> {
         let plan = throttled(plan, self.throttle);
         self.start(cx, &plan).await?;
+
         if self.no_wait {
             cx.note(format!("Started {}; {FOLLOW_HINT}.", plural(plan.moves.len(), "move")));
             note_remaining_throttle(cx, &plan.moves);
             return Ok(());
         }
+
         follow(cx, &plan.moves).await?;
         elect_leaders(cx, &plan.moves).await
     }
@@ -100,6 +104,7 @@ impl Execution {
         if let Some(bytes_per_second) = self.throttle {
             throttle::set(cx, &plan.moves, bytes_per_second).await?;
         }
+
         let admin = cx.admin().await?;
         let results = plan.start(&admin).await;
         if self.throttle.is_none()
@@ -108,15 +113,19 @@ impl Execution {
         {
             cx.warn(format!("the moves are not throttled: {error}"));
         }
+
         let Err(error) = all_succeeded("move", "partition", results) else {
             return Ok(());
         };
+
         if self.throttle.is_some() {
             throttle::remove_ended(cx, &plan.moves).await;
         }
+
         if error.exit() != Exit::Partial {
             return Err(error);
         }
+
         note_remaining_throttle(cx, &plan.moves);
         Err(error.hint(format!("the other moves continue; {FOLLOW_HINT}")))
     }
@@ -180,6 +189,7 @@ pub(crate) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
     let admin = cx.admin().await?;
     let interrupt = cx.catch_interrupt("the moves continue");
     let started = Instant::now();
+
     let progress = tokio::select! {
         progress = poll(cx, &admin, moves) => progress.map_err(|error| {
             note_remaining_throttle(cx, moves);
@@ -191,6 +201,7 @@ pub(crate) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
             return Err(signal.into());
         }
     };
+
     throttle::remove_ended(cx, moves).await;
     if progress.stopped > 0 {
         let message = format!("{} of {} did not complete", progress.stopped, plural(moves.len(), "move"));
@@ -198,6 +209,7 @@ pub(crate) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
             Error::new(Exit::Partial, message).why("another client cancelled or replaced them, or deleted the topic")
         );
     }
+
     cx.note(format!("Reassigned {} in {}.", plural(moves.len(), "partition"), format_duration(started.elapsed())));
     Ok(())
 }
@@ -205,6 +217,7 @@ pub(crate) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
 async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Result<Progress> {
     let bar = cx.progress("Moving", None);
     let mut interval = FIRST_INTERVAL;
+
     let mut last_running = Instant::now();
     let mut down = Vec::new();
     loop {
@@ -214,19 +227,23 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
         } else if progress.stopped == 0 || last_running.elapsed() > PROPAGATION_LIMIT {
             return Ok(progress);
         }
+
         // Each partition adds one byte to the total, so that the bar also advances for empty partitions.
         bar.set_total(progress.total_bytes.saturating_add(moves.len() as u64));
         bar.set_position(progress.copied_bytes.saturating_add(progress.completed as u64));
+
         let [copied, total] = [progress.copied_bytes, progress.total_bytes].map(format_bytes);
         let partitions = format!("{} of {}", progress.completed, plural(moves.len(), "partition"));
         let limit = progress.throttle_bytes_per_second.map(|rate| format!(", throttled to {}", format_rate(rate)));
         bar.set_message(format!("{partitions}, {copied} of {total}{}", limit.unwrap_or_default()));
+
         if progress.waiting_for_brokers != down && !progress.waiting_for_brokers.is_empty() {
             cx.warn(format!(
                 "the moves are waiting for brokers that are down: {}",
                 abbreviate(&progress.waiting_for_brokers)
             ));
         }
+
         down = progress.waiting_for_brokers;
         tokio::time::sleep(interval).await;
         interval = (interval * 2).min(MAX_INTERVAL);

@@ -126,14 +126,17 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
         Command::Move(args) => {
             let partitions = topic::select(&topic::find(cx, &args.topic).await?, &args.partitions)?;
             let plan = read_layout(cx, Some(partitions)).await?.plan_move(&args.to)?;
+
             // Omit the brokers' loads, which would mislead because they count only the selected partitions.
             let plan = Plan { brokers: Vec::new(), ..plan };
             args.execution.run(cx, &plan, "The partitions already have these replicas.").await?;
+
             if !args.execution.is_dry_run()
                 && let Some(command) = undo_command(&plan.moves)
             {
                 cx.note_undo(&command);
             }
+
             Ok(())
         }
         Command::Replicate(args) => {
@@ -206,6 +209,7 @@ async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let moves = running_moves(cx, &args.topics).await?;
     cx.print(&moves_report(&moves))?;
+
     let count = plural(moves.len(), "move");
     if !moves.is_empty() && args.confirm.ask(cx, format!("Cancel {count}, and discard what has been copied?"))? {
         let results = admin.alter_partition_reassignments(moves.iter().map(|it| (it.topic_partition(), None))).await;
@@ -213,6 +217,7 @@ async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
         all_succeeded("cancel", "move", results)?;
         cx.note(format!("Cancelled {count}."));
     }
+
     Ok(())
 }
 
@@ -230,6 +235,7 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
     if topics.is_empty() {
         return Ok(None);
     }
+
     let mut partitions = Vec::new();
     for name in BTreeSet::from_iter(topics) {
         partitions.extend(topic::find(cx, name).await?.topic_partitions());

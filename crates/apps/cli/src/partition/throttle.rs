@@ -36,9 +36,11 @@ pub(super) async fn run(args: ThrottleArgs, cx: &Context) -> Result<()> {
         Limit::BytesPerSecond(rate) => Some(rate),
         Limit::Off => None,
     };
+
     let mut moves = running_moves(cx, &args.topics).await?;
     moves.iter_mut().for_each(|it| it.set_throttle(rate));
     cx.print(&moves_report(&moves))?;
+
     if args.dry_run.stops(cx) {
         return Ok(());
     }
@@ -49,6 +51,7 @@ pub(super) async fn run(args: ThrottleArgs, cx: &Context) -> Result<()> {
         // Remove the throttles of moves that ended in the meantime. Otherwise those throttles would stay in place.
         remove_ended(cx, &moves).await;
     }
+
     Ok(())
 }
 
@@ -57,11 +60,13 @@ async fn remove_all(cx: &Context, mut topics: Vec<String>) -> Result<()> {
     if topics.is_empty() {
         topics = admin.metadata().await?.topics.iter().map(|it| it.name.to_string()).collect();
     }
+
     let removed = throttle::remove_all(&admin, &topics).await;
     match removed.map_err(|error| Error::from(error).context("cannot remove the throttles"))? {
         0 => cx.note("There are no reassignment throttles to remove."),
         count => note_removed(cx, count),
     }
+
     Ok(())
 }
 

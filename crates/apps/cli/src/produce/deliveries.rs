@@ -66,6 +66,7 @@ impl Deliveries {
         {
             self.complete_oldest().await;
         }
+
         self.first_error.clone().map_or(Ok(()), Err)?;
         let bytes = [record.key, record.value].into_iter().flatten().map(|field| field.len() as u64).sum();
         match producer.send(record).await {
@@ -75,6 +76,7 @@ impl Deliveries {
                 return Err(self.explain(error, location, bytes));
             }
         }
+
         Ok(())
     }
 
@@ -116,6 +118,7 @@ impl Deliveries {
                 }
             }
         }
+
         self.pending.pop_front();
     }
 
@@ -124,6 +127,7 @@ impl Deliveries {
         let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
         let is_invalid = error.code() == Some(ErrorCode::InvalidRecord);
         let mut error = delivery_error(error, bytes < self.batch_size_bytes);
+
         // Find the record that caused the rejection. A broker rejects a whole batch, so the invalid record may come
         // after the first failed one.
         let mut rejections = self.pending.iter().filter_map(|it| Some((&it.location, it.delivery.rejection()?)));

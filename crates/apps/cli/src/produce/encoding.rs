@@ -64,6 +64,7 @@ impl EncodingArgs {
             Some(source) => Encoder::load(source, self.key_message.as_deref(), format!("{topic}-key"), cx).await?,
             None => Encoder::Format(self.key_format.clone()),
         };
+
         let value = match &self.schema {
             Some(source) => Encoder::load(source, self.message.as_deref(), format!("{topic}-value"), cx).await?,
             None => Encoder::Format(self.value_format.clone()),
@@ -88,6 +89,7 @@ impl Encoder {
     async fn load(source: &Source, message: Option<&str>, subject: String, cx: &Context) -> Result<Self> {
         let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
         cx.begin_wait();
+
         let entry = match source {
             Source::File(path) if path.as_os_str() == "-" => {
                 return Err(Error::usage("the schema cannot be read from standard input"));
@@ -101,6 +103,7 @@ impl Encoder {
             }
             Source::Subject(name) => registry.version(name).await?,
         };
+
         let schema = registry.parse(&entry.definition, entry.subject.as_deref()).await?;
         let id = entry.id.ok_or_else(unexpected_response)?;
         Ok(Self::Schema { id, schema: registry::Encoder::new(schema, message)? })

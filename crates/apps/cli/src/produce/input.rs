@@ -67,6 +67,7 @@ impl Input {
             chunk.bytes.extend_from_slice(value);
             chunk.entries.push((Location::Argument(number), chunk.bytes.len()));
         }
+
         let (sender, chunks) = mpsc::channel(1);
         sender.try_send(Ok(chunk)).expect("the channel is new");
         Self { chunks, size_bytes: None }
@@ -89,6 +90,7 @@ impl Input {
                 }
             }
         };
+
         match std::thread::Builder::new().name("ottla-input".to_owned()).spawn(read) {
             Ok(_) => Ok(Self { chunks, size_bytes }),
             Err(error) => Err(Error::new(Exit::Failure, "cannot start a thread").why(error)),
@@ -142,11 +144,13 @@ fn split(
         chunk.bytes.pop_if(|last| *last == delimiter);
         number += 1;
         chunk.entries.push((Location::Line(Arc::clone(name), number), chunk.bytes.len()));
+
         // The next read may block, so first pass on the lines that have already been read.
         if !reader.buffer().contains(&delimiter) {
             emit(std::mem::take(&mut chunk))?;
         }
     }
+
     Ok(())
 }
 

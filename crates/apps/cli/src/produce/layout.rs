@@ -63,10 +63,12 @@ impl Layout {
             let record = (!entry.trim_ascii().is_empty()).then(|| json::parse(entry)).transpose();
             return record.map(|record| record.map(Parsed::Json)).map_err(|error| Error::usage(error.to_string()));
         }
+
         let Some(separator) = &self.key_separator else {
             let key = self.key.as_ref().map(|key| key.as_bytes());
             return Ok(Some(Parsed::Text { key, value: (!self.tombstone).then_some(entry) }));
         };
+
         let position = entry.windows(separator.len()).position(|window| window == separator.as_bytes());
         let position = position.ok_or_else(|| Error::usage(format!("it has no key separator \"{separator}\"")))?;
         Ok(Some(Parsed::Text { key: Some(&entry[..position]), value: Some(&entry[position + separator.len()..]) }))
@@ -92,21 +94,26 @@ impl Layout {
             Parsed::Json(json) => {
                 record.key = json.key.as_deref();
                 record.value = json.value.as_deref();
+
                 let headers = json.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
                 record.headers.extend(headers);
+
                 if !self.repartition {
                     partition = partition.or(json.partition);
                 }
                 timestamp = timestamp.or(json.timestamp);
             }
         }
+
         if let Some(partition) = partition {
             self.check_partition(topic, partitions, partition)?;
             record = record.partition(partition);
         }
+
         if let Some(timestamp) = timestamp {
             record = record.timestamp(timestamp);
         }
+
         Ok(record)
     }
 
@@ -114,6 +121,7 @@ impl Layout {
         if usize::try_from(partition).is_ok_and(|index| index < partitions) {
             return Ok(());
         }
+
         let error = Error::new(Exit::NotFound, format!("topic \"{topic}\" has no partition {partition}"))
             .why(format!("it has {}, numbered from 0", plural(partitions, "partition")))
             .kafka(ErrorCode::UnknownTopicOrPartition);

@@ -147,11 +147,13 @@ async fn find_topic(args: &ProduceArgs, cx: &Context) -> Result<usize> {
         Err(error) if error.exit() == Exit::NotFound => {}
         found => return Ok(found?.partitions.len()),
     }
+
     match cx.admin().await?.create_topic(NewTopic::new(name)).await {
         Ok(_) => cx.note(format!("Created topic \"{name}\".")),
         Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
         Err(error) => return Err(Error::from(error).context(format!("cannot create topic \"{name}\""))),
     }
+
     Ok(topic::find(cx, name).await?.partitions.len())
 }
 
@@ -173,9 +175,11 @@ fn open_input(args: &ProduceArgs, cx: &Context) -> Result<Input> {
     if !args.values.is_empty() {
         return Ok(Input::from_arguments(args.values.iter().map(|value| value.as_bytes())));
     }
+
     if is_typed(args) {
         cx.note("Reading records from the terminal. Press Ctrl-D to finish.");
     }
+
     let delimiter = if args.null_delimited { b'\0' } else { b'\n' };
     Input::from_files(paths(args), (!args.whole).then_some(delimiter))
 }
@@ -198,6 +202,7 @@ async fn send_all(
             chunk = input.next() => chunk?,
             error = deliveries.failure() => return Err(error),
         };
+
         let Some(chunk) = chunk else { return Ok(()) };
         for (location, entry) in chunk.entries() {
             let invalid = |error: Error| error.context(format!("{location} is invalid"));
@@ -207,10 +212,12 @@ async fn send_all(
             let mut record = Record { key: key.as_deref(), value: value.as_deref(), ..record };
             let headers = encoders.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
             record.headers.extend(headers);
+
             if let Some(pace) = &mut pace {
                 pace.forget_backlog();
                 pace.next().await;
             }
+
             deliveries.send(producer, record, location).await?;
             read_bytes += entry.len() as u64 + 1;
             progress.inspect(|progress| progress.update(|| (read_bytes, deliveries.totals().to_string())));
@@ -235,13 +242,16 @@ async fn end_transaction(producer: &Producer, sent: Result<()>, started_at: Inst
                 }
                 Err(error) => cx.warn(format!("cannot abort the transaction, so it is left to time out: {error}")),
             }
+
             Err(error)
         }
     };
+
     let limit_ms = producer.config().transaction_timeout_ms;
     if started_at.elapsed().as_millis() < limit_ms.into() {
         return result;
     }
+
     result.map_err(|error| {
         error.hint(format!("the transaction took too long; raise -X transaction.timeout.ms={limit_ms}"))
     })
@@ -253,6 +263,7 @@ fn print_summary(topic: &str, totals: &Totals, acks: Acks, started_at: Instant, 
         let table = Table::new(["TOPIC", "RECORDS", "BYTES"], [row]);
         return cx.print(&Report::new("Produced", [Summary { topic, totals }]).table(table));
     }
+
     let records = plural(totals.records, "record");
     let size = format_bytes(totals.bytes);
     let elapsed = format_duration(started_at.elapsed());
@@ -263,5 +274,6 @@ fn print_summary(topic: &str, totals: &Totals, acks: Acks, started_at: Instant, 
         }
         _ => format!("Produced {records} ({size}) to {topic} in {elapsed}."),
     });
+
     Ok(())
 }

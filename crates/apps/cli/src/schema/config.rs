@@ -54,20 +54,24 @@ struct Setting {
 
 pub(super) async fn run(args: ConfigArgs, registry: &mut Registry, cx: &Context) -> Result<()> {
     let scope = args.subject.as_deref().map(|subject| format!("/{}", escape(subject))).unwrap_or_default();
+
     // A read-only scope rejects config changes. So set the mode last when entering read-only mode, and first otherwise.
     let is_mode_last = args.mode.as_ref().is_some_and(|mode| mode.eq_ignore_ascii_case("readonly"));
     if !is_mode_last {
         change_mode(&args, &scope, registry).await.map_err(|error| error.context("cannot change the mode"))?;
     }
+
     change_level(&args, &scope, registry).await.map_err(|error| error.context("cannot change the level"))?;
     if is_mode_last {
         change_mode(&args, &scope, registry).await.map_err(|error| error.context("cannot change the mode"))?;
     }
+
     let mut settings = Vec::new();
     for (name, path, field) in [("compatibility", "/config", "compatibilityLevel"), ("mode", "/mode", "mode")] {
         let (value, source) = read(path, &scope, field, registry).await?;
         settings.push(Setting { subject: args.subject.clone(), name, value, source });
     }
+
     let rows = settings.iter().map(|it| [Cell::from(it.name), Cell::from(&it.value), Cell::from(it.source)]);
     cx.print(&Report::new("SchemaSetting", &settings).table(Table::new(["SETTING", "VALUE", "SOURCE"], rows)))
 }
@@ -101,6 +105,7 @@ async fn read(path: &str, scope: &str, field: &str, registry: &mut Registry) -> 
     {
         return Ok((value, "subject"));
     }
+
     let inherited = registry.get::<Value>(&format!("{path}{scope}?defaultToGlobal=true")).await?;
     Ok((value_in(inherited).ok_or_else(unexpected_response)?, "global"))
 }

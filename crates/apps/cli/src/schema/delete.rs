@@ -36,6 +36,7 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     let item = json!({ "subject": subject, "versions": deletion.versions, "is_permanent": args.permanent });
     let table = Table::new(["SUBJECT", "VERSIONS"], [[Cell::from(subject), Cell::list(&deletion.versions)]]);
     cx.print(&Report::new("DeletedSchemas", [item]).table(table))?;
+
     let question = if args.permanent {
         format!("Permanently delete {deletion}? Records that use them may become unreadable.")
     } else {
@@ -45,5 +46,6 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
         deletion.execute(registry).await?;
         cx.note(format!("Deleted {deletion}."));
     }
+
     Ok(())
 }

@@ -49,10 +49,12 @@ pub(super) async fn run(args: DiffArgs, registry: &mut Registry, cx: &Context) -
             (load(&previous, &args.options, registry).await?, first)
         }
     };
+
     let backward = compare(&old, &new, Direction::Backward)?;
     let forward = compare(&old, &new, Direction::Forward)?;
     let is_backward = backward.is_empty();
     let is_forward = forward.is_empty();
+
     let diff = line_diff(&old, &new);
     let incompatibilities = [backward, forward].concat();
     let item = json!({
@@ -63,6 +65,7 @@ pub(super) async fn run(args: DiffArgs, registry: &mut Registry, cx: &Context) -
         "is_forward_compatible": is_forward,
         "incompatibilities": incompatibilities,
     });
+
     let summary = match (is_backward, is_forward) {
         _ if diff.is_empty() && is_backward && is_forward => "The schemas have the same text.",
         (true, true) => "The change is backward and forward compatible.",
@@ -86,6 +89,7 @@ async fn load(source: &Source, options: &FileOptions, registry: &mut Registry) -
             (label, entry.subject, entry.version, entry.definition)
         }
     };
+
     let schema = registry.parse(&definition, subject.as_deref()).await;
     let schema = schema.map_err(|error| error.context(format!("cannot read {label}")))?;
     Ok(Side { label, version, schema })
@@ -96,6 +100,7 @@ async fn previous(source: &Source, side: &Side, registry: &mut Registry) -> Resu
     let Source::Subject(SubjectVersion { subject, .. }) = source else {
         return Err(Error::usage("a file or an id needs a second schema to compare with"));
     };
+
     let number = registry.versions(subject).await?.into_iter().filter(|number| Some(*number) < side.version).max();
     let number = number.ok_or_else(|| Error::new(Exit::NotFound, format!("no version precedes {}", side.label)))?;
     Ok(Source::Subject(SubjectVersion { subject: subject.clone(), version: Some(Version::Number(number)) }))
@@ -111,6 +116,7 @@ fn compare(old: &Side, new: &Side, direction: Direction) -> Result<Vec<Incompati
         Direction::Backward => "BACKWARD",
         Direction::Forward => "FORWARD",
     };
+
     let convert = |found: ottla_schema::Incompatibility| Incompatibility {
         version: old.version,
         direction: direction.to_owned(),

@@ -64,18 +64,22 @@ pub(super) async fn list(args: ListArgs, registry: &mut Registry, cx: &Context) 
             subjects.into_iter().map(|subject| SubjectVersion { subject, version: None }).collect()
         }
     };
+
     if cx.format() == Format::Name {
         let rows = names.iter().map(|name| [Cell::from(&name.subject)]);
         return cx.print(&Report::new("Schema", None::<Item<'_>>).table(Table::new(["SUBJECT"], rows)));
     }
+
     let mut entries = Vec::new();
     let progress = cx.progress("Reading schemas", None);
+
     // Fetch the versions one by one. `GET /schemas` would need only one request, but Confluent's registry silently
     // truncates its result.
     for name in &names {
         // Skip a version that has been deleted since it was listed.
         entries.extend(if_found(registry.version(name).await)?);
     }
+
     drop(progress);
     let note = "No schemas. Add one with `ottla schema register FILE --subject SUBJECT`.";
     cx.print(&report(&entries).table(table(&entries)).if_empty(note))
@@ -88,14 +92,17 @@ pub(super) async fn get(args: GetArgs, registry: &mut Registry, cx: &Context) ->
     };
     let text = pretty(entry.definition.format, &entry.definition.text);
     let entries = [entry];
+
     // Only the schema goes to standard output, so that it can be saved as a file.
     let is_text = cx.format() == Format::Table;
     cx.print(&if is_text { report(&entries).text(text) } else { report(&entries).table(table(&entries)) })?;
+
     if is_text {
         for Reference { name, subject, version } in &entries[0].definition.references {
             cx.note(format!("References {name}={subject}:{version}"));
         }
     }
+
     Ok(())
 }
 

@@ -51,7 +51,9 @@ enum Command {
 pub(crate) async fn run(args: SchemaArgs, cx: &Context) -> Result<()> {
     let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
     cx.begin_wait();
+
     let is_change = !cx.is_dry_run() && args.command.is_change();
+
     // The brokers are contacted only if the registry is slow, because it may be usable without them.
     let admin = async { watchdog::connect(cx.connection().ok()?, cx.timeout()).await };
     tokio::select! {

@@ -85,6 +85,7 @@ pub(super) async fn register(args: RegisterArgs, registry: &mut Registry, cx: &C
 pub(super) async fn check(args: CheckArgs, registry: &mut Registry, cx: &Context) -> Result<()> {
     let (schema, normalize) = args.candidate.load(registry).await?;
     let subject = &args.subject.subject;
+
     let verdict = registry.check(&args.subject, &schema, normalize).await;
     let verdict = verdict.map_err(|error| error.context(format!("cannot check against subject \"{subject}\"")))?;
     let report = verdict_report(subject, &verdict, cx);
@@ -92,6 +93,7 @@ pub(super) async fn check(args: CheckArgs, registry: &mut Registry, cx: &Context
         cx.print(&report)?;
         return Err(incompatible(subject));
     }
+
     // Warn if the subject has no versions. Otherwise a mistyped subject would silently pass every check.
     let is_new = if_found(registry.versions(subject).await)?.is_none();
     let warning = is_new.then(|| format!("subject \"{subject}\" has no versions, so any valid schema is compatible"));
@@ -110,6 +112,7 @@ pub(crate) async fn register_or_explain(
         Err(error) if error.kind == ErrorKind::Incompatible => Error::from(error),
         result => return Ok(result?),
     };
+
     match registry.check(&SubjectVersion { subject: subject.to_owned(), version: None }, schema, normalize).await {
         Ok(verdict) if !verdict.is_compatible => {
             cx.print(&verdict_report(subject, &verdict, cx))?;
@@ -125,6 +128,7 @@ pub(crate) async fn register_or_explain(
 pub(super) fn explain(report: Report, incompatibilities: &[Incompatibility], cx: &Context) -> Report {
     const HEADER: [&str; 8] = ["PATH", "RULE", "DIRECTION", "VERSION", "PROBLEM", "OLD", "NEW", "FIX"];
     const LABELS: [&str; 8] = ["Path", "Rule", "Direction", "Old version", "Problem", "Old", "New", "Fix"];
+
     let rows = incompatibilities.iter().map(|incompatibility| {
         [
             Cell::from(&incompatibility.path).bad(),
@@ -137,6 +141,7 @@ pub(super) fn explain(report: Report, incompatibilities: &[Incompatibility], cx:
             Cell::from(&incompatibility.fix),
         ]
     });
+
     if cx.format() == Format::Table {
         rows.fold(report, |report, row| report.fields(LABELS.into_iter().zip(row)))
     } else {

@@ -41,6 +41,7 @@ pub(super) async fn run(args: AnalyzeArgs, cx: &Context) -> Result<()> {
     let progress = cx.progress(format!("Sampling {}", args.topic), None);
     let analysis = Box::pin(analysis::analyze(&admin, &topic, args.from, args.sample, decoder)).await;
     drop(progress);
+
     let analysis = analysis.map_err(|it| Error::from(it).context(format!("cannot read topic \"{}\"", args.topic)))?;
     cx.print(&report(&analysis))
 }
@@ -49,15 +50,18 @@ fn report(analysis: &TopicAnalysis) -> Report {
     let mut report = Report::new("TopicAnalysis", [analysis]).with_warnings(&analysis.warnings);
     let since = analysis.since_ms.map(|ms| format!(" since {}", format_time(ms))).unwrap_or_default();
     let Some(sizes) = &analysis.sizes else { return report.text(format!("No records were found{since}.")) };
+
     if let Some(error) = analysis.keys.iter().find_map(|it| it.key.as_ref()?.decode_error.as_ref()) {
         report = report.warning(format!("a key is shown as it is stored: {error}"));
     }
+
     let records = plural(analysis.sampled_records, "record");
     let sample = if analysis.is_exact {
         format!("all {records}{since}")
     } else {
         format!("{records} from {}{since}; shares are estimates", plural(analysis.offsets, "offset"))
     };
+
     let [p50, p99, max] = [sizes.p50_bytes, sizes.p99_bytes, sizes.max_bytes].map(format_bytes);
     let fields = [
         ("Sample", sample.into()),
@@ -66,6 +70,7 @@ fn report(analysis: &TopicAnalysis) -> Report {
         ("Tombstones", analysis.tombstone_share.map(Cell::percent).into()),
         ("Record size", format!("median {p50}, p99 {p99}, largest seen {max}").into()),
     ];
+
     let keys = analysis.keys.iter().map(|key| {
         [
             key.key.as_ref().map(key_text).into(),
@@ -74,6 +79,7 @@ fn report(analysis: &TopicAnalysis) -> Report {
             Cell::percent(key.byte_share),
         ]
     });
+
     let buckets = sizes.buckets.iter().map(|bucket| {
         [
             format!("{} to {}", format_bytes(bucket.from_bytes), format_bytes(bucket.to_bytes)).into(),

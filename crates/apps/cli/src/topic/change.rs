@@ -84,6 +84,7 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
     let mut topic = args.settings.into_iter().fold(NewTopic::new(name), |topic, (key, value)| topic.config(key, value));
     topic = args.partitions.into_iter().fold(topic, NewTopic::partitions);
     topic = args.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
+
     let result =
         if args.dry_run.is_set() { admin.validate_topic(topic).await } else { admin.create_topic(topic).await };
     let created = match result {
@@ -100,6 +101,7 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
             return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint("add --if-not-exists to ignore this error"));
         }
     };
+
     let partitions = created.partitions.or(args.partitions);
     let replication_factor = created.replication_factor.or(args.replication_factor);
     let item = json!({
@@ -109,6 +111,7 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
         "partition_count": partitions,
         "replication_factor": replication_factor,
     });
+
     let verb = if args.dry_run.is_set() { "Would create" } else { "Created" };
     let shape = partitions.zip(replication_factor).map(|(partitions, replicas)| {
         format!(" with {} and replication factor {replicas}", plural(partitions, "partition"))
@@ -136,21 +139,25 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
             Err(error) => return Err(error),
         }
     }
+
     let rows = found.iter().map(|topic| {
         let offsets = topic.offsets.map(Cell::count);
         let size = topic.size_bytes.map(Cell::bytes);
         [(*topic.summary.name).into(), topic.summary.partition_count.into(), offsets.into(), size.into()]
     });
+
     let table = Table::new(["TOPIC", "PARTITIONS", "OFFSETS", "SIZE"], rows);
     let report = Report::new("TopicDetails", &found).table(table);
     let names: Vec<_> = found.iter().map(|it| &*it.summary.name).collect();
     if names.is_empty() {
         return cx.print(&report.if_empty("No topic to delete."));
     }
+
     cx.print(&with_impact(report, &Impact::of_deletion(&responsive, &names).await?))?;
     if !args.confirm.ask(cx, format!("Delete {} with all records?", abbreviate(&names)))? {
         return Ok(());
     }
+
     let admin = cx.admin().await?;
     let may_have_backup = Undo::read(&responsive).await != Undo::Impossible;
     let mut results = Vec::new();
@@ -163,8 +170,10 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
                 cx.note(format!("To undo: {} {flags}", undo_command(name, &id.to_string())).trim_end());
             }
         }
+
         results.push((name, result));
     }
+
     all_succeeded("delete", "topic", results)
 }
 
@@ -185,6 +194,7 @@ pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Res
         "AddedPartitions",
         [json!({ "topic": name, "partitions_before": current, "partitions_after": total })],
     );
+
     let has_now = format!("{name} has {}", plural(current, "partition"));
     if total < current {
         let error = Error::new(Exit::Conflict, "partitions cannot be removed").why(format!("topic {has_now}"));
@@ -192,14 +202,17 @@ pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Res
     } else if total == current {
         return cx.print(&report.text(format!("Topic {has_now} already.")));
     }
+
     cx.print(&report.text(format!(
         "Topic {has_now}, and will have {total}.\nThis cannot be undone. Many keys will map to another partition, so \
          their new records can overtake their old ones."
     )))?;
+
     if args.confirm.ask(cx, format!("Add {}?", plural(total - current, "partition")))? {
         let result = cx.admin().await?.create_partitions(name, total).await;
         result.map_err(|error| Error::from(error).context(format!("cannot add partitions to topic \"{name}\"")))?;
         cx.note(format!("Added {}.", plural(total - current, "partition")));
     }
+
     Ok(())
 }

@@ -55,6 +55,7 @@ pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
         let (admin, forwarder) = cx.responsive_admins().await?;
         let mut metadata = admin.metadata().await?;
         metadata.topics.retain(|topic| args.internal || !topic.is_internal);
+
         let conditions = Conditions::read(&admin, Some(&forwarder), &metadata).await;
         let topics: Vec<_> = metadata.topics.iter().map(|topic| conditions.summarize(topic)).collect();
         let rows = topics
@@ -96,6 +97,7 @@ pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> R
             choice.clients.into(),
         ]
     });
+
     cx.print(
         &Report::new("KeyPartition", &choices).table(Table::new(["PARTITION", "ALGORITHM", "HASH", "CLIENTS"], rows)),
     )
@@ -120,6 +122,7 @@ fn details(topic: &TopicDetails) -> Report {
         ("Offsets", topic.offsets.map(Cell::count).into()),
         ("Size", topic.size_bytes.map(Cell::bytes).into()),
     ];
+
     let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "OFFSETS", "SIZE"];
     let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
     let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(explain_problem);
@@ -127,6 +130,7 @@ fn details(topic: &TopicDetails) -> Report {
         Some((start, end)) => Cell::from(format!("{start} to {}", end - 1)),
         None => "none".into(),
     };
+
     let tiers = topic.partitions.iter().filter(|it| it.local_log_start_offset.is_some()).map(|partition| {
         let remote = range(partition.log_start_offset, partition.uploaded_end_offset);
         [
@@ -136,6 +140,7 @@ fn details(topic: &TopicDetails) -> Report {
             range(partition.local_log_start_offset, partition.high_watermark),
         ]
     });
+
     Report::new("TopicDetails", [topic])
         .fields(fields)
         .table(Table::new(header, topic.partitions.iter().map(partition_row)))

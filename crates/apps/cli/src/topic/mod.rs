@@ -88,6 +88,7 @@ pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<To
         let error = Error::new(Exit::NotFound, format!("topic \"{}\" has no partition {index}", topic.name));
         return Err(error.why(format!("it has {}, numbered from 0", plural(topic.partitions.len(), "partition"))));
     }
+
     let indexes = BTreeSet::from_iter(indexes);
     Ok(topic.topic_partitions().filter(|it| indexes.is_empty() || indexes.contains(&it.partition.get())).collect())
 }

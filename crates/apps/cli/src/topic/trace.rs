@@ -48,6 +48,7 @@ pub(super) async fn run(args: TraceArgs, cx: &Context) -> Result<()> {
         let error = Error::new(Exit::NotFound, format!("{partition} has no offset {record}"));
         return Err(error.hint("`ottla topic describe` shows where each partition starts and ends"));
     };
+
     let lags = Box::pin(LagClient::new(admin).measure_all()).await?;
     let mut trace = Trace { replicas, groups: Vec::new() };
     for lag in &lags.items {
@@ -55,6 +56,7 @@ pub(super) async fn run(args: TraceArgs, cx: &Context) -> Result<()> {
             trace.groups.push(Group { group, offset: offset.map(Offset::get), consumption });
         }
     }
+
     let report = Report::new("RecordTrace", [&trace])
         .table(Table::new(["GROUP", "COMMITTED", "PAST-THE-RECORD"], trace.groups.iter().map(group_row)))
         .table(Table::new(["BROKER", "ROLE", "HAS-THE-RECORD"], trace.replicas.iter().map(replica_row)));

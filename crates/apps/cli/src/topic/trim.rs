@@ -38,6 +38,7 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
         let error = Error::usage("a number of records counts back from the end, so it must be negative");
         return Err(error.hint("--before -100 keeps the last 100 records, and --before @latest keeps none"));
     }
+
     let partitions = super::select(&super::find_external(cx, &args.topic).await?, &args.partitions)?;
     let plan = plan_trim(&super::locate(cx, &partitions, args.before).await?)
         .map_err(|error| Error::usage(error.to_string()).hint("--before @latest deletes all records"))?;
@@ -45,18 +46,22 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
         let [deleted, kept] = [trim.deleted_records, trim.kept_records].map(Cell::count);
         [trim.partition.into(), trim.log_start_offset.into(), trim.new_log_start_offset.into(), deleted, kept]
     });
+
     let table = Table::new(["PARTITION", "START", "NEW-START", "DELETE", "KEEP"], rows);
     let impact = Impact::of_trim(&cx.responsive_admin().await?, &plan).await;
     cx.print(&with_impact(Report::new("Trim", &plan).table(table), &impact))?;
+
     let total = plan.iter().map(|it| u128::from(it.deleted_records)).sum::<u128>();
     if total == 0 {
         cx.note("No records to delete.");
         return Ok(());
     }
+
     let records = format!("{} of topic {}", plural(total, "record"), args.topic);
     if !args.confirm.ask(cx, format!("Permanently delete {records}?"))? {
         return Ok(());
     }
+
     all_succeeded("trim", "partition", trim(&cx.admin().await?, &plan).await)?;
     cx.note(format!("Deleted {records}."));
     Ok(())

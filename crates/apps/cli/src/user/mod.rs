@@ -100,11 +100,13 @@ async fn create(args: &CredentialArgs, cx: &Context) -> Result<()> {
         return Err(Error::new(Exit::Conflict, format!("user \"{name}\" already exists"))
             .hint(format!("`ottla user password {}` changes its password", shell_word(name))));
     }
+
     match name.as_str() {
         "*" => cx.warn("an ACL for the user * applies to all users"),
         "ANONYMOUS" => cx.warn("ACLs for the user ANONYMOUS also apply to clients that have not logged in"),
         _ => {}
     }
+
     let defaults = Vec::from_iter(ScramMechanism::ALL.iter().map(|it| (*it, *ITERATIONS.start())));
     set_password(args, &defaults, format!("Created user \"{name}\"."), cx).await
 }
@@ -112,6 +114,7 @@ async fn create(args: &CredentialArgs, cx: &Context) -> Result<()> {
 async fn change_password(args: &CredentialArgs, cx: &Context) -> Result<()> {
     let user = find(cx, &args.name).await?;
     set_password(args, &user.credentials, format!("Changed the password of \"{}\".", user.name), cx).await?;
+
     let is_kept = |mechanism: &ScramMechanism| !args.mechanism.is_empty() && !args.mechanism.contains(mechanism);
     for (mechanism, _) in user.credentials.iter().filter(|(mechanism, _)| is_kept(mechanism)) {
         cx.warn(format!("the previous password still works with {mechanism}"));
@@ -131,11 +134,13 @@ async fn set_password(
     if mechanisms.is_empty() {
         mechanisms.extend(defaults.iter().map(|(mechanism, _)| *mechanism));
     }
+
     let iterations = args.iterations.or_else(|| defaults.iter().map(|(_, iterations)| *iterations).max());
     let iterations = iterations.unwrap_or_else(|| *ITERATIONS.start());
     let password = args.password.obtain(cx).await?;
     let result = cx.admin().await?.set_password(name, &mechanisms, &password, iterations).await;
     result.map_err(|error| Error::from(error).context(format!("cannot set the password of \"{name}\"")))?;
+
     let credentials = mechanisms.iter().map(|it| Credential { mechanism: it.name(), iterations }).collect();
     let generated = args.password.generate.then_some(password.as_str());
     let report = Report::new("User", [Item { name, credentials, password: generated }]).text(summary);
@@ -212,6 +217,7 @@ fn report(users: &[ScramUser]) -> Report {
         credentials: user.credentials.iter().map(credential).collect(),
         password: None,
     });
+
     let rows = users.iter().map(|ScramUser { name, credentials, .. }| {
         [name.into(), Cell::list(credentials.iter().map(|it| it.0)), Cell::list(credentials.iter().map(|it| it.1))]
     });

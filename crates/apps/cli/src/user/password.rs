@@ -29,6 +29,7 @@ impl PasswordArgs {
             getrandom::fill(&mut bytes).map_err(failed)?;
             return Ok(format!("{:032x}", u128::from_be_bytes(bytes)));
         }
+
         if self.password_stdin {
             return Ok(password_from_line(&io::read_to_string(stdin()).map_err(unreadable)?)?);
         }
@@ -36,10 +37,12 @@ impl PasswordArgs {
             return Err(Error::usage("there is no terminal on which to ask for the password")
                 .hint("add --password-stdin or --generate"));
         }
+
         let password = password_from_line(&prompt(cx, "Password: ").await?)?;
         if password_from_line(&prompt(cx, "Repeat the password: ").await?)? != password {
             return Err(Error::usage("the passwords differ; nothing was changed"));
         }
+
         Ok(password)
     }
 }
@@ -49,6 +52,7 @@ async fn prompt(cx: &Context, label: &str) -> Result<String> {
     let interrupt = cx.catch_interrupt("the terminal may not echo until you run `stty echo`");
     let _hidden = HiddenInput::start().map_err(unreadable)?;
     anstream::eprint!("{label}");
+
     let line = tokio::task::spawn_blocking(|| stdin().lines().next().unwrap_or_else(|| Ok(String::new())));
     tokio::select! {
         line = line => line.map_err(unreadable)?.map_err(unreadable),
