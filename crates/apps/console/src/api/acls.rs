@@ -124,17 +124,21 @@ impl Change for CreateAcl {
         let kind = acl.resource_type;
         let operation = acl.operation;
         acls::parse_host(&acl.host).map_err(|why| ApiError::invalid(format!("invalid host: {why}")))?;
+
         if operation != Operation::All && !kind.operations().contains(&operation) {
             return Err(ApiError::invalid(format!("the operation {operation} does not apply to a {kind}")));
         }
+
         if acl.resource_name.is_empty() || (kind == ResourceType::Cluster && acl.resource_name != CLUSTER_NAME) {
             return Err(ApiError::invalid(format!(
                 "the resource needs a name, which for the cluster is {CLUSTER_NAME}"
             )));
         }
+
         if mode == Mode::Apply {
             user.admin().create_acls(&[acl]).await?;
         }
+
         Ok(())
     }
 }

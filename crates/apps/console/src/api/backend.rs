@@ -68,6 +68,7 @@ impl Settings {
         if let Some(Err(message)) = &connect {
             tracing::error!("{message}");
         }
+
         // Parsing cannot fail, because the node has already validated the value.
         let access = get("ottla.console.anonymous.access").and_then(|value| value.parse().ok());
         Self { anonymous_access: access.unwrap_or(AnonymousAccess::Local), connect }

@@ -81,8 +81,10 @@ pub(super) struct Outcome<T> {
 
 pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) -> Result<Outcome<C::Output>> {
     user.require_changes()?;
+
     let user = user.with_own_connections().await?;
     let command = change.command_line(&user);
+
     let permission = change.permission();
     let confirm = change.confirmation().map(str::to_owned);
     if options.dry_run {
@@ -91,11 +93,13 @@ pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) 
         let warnings = Vec::from_iter(outage);
         return Ok(Outcome { command, confirm, applied: false, warnings, result });
     }
+
     if let Some(name) = &confirm
         && confirm != options.confirm
     {
         return Err(ApiError::new(Code::ConfirmationRequired, format!("confirm this change with the name \"{name}\"")));
     }
+
     let user = user.applying();
     let audited = change.audited();
     let result = Box::pin(change.run(&user, Mode::Apply)).await.needs(&permission);
@@ -125,6 +129,7 @@ async fn outage(user: &User) -> Option<String> {
 fn audit(user: &User, command: &Command, error: Option<Code>) {
     let principal = user.principal().cloned().unwrap_or_else(Principal::anonymous);
     let command: String = command.render("").chars().take(MAX_AUDITED_CHARS).collect();
+
     let principal = principal.as_str();
     let host = user.address;
     match error {

@@ -57,6 +57,7 @@ async fn list(user: User, resource: Resource) -> Result<List<Config>> {
     let permission = resource.permission("DESCRIBE_CONFIGS");
     let resource = resource.parse()?;
     require_running(&user, &resource).await?;
+
     let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
     let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
     let entries = entries.needs(&permission)?;
@@ -142,6 +143,7 @@ impl AlterConfigs {
                 None => unset = unset.arg(key),
             }
         }
+
         match self.changes.values().flatten().count() {
             0 => unset,
             count if count == self.changes.len() => set,

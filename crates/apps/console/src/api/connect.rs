@@ -31,6 +31,7 @@ async fn list(user: User, _: NoQuery) -> Result<List<Connector>> {
             list.warnings.push("stack traces need access to records and ALTER on the cluster".to_owned());
         }
     }
+
     Ok(list)
 }
 
@@ -84,16 +85,19 @@ impl Change for Control {
 
     async fn run(self, user: &User, mode: Mode) -> Result<()> {
         user.require_on_cluster(Operation::Alter)?;
+
         let action = match (self.action, self.task) {
             (Verb::Restart, task) => Action::Restart(task),
             (Verb::Pause, None) => Action::Pause,
             (Verb::Resume, None) => Action::Resume,
             (Verb::Pause | Verb::Resume, Some(_)) => return Err(ApiError::invalid("a task can only be restarted")),
         };
+
         let worker = worker(user)?;
         if mode == Mode::Apply {
             worker.control(&self.name, action, CALL_TIMEOUT).await?;
         }
+
         Ok(())
     }
 }

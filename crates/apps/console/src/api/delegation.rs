@@ -25,6 +25,7 @@ pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
     if authorizer.is_none_or(|it| it.super_users.contains(sender.principal())) {
         return Ok(());
     }
+
     let acls = sender.acls().ok_or_else(|| ApiError::new(Code::Unavailable, "the node has stopped"))?;
     let principal = sender.principal().as_str();
     let address = sender.address();
@@ -32,6 +33,7 @@ pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
         let message = format!("host-based ACLs restrict {principal} at {address}, and this console cannot apply them");
         return Err(ApiError::new(Code::Forbidden, message).hint(OWN_CONSOLE_HINT));
     }
+
     Ok(())
 }
 
@@ -53,14 +55,17 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
         _ if sender.is_anonymous() || node.config.security.authorizer.is_none() => {}
         _ => return Err(unusable(listener, "accepts no password or token")),
     }
+
     let (host, port) = listener.endpoint();
     let address = Address { host, port: if port == 0 { listener.port } else { port } };
     let bootstrap = address.to_string();
+
     // Connect to the bound address, because the advertised one often works only from outside the node's container.
     let bound = node.addresses.for_clients().find(|it| *it.name == *listener.name);
     if let Some(socket) = bound.and_then(|it| it.addresses.first()) {
         connector = connector.with_resolved(address, local_address(*socket));
     }
+
     let is_secured = listener.protocol.uses_tls() || listener.protocol.uses_sasl();
     Ok(Clients {
         admin: Builder::new(&bootstrap).connector(connector.clone()),
@@ -85,6 +90,7 @@ fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
             listener.name == config.replication.listener,
         )
     };
+
     config.listeners.iter().filter(|it| !it.is_controller).rev().max_by_key(preference).ok_or_else(|| {
         ApiError::new(Code::Unsupported, "this node is only a controller, so it has no listener for clients")
             .hint("open the console of a broker")
@@ -96,10 +102,12 @@ fn connector(node: &NodeView, listener: &Listener) -> Result<Connector> {
     if !listener.protocol.uses_tls() {
         return Ok(Connector::default());
     }
+
     let mut properties = node.listener_properties(listener);
     if properties.get("ssl.client.auth").is_some_and(|it| it.trim().eq_ignore_ascii_case("required")) {
         return Err(unusable(listener, "requires a client certificate, whose key only you have"));
     }
+
     properties.retain(|key, _| key.starts_with("ssl.truststore.") || key == "ssl.endpoint.identification.algorithm");
     properties.insert("security.protocol".to_owned(), "SSL".to_owned());
     Connector::from_properties(&properties).map_err(|error| ApiError::new(Code::Failed, error.to_string()))
@@ -114,6 +122,7 @@ fn mechanism(node: &NodeView, listener: &Listener, login: &Login) -> Result<Mech
         }
         _ => None,
     };
+
     // With TLS, prefer PLAIN, which accepts every password that HTTP Basic accepts. Without TLS, prefer any other
     // mechanism, because PLAIN would send the password in clear text.
     let is_preferred = |mechanism: &Mechanism| (*mechanism == Mechanism::Plain) == listener.protocol.uses_tls();

@@ -175,6 +175,7 @@ pub(super) fn all_succeeded<K: fmt::Display, T, E: Into<ApiError>>(results: BTre
     let (items, errors): (Vec<_>, Vec<_>) =
         results.into_iter().filter_map(|(item, it)| Some((item, it.err()?))).unzip();
     let Some(error) = errors.into_iter().next().map(E::into) else { return Ok(()) };
+
     let hint = format!("the change failed for {}, and was applied to the others", abbreviate(&items));
     Err(if items.len() < total { error.hint(hint) } else { error })
 }
@@ -182,6 +183,7 @@ pub(super) fn all_succeeded<K: fmt::Display, T, E: Into<ApiError>>(results: BTre
 impl From<registry::Error> for ApiError {
     fn from(error: registry::Error) -> Self {
         use registry::ErrorKind as Kind;
+
         let code = match error.kind {
             Kind::Invalid => Code::Invalid,
             Kind::NotFound => Code::NotFound,

@@ -96,18 +96,21 @@ fn routes() -> Routes {
     let mut routes = Routes::default();
     session_info::routes(&mut routes);
     delays::routes(&mut routes);
+
     overview::routes(&mut routes);
     throughput::routes(&mut routes);
     activity::routes(&mut routes);
     topics::routes(&mut routes);
     configs::routes(&mut routes);
     records::routes(&mut routes);
+
     groups::routes(&mut routes);
     brokers::routes(&mut routes);
     partitions::routes(&mut routes);
     nodes::routes(&mut routes);
     trim::routes(&mut routes);
     transactions::routes(&mut routes);
+
     schemas::routes(&mut routes);
     schema_changes::routes(&mut routes);
     users::routes(&mut routes);

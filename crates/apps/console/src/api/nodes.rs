@@ -80,10 +80,12 @@ impl Change for Heal {
         if let Some(pause) = &recommendation.pause {
             return Err(ApiError::new(Code::Conflict, format!("the cluster cannot be healed now: {pause}")));
         }
+
         if mode == Mode::Apply {
             recommendation.replace_voter(user.admin()).await?;
             start(user, &recommendation.plan, true).await?;
         }
+
         Ok(HealingPlan::from(&recommendation))
     }
 }
@@ -127,6 +129,7 @@ impl Change for SetMaintenance {
         if self.is_active {
             state.check_start()?;
         }
+
         if mode == Mode::Apply {
             state.set(user.admin(), self.is_active).await?;
         }
@@ -186,6 +189,7 @@ impl Change for RemoveBroker {
                 start(user, &removal.plan, removal.balancer.is_some()).await?;
             }
         }
+
         Ok(RemovalStep {
             move_count: removal.plan.moves.len(),
             copy_bytes: removal.plan.copy_bytes(),

@@ -67,15 +67,18 @@ impl Operation {
                 "default": { "$ref": "#/components/responses/Error" },
             },
         });
+
         if let Some(body) = self.body {
             let mut schema = body(requests).to_value();
             if let Some((bodies, commands)) = self.examples.map(|examples| examples()) {
                 schema["examples"] = bodies.into();
                 operation["x-commands"] = commands.into();
             }
+
             operation["requestBody"] = json!({ "required": true, "content": { JSON: { "schema": schema } } });
             parameters.push(json!({ "$ref": "#/components/parameters/Csrf" }));
         }
+
         operation["parameters"] = parameters.into();
         operation
     }
@@ -86,12 +89,14 @@ pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
     // Inline the request schemas, because the same type can have different schemas in requests and in responses: a
     // request may omit a field that a response sets to null.
     let mut requests = settings.clone().with(|it| it.inline_subschemas = true).into_generator();
+
     let mut responses = settings.for_serialize().into_generator();
     let mut paths = json!({});
     for operation in operations {
         let method = if operation.has_body() { "post" } else { "get" };
         paths[format!("/{}", operation.path)][method] = operation.describe(&mut requests, &mut responses);
     }
+
     let error = responses.subschema_for::<ErrorResponse>();
     json!({
         "openapi": "3.1.0",

@@ -144,6 +144,7 @@ async fn backup(user: &User) -> ottla_client::Result<Option<BackupStatus>> {
     if !user.may_on_cluster(Operation::Describe) {
         return Ok(None);
     }
+
     match backup_status(user.admin()).await {
         Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Ok(None),
         result => result,
@@ -156,6 +157,7 @@ fn affected(metadata: &Metadata, health: &Health) -> Vec<AffectedPartition> {
     let lagging = health.all().filter(|problem| problem.kind == Kind::UnderReplicated);
     let lagging =
         BTreeSet::from_iter(lagging.flat_map(|problem| &problem.subjects).filter_map(Subject::topic_partition));
+
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();
     let partitions = metadata.partitions().filter(|(name, it)| it.leader.is_none() || lagging.contains(name));
     let mut affected = Vec::from_iter(partitions.map(|(name, description)| AffectedPartition {
@@ -166,6 +168,7 @@ fn affected(metadata: &Metadata, health: &Health) -> Vec<AffectedPartition> {
         replicas: ids(&description.replicas),
         isr: ids(&description.isr),
     }));
+
     // Break ties by listing internal topics last, so that their many partitions do not crowd out the user's topics.
     affected.sort_by_key(|it| (it.leader.is_some(), it.isr.len(), it.topic.starts_with('_')));
     affected

@@ -86,6 +86,7 @@ impl Change for Balance {
         if mode == Mode::Apply {
             all_succeeded(plan.start(user.admin()).await)?;
         }
+
         let move_count = plan.moves.len();
         let new_replicas = plan.new_replicas();
         let copy_bytes = plan.copy_bytes();

@@ -127,6 +127,7 @@ impl Routes {
 
     pub(super) fn into_router(self, api: &Arc<Api>) -> Router {
         static DESCRIPTION: LazyLock<serde_json::Value> = LazyLock::new(super::openapi);
+
         let mut router = Router::new().route(&format!("{CONSOLE_API}openapi.json"), get(async || Json(&*DESCRIPTION)));
         for (operation, handler) in self.0 {
             let api = Arc::clone(api);
@@ -136,6 +137,7 @@ impl Routes {
             };
             router = router.route(&format!("{CONSOLE_API}{}", operation.path), on(method, serve));
         }
+
         router
     }
 }
@@ -143,6 +145,7 @@ impl Routes {
 async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
     let runtime = api.runtime.handle()?;
     let is_safe = request.method().is_safe();
+
     let work = handle(api, handler, request).in_current_span();
     let result = if is_safe {
         // Spawn into a `JoinSet`, so that dropping this future cancels the task.
@@ -160,11 +163,13 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
 async fn handle(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
     let (head, body) = request.into_parts();
     policy::check_origin(&head.headers)?;
+
     let user = User::identify(Arc::clone(&api), &head)?;
     let query = head.uri.query().unwrap_or_default().to_owned();
     if head.method.is_safe() {
         return handler(user, &query, &[])?.await;
     }
+
     policy::check_csrf_header(&head.headers)?;
     let body = read(body, &api.large_bodies, &user).await?;
     let _permit = admit(&api.posts, &user)?;

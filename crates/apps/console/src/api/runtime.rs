@@ -23,15 +23,18 @@ impl HandlerRuntime {
         if let Some(handle) = &*started {
             return Ok(handle.clone());
         }
+
         let runtime = Builder::new_multi_thread().worker_threads(1).thread_name("ottla-console").enable_all().build();
         let runtime = runtime
             .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the console's thread: {error}")))?;
         let handle = runtime.handle().clone();
+
         let guard = StopOnDrop(Some(runtime));
         tokio::spawn(async move {
             let _guard = guard;
             std::future::pending::<()>().await;
         });
+
         Ok(started.insert(handle).clone())
     }
 }

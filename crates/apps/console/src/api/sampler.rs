@@ -30,15 +30,19 @@ impl Throughput {
             Ok(reading) => reading.warnings.clone(),
             Err(error) => vec![format!("cannot measure the throughput: {error}")],
         };
+
         let pair = reading.as_ref().ok().zip(previous);
         let rates = pair.into_iter().flat_map(|(now, before)| now.record_rates(before));
         self.topics = rates.map(|(name, records_per_second)| TopicRate { name, records_per_second }).collect();
         self.topics.sort_by(|a, b| b.records_per_second.total_cmp(&a.records_per_second));
+
         let time_ms = ottla_operations::now_ms();
         self.samples.retain(|it| time_ms.abs_diff(it.time_ms) < HISTORY_MS);
+
         if self.samples.len() == MAX_SAMPLES {
             self.samples.pop_front();
         }
+
         self.samples.push_back(ThroughputSample {
             time_ms,
             records_per_second: pair.map(|_| self.topics.iter().fold(0.0, |total, it| total + it.records_per_second)),

@@ -59,6 +59,7 @@ impl Change for Candidate {
             let (subject, schema) = self.parse()?;
             return Ok(Some(user.registry()?.register(&subject, &schema, Normalize::AsConfigured).await?));
         }
+
         let verdict = check(user.clone(), self).await?;
         let reasons = verdict.incompatibilities.into_iter().map(|it| it.description);
         let error = reasons.fold(ApiError::new(Code::Conflict, "the schema is not compatible"), ApiError::hint);
@@ -142,6 +143,7 @@ impl Change for SetCompatibility {
         if self.subject.is_empty() || !LEVELS.contains(&&*self.level.to_lowercase()) {
             return Err(ApiError::invalid(format!("expected a subject, and one of the levels {}", LEVELS.join(", "))));
         }
+
         if mode == Mode::Apply {
             user.registry()?.set_compatibility(Some(&self.subject), &self.level).await?;
         }

@@ -94,6 +94,7 @@ async fn subject(user: User, Named { name }: Named) -> Result<Subject> {
     struct Config {
         compatibility_level: Option<String>,
     }
+
     let mut registry = user.registry()?;
     let versions = registry.versions(&name).await?;
     let config = if_found(registry.get::<Config>(&format!("/config/{}?defaultToGlobal=true", escape(&name))).await)?;

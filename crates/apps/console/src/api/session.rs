@@ -80,6 +80,7 @@ impl Sessions {
             Some(entry) => entry.session,
             None => Arc::new(Session::open(clients()?)?),
         };
+
         // Close the user's sessions that use a different password, because the password may have been changed outside
         // this console.
         let has_password = |key: &Key| matches!(key.1, Some(Login::Password { .. }));

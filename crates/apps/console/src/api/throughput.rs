@@ -68,11 +68,13 @@ async fn sample(session: Weak<Session>, with_sizes: bool) {
         {
             let mut state = session.throughput.0.lock();
             state.throughput.record(previous.as_ref(), &reading);
+
             if state.requested_at.take_if(|at| at.elapsed() > IDLE_TIMEOUT).is_some() {
                 state.throughput.topics.clear();
                 return;
             }
         }
+
         previous = reading.ok();
         tokio::time::sleep((started_at.elapsed() * PAUSE_FACTOR).clamp(MIN_INTERVAL, MAX_INTERVAL)).await;
     }

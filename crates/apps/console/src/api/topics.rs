@@ -81,11 +81,13 @@ async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
     let (metadata, sizes) = join(user.admin().metadata(), sizes(&user)).await;
     let metadata = metadata?;
     let conditions = Conditions::read(user.admin(), forwarder(&user), &metadata).await;
+
     let by_partition = BTreeMap::from_iter(sizes.items);
     let row = |topic: &TopicDescription| TopicRow {
         summary: conditions.summarize(topic),
         size_bytes: topic.topic_partitions().try_fold(0_u64, |total, it| total.checked_add(*by_partition.get(&it)?)),
     };
+
     let items = metadata.topics.iter().map(row).collect();
     Ok(List { items, warnings: [sizes.warnings, conditions.warnings].concat() })
 }
@@ -105,11 +107,13 @@ async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     if summary.offline_partitions > 0 {
         warnings.insert(0, "the offsets of offline partitions are unknown".to_owned());
     }
+
     let largest = Skew::of(partitions.iter().map(|it| (it.partition, it.offsets)));
     let skew = largest.map(|it| it.ratio);
     let hot_partition = largest.filter(|it| it.is_hot).map(|it| it.partition);
     let mut problems = Vec::from_iter(partitions.iter().flat_map(|it| &it.problems).cloned());
     problems.iter_mut().for_each(|problem| problem.select_cluster(&user.session.clients.flags));
+
     let partitions = partitions.into_iter().map(Partition::from).collect();
     Ok(Topic { row: TopicRow { summary, size_bytes }, offsets, skew, hot_partition, partitions, problems, warnings })
 }
@@ -201,11 +205,14 @@ impl Change for CreateTopic {
         if self.partitions.is_some_and(|it| it < 1) || self.replication_factor.is_some_and(|it| it < 1) {
             return Err(ApiError::invalid("a topic needs at least one partition and one replica"));
         }
+
         let mut topic = self.partitions.into_iter().fold(NewTopic::new(self.name), NewTopic::partitions);
         topic = self.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
+
         for (key, value) in &self.configs {
             topic = topic.config(key, parse_value(key, value)?);
         }
+
         let created = match mode {
             Mode::DryRun => user.admin().validate_topic(topic).await?,
             Mode::Apply => user.admin().create_topic(topic).await?,
@@ -291,6 +298,7 @@ impl Change for AddPartitions {
         if self.total <= before {
             return Err(ApiError::invalid(format!("the total must exceed {before}; partitions cannot be removed")));
         }
+
         if mode == Mode::Apply {
             user.admin().create_partitions(&self.name, self.total).await?;
         }

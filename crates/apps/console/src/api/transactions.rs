@@ -61,9 +61,11 @@ async fn list(user: User, _: NoQuery) -> Result<Transactions> {
     let offline = metadata.partitions().count() - online.len();
     let (listed, open) = try_join(transactions::list(admin), transactions::find_open(admin, online)).await?;
     let mut warnings = listed.warnings;
+
     // Both have listed the transactional ids, so both may name the same missing broker.
     warnings.extend(Vec::from_iter(open.warnings.into_iter().filter(|it| !warnings.contains(it))));
     warnings.extend((offline > 0).then(|| format!("offline partitions that could not be checked: {offline}")));
+
     let items = listed.items.into_iter().map(|transaction| Transaction {
         transactional_id: transaction.transactional_id,
         state: transaction.state,
@@ -73,6 +75,7 @@ async fn list(user: User, _: NoQuery) -> Result<Transactions> {
         open_ms: transaction.open_ms,
         partitions: transaction.partitions,
     });
+
     let open = open.items.into_iter().map(|transaction| OpenTransaction {
         topic: transaction.topic,
         partition: transaction.partition,
@@ -114,6 +117,7 @@ impl Change for Abort {
     async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
         let transaction = transactions::describe(user.admin(), self.transactional_id).await?;
         abort::require_ongoing(&transaction)?;
+
         if mode == Mode::Apply {
             user.admin().fence_producer(&transaction.transactional_id).await?;
         }
@@ -161,9 +165,11 @@ impl Change for AbortHanging {
         if !self.force {
             abort::require_idle(&transaction)?;
         }
+
         if mode == Mode::Apply {
             abort::abort_hanging(user.admin(), &transaction).await?;
         }
+
         Ok(())
     }
 }

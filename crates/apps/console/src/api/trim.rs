@@ -92,11 +92,14 @@ impl Change for TrimTopic {
             FirstKept::TimeMs(time_ms) => Position::Time(time_ms),
             FirstKept::Offset(offset) => Position::Offset(offset.0),
         };
+
         let mut partitions = Vec::from_iter(find_external(user, &self.name).await?.topic_partitions());
         partitions.retain(|name| self.partition.is_none_or(|index| index == name.partition.get()));
+
         if partitions.is_empty() {
             return Err(ApiError::invalid(format!("topic \"{}\" has no such partition", self.name)));
         }
+
         let mut located = locate_all(user.admin(), &partitions, position).await?;
         if let Some(limits) = &self.at_most {
             let limits = BTreeMap::from_iter(limits.iter().map(|it| (it.partition, Offset::new(it.offset.0.max(0)))));
@@ -105,6 +108,7 @@ impl Change for TrimTopic {
                 *trim = trim.at(trim.offset(None).map_or(limit, |offset| offset.min(limit)));
             }
         }
+
         let plan = plan_trim(&located).map_err(|error| ApiError::invalid(error.to_string()))?;
         match mode {
             Mode::DryRun => {

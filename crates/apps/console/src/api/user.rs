@@ -43,6 +43,7 @@ impl User {
             Backend::Node(node) => {
                 let sender: &Client = request.extensions.get().expect("the node authenticates the console's routes");
                 delegation::check_host(node, sender)?;
+
                 let login = sender.login(&request.headers);
                 let key = (sender.principal().clone(), login.clone(), node.security_generation());
                 let session = api.sessions.get(key, || delegation::clients(node, sender, login.as_ref()))?;
@@ -53,11 +54,13 @@ impl User {
                 (None, peer.ip(), api.sessions.get((Principal::anonymous(), None, 0), || Ok(remote.clients.clone()))?)
             }
         };
+
         let access = if sender.as_ref().is_none_or(Client::is_anonymous) {
             api.settings.anonymous_access.for_visitor(address, &request.headers)
         } else {
             AnonymousAccess::Write
         };
+
         let admin = session.admin.clone();
         let forwarder = session.controller_admin.clone();
         Ok(Self { api, session, address, sender, access, admin, forwarder, probe: None, is_applying: false })
@@ -180,6 +183,7 @@ impl User {
         if self.access >= level {
             return Ok(());
         }
+
         let setting = if self.node().is_some() { "ottla.console.anonymous.access" } else { "--anonymous-access" };
         let message =
             format!("without authentication, the console {action} only on loopback, unless {setting}={value} is set");

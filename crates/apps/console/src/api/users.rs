@@ -26,6 +26,7 @@ struct ScramUser {
 async fn list(user: User, _: NoQuery) -> Result<List<ScramUser>> {
     let mut users = user.admin().describe_users(&[]).await.needs("DESCRIBE on the cluster")?;
     users.sort_by(|a, b| a.name.cmp(&b.name));
+
     let users = users.into_iter().map(|user| ScramUser {
         name: user.name,
         mechanisms: user.credentials.iter().map(|(mechanism, _)| mechanism.name()).collect(),
@@ -55,6 +56,7 @@ impl Credentials {
         if self.name.is_empty() || self.password.is_empty() {
             return Err(ApiError::invalid("a user needs a name and a password"));
         }
+
         if mode == Mode::Apply {
             user.admin().set_password(&self.name, mechanisms, &self.password, iterations).await?;
             user.api.sessions.close(&Principal::user(&self.name));

@@ -20,18 +20,21 @@ const MAX_GROUP_ROWS: usize = 20_000;
 pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
     let all = snapshot.lag.as_ref().map_or(&[][..], |measurement| &measurement.groups);
     let mut shown = Vec::new();
+
     let mut omitted = all.len().saturating_sub(MAX_GROUPS);
     let mut rows_left = MAX_GROUP_ROWS;
     let requested: BTreeSet<_> =
         snapshot.metadata.topics.iter().filter(|it| it.is_requested).map(|it| it.topic.id).collect();
     let mut candidates: Vec<_> = all.iter().collect();
     candidates.sort_by_cached_key(|lag| !lag.partitions.iter().any(|it| requested.contains(&it.topic_id)));
+
     for lag in candidates.into_iter().take(MAX_GROUPS) {
         let subscribed = lag.group.members.iter().flat_map(|member| &member.subscription);
         let consumed: BTreeSet<_> = lag.partitions.iter().map(|it| &it.partition.topic).chain(subscribed).collect();
         let topics: Vec<_> =
             snapshot.metadata.topics.iter().filter(|shown| consumed.contains(&shown.topic.name)).collect();
         let rows: usize = topics.iter().map(|shown| shown.partitions().count() + lag.group.members.len()).sum();
+
         if (1..=rows_left).contains(&rows) {
             rows_left -= rows;
             shown.extend(topics.into_iter().map(|topic| group(lag, topic, snapshot)));
@@ -41,6 +44,7 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
             omitted += usize::from(rows > 0 || snapshot.metadata.omitted_topics > 0);
         }
     }
+
     let unmonitored = snapshot.lag.as_ref().map_or(0, |measurement| measurement.unmonitored());
     (shown, omitted.saturating_add(unmonitored.try_into().unwrap_or(usize::MAX)))
 }
@@ -50,6 +54,7 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
     let members: Vec<_> = group.members.iter().filter_map(|it| member(it, &group.state, &topic.topic.name)).collect();
     let of_topic = lag.partitions.iter().filter(|lag| lag.topic_id == topic.topic.id);
     let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.partition, lag)).collect();
+
     // The drawing has one owner per partition, so it shows only the first of the members that share one.
     let owners =
         BTreeMap::from_iter(members.iter().rev().flat_map(|member| member.assigned.iter().map(|id| (*id, &member.id))));
@@ -57,8 +62,10 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
         owner: owners.get(&id.get()).map(|owner| (*owner).clone()),
         ..offset(id.get(), lags.get(&id).copied())
     });
+
     let offsets = offsets.collect();
     let coordinator = snapshot.metadata.coordinator(&group.id);
+
     let assignor_key = if group.epoch.is_some() { "group.remote.assignor" } else { "partition.assignment.strategy" };
     let settings = [("group.protocol", group.group_type.name()), (assignor_key, &group.assignor)];
     let known = settings.into_iter().filter(|(_, value)| !value.is_empty());
@@ -84,6 +91,7 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
 fn member(member: &MemberDescription, group_state: &str, topic: &Arc<str>) -> Option<Member> {
     let of_topic = member.assignment.iter().flatten().filter(|partition| partition.topic == *topic);
     let assigned: Vec<_> = of_topic.map(|partition| partition.partition.get()).collect();
+
     let has_topics = !member.subscription.is_empty() || member.assignment.as_ref().is_some_and(|it| !it.is_empty());
     let state = match group_state {
         _ if !assigned.is_empty() => MemberState::Active,

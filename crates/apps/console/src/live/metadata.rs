@@ -58,28 +58,34 @@ impl Metadata {
             offsets_topic: image.topics.by_name(OFFSETS_TOPIC).cloned(),
             ..Self::default()
         });
+
         let mut candidates = Vec::new();
         let mut next = Some(Arc::from(""));
         while let Some(from) = next {
             let topics;
             (topics, next) = node.with_image(|image| topics_from(&from, image, &node.config));
+
             for mut shown in topics {
                 let mut health = Health::default();
                 for (_, partition) in shown.topic.iter() {
                     health.count(partition, shown.min_isr);
                     metadata.health.count(partition, shown.min_isr);
                 }
+
                 shown.is_requested = requested.contains(&*shown.topic.name);
                 let priority =
                     [shown.is_requested, health.offline > 0, health.under_min_isr > 0, health.under_replicated > 0];
                 candidates.push((priority, shown));
             }
+
             tokio::task::yield_now().await;
         }
+
         candidates.sort_by_key(|(priority, _)| Reverse(*priority));
         for (_, shown) in candidates {
             metadata.add(shown);
         }
+
         metadata.topics.sort_by(|a, b| a.topic.name.cmp(&b.topic.name));
         metadata
     }
@@ -103,10 +109,12 @@ impl Metadata {
         if INTERNAL_TOPICS.contains(&&**name) {
             return;
         }
+
         let capacity = if self.topics.len() < MAX_TOPICS { MAX_PARTITIONS - self.shown_partitions } else { 0 };
         shown.shown_partitions = partitions.len().min(capacity);
         self.shown_partitions += shown.shown_partitions;
         self.omitted_partitions += partitions.len() - shown.shown_partitions;
+
         if capacity == 0 {
             self.omitted_topics += 1;
         } else {
@@ -122,11 +130,13 @@ fn topics_from(from: &str, image: &Image, node: &NodeConfig) -> (Vec<ShownTopic>
         cluster: image.configs.get(&ConfigResource::cluster()),
         properties: &node.properties,
     };
+
     let copy = |topic: &Arc<Topic>| {
         let config = image.configs.get(&ConfigResource::topic(&topic.name)).clone();
         let min_isr = layers.election_config(&config).min_insync_replicas;
         ShownTopic { topic: Arc::clone(topic), min_isr, config, is_requested: false, shown_partitions: 0 }
     };
+
     let mut rest = image.topics.iter_from(from);
     let topics = rest.by_ref().take(TOPICS_PER_LOCK).map(copy).collect();
     (topics, rest.next().map(|topic| Arc::clone(&topic.name)))

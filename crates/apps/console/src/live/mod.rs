@@ -62,6 +62,7 @@ pub(crate) async fn serve(State(live): State<Arc<Live>>, RawQuery(query): RawQue
         Ok(query) => query,
         Err(error) => return (StatusCode::BAD_REQUEST, format!("Invalid query: {error}.\n")).into_response(),
     };
+
     // Run in a task so that a disconnecting client cannot cancel the snapshot. Otherwise a client could bypass the
     // cache and make the node query the brokers at any rate.
     match tokio::spawn(async move { live.state_json(&query.topics).await }).await {
@@ -81,17 +82,20 @@ impl Live {
         let arrived = Instant::now();
         let mut cache = self.cache.lock().await;
         cache.requested.update(topics, arrived);
+
         if cache.valid_until.is_none_or(|until| arrived > until) {
             let previous = std::mem::take(&mut cache.snapshot);
             let snapshot = ClusterSnapshot::collect(&self.node, &cache.requested.names(), previous).await;
             let response = live_state(&self.node, &snapshot, self.started_at.elapsed(), &cache.metrics);
             cache.json = serde_json::to_vec(&response).expect("the contract's maps have string keys").into();
+
             // Keep the cache valid at least until now, so that the requests that arrived during a slow snapshot reuse
             // it.
             cache.valid_until = Some(Instant::now().max(arrived + MAX_AGE));
             cache.metrics = response.state.metrics;
             cache.snapshot = snapshot;
         }
+
         cache.json.clone()
     }
 }

@@ -61,10 +61,12 @@ pub(super) async fn query(
         let partitions = shown.partitions().filter(|(_, partition)| partition.leader == Some(broker));
         led.extend(partitions.map(|(partition, _)| TopicPartition { topic: shown.topic.name.clone(), partition }));
     }
+
     // Offsets can grow between the requests. This order preserves log start <= high watermark <= log end.
     let starts = list(connection, &led, CONSUMER_REPLICA_ID, OffsetSpec::Earliest).await?;
     let watermarks = list(connection, &led, CONSUMER_REPLICA_ID, OffsetSpec::Latest).await?;
     let ends = list(connection, &led, DEBUGGING_REPLICA_ID, OffsetSpec::Latest).await?;
+
     let sampled_at = Instant::now();
     let complete = ends.into_iter().filter_map(|(partition, log_end)| {
         let log_start = *starts.get(&partition)?;

@@ -54,17 +54,20 @@ impl ClusterSnapshot {
         let brokers: JoinSet<_> = endpoints
             .map(|(id, to)| query_broker(id, node.endpoints.connector(&to), to, Arc::clone(&metadata)))
             .collect();
+
         let (quorum, lag) = tokio::join!(query_quorum(node), node.lag.measure());
         let quorum = quorum.unwrap_or_else(|| {
             let configured = node.config.quorum.voters.iter().map(|(id, _)| id.get());
             let known = previous.quorum.voters;
             Quorum { leader: None, voters: if known.is_empty() { configured.collect() } else { known } }
         });
+
         let mut snapshot = Self { metadata, quorum, lag: Some(lag), ..Self::default() };
         for (broker, status) in brokers.join_all().await {
             snapshot.reachable.extend(status.is_reachable.then_some(broker));
             snapshot.offsets.extend(status.offsets);
         }
+
         snapshot.merge_offsets(&previous.offsets);
         snapshot
     }
@@ -99,6 +102,7 @@ async fn query_broker(
 async fn query_quorum(node: &NodeView) -> Option<Quorum> {
     let others = if node.config.is_broker { Vec::new() } else { node.config.quorum.endpoints().cloned().collect() };
     let others = others.into_iter().map(|to| describe_quorum(node.endpoints.controller_connector(), to));
+
     let own = node.endpoints.own().map(|to| describe_quorum(node.endpoints.connector(&to), to));
     let mut queries: JoinSet<_> = own.into_iter().chain(others).collect();
     loop {
@@ -113,6 +117,7 @@ async fn describe_quorum(connector: Connector, endpoint: Endpoint) -> Option<Quo
         Connection::open(&connector, &endpoint, CONSOLE_CLIENT_ID.into()).await?.describe_quorum().await
     })
     .await?;
+
     let quorum = response.topics.first()?.partitions.first().filter(|quorum| quorum.error_code == 0)?;
     let voters = quorum.current_voters.iter().map(|voter| voter.replica_id).collect();
     Some(Quorum { leader: Some(quorum.leader_id), voters })

@@ -25,6 +25,7 @@ pub(super) fn live_state(
 ) -> LiveState {
     let ClusterSnapshot { metadata, quorum, .. } = snapshot;
     let t_us = u64::try_from(uptime.as_micros()).unwrap_or(u64::MAX);
+
     let (groups, omitted_groups) = groups(snapshot);
     let voters = quorum.voters.iter().map(|&id| Voter { id, ..Voter::default() }).collect();
     let state = State {
@@ -36,12 +37,14 @@ pub(super) fn live_state(
         metrics: metrics(snapshot, t_us, previous),
         ..State::default()
     };
+
     let cluster = LiveCluster {
         id: node.addresses.cluster_id.clone(),
         version: env!("CARGO_PKG_VERSION"),
         node: node.addresses.node_id,
         bootstrap: bootstrap(&node.addresses).unwrap_or_default(),
     };
+
     let omitted =
         Omitted { topics: metadata.omitted_topics, partitions: metadata.omitted_partitions, groups: omitted_groups };
     LiveState { v: VERSION, t_us, cluster, state, omitted }
@@ -81,6 +84,7 @@ fn topic(shown: &ShownTopic, snapshot: &ClusterSnapshot, node: &NodeConfig) -> T
 fn partition(id: PartitionId, metadata: &image::Partition, offsets: Option<&Offsets>) -> Partition {
     let ids = |brokers: &[NodeId]| brokers.iter().map(|broker| broker.get()).collect();
     let (start, hw, leo) = offsets.map(|it| (it.log_start, it.high_watermark, it.log_end)).unwrap_or_default();
+
     let reported_by = if offsets.is_some_and(|offsets| offsets.is_current) { metadata.leader } else { None };
     let replica = |&broker: &NodeId| Replica {
         id: broker.get(),
@@ -117,6 +121,7 @@ fn metrics(snapshot: &ClusterSnapshot, t_us: u64, previous: &[Metric]) -> Vec<Me
         ("FencedBrokerCount", snapshot.metadata.brokers.values().filter(|broker| broker.is_fenced).count()),
         ("ActiveControllerCount", usize::from(snapshot.quorum.leader.is_some())),
     ];
+
     let metrics = gauges.map(|(id, value)| match previous.iter().find(|metric| metric.id == id) {
         None => Metric { id, value, from: value, moved_us: None },
         Some(previous) if previous.value == value => *previous,

@@ -31,6 +31,7 @@ impl Bundle {
         if path.split(['/', '\\']).any(|name| name.is_empty() || name.starts_with('.')) {
             return None;
         }
+
         match self {
             Self::BuiltIn => BuiltIn::get(path).map(|file| file.data),
             Self::Dir(dir) => std::fs::read(dir.join(path)).ok().map(Cow::Owned),

@@ -51,6 +51,7 @@ fn document(bundle: &Bundle, path: &str) -> Html<String> {
         0 => "./".to_owned(),
         depth => "../".repeat(depth),
     };
+
     let Some(index) = bundle.file(bundle::INDEX) else {
         return notice(
             &base,
@@ -58,6 +59,7 @@ fn document(bundle: &Bundle, path: &str) -> Html<String> {
              the node with <code>cargo xtask start</code>.",
         );
     };
+
     Html(String::from_utf8_lossy(&index).replacen(r#"<base href="/""#, &format!(r#"<base href="{base}""#), 1))
 }
 
@@ -72,6 +74,7 @@ fn file(bundle: &Bundle, path: &str, request: &HeaderMap) -> Option<Response> {
             Some((Some([(header::CONTENT_ENCODING, encoding)]), bundle.file(&format!("{path}.{extension}"))?))
         });
     let (encoding, content) = compressed.or_else(|| Some((None, bundle.file(path)?)))?;
+
     let caching = if path.starts_with(IMMUTABLE) { "public, max-age=31536000, immutable" } else { "no-cache" };
     let headers = [
         (header::CONTENT_TYPE, mime_guess::from_path(path).first_raw().unwrap_or("application/octet-stream")),

@@ -47,6 +47,7 @@ pub(crate) async fn upgrade(
             "Only this node's own page may open a simulation. A proxy must preserve Host or set X-Forwarded-Host.\n";
         return (StatusCode::FORBIDDEN, message).into_response();
     }
+
     let owner = client.map(|client| client.owner());
     request.max_message_size(MAX_REQUEST_BYTES).max_frame_size(MAX_REQUEST_BYTES).on_upgrade(async move |mut socket| {
         let frame = serve(&mut socket, &pool, owner).await;
@@ -64,6 +65,7 @@ async fn serve(socket: &mut WebSocket, pool: &SimulationPool, owner: Option<Owne
              log.",
         );
     };
+
     tokio::select! {
         Err(frame) = serve_requests(socket, &sim) => frame,
         () = sim.evicted() => close_frame(EVICTED, "The simulation was evicted to make room for another."),

@@ -47,12 +47,14 @@ impl SimulationThread {
         throttle: Arc<Throttle>,
     ) -> io::Result<Self> {
         static HOOK: Once = Once::new();
+
         HOOK.call_once(install_panic_hook);
         let (requests, mut inbox) = mpsc::channel::<(String, ReplyTo)>(1);
         thread::Builder::new().name("ottla-sim".to_owned()).stack_size(STACK_BYTES).spawn(move || {
             let _permit = permit;
             IS_SIMULATION_THREAD.set(true);
             crate::platform::lower_thread_priority();
+
             let mut sim = W::default();
             while let Some((request, reply_to)) = inbox.blocking_recv() {
                 let started_at = Instant::now();
@@ -61,6 +63,7 @@ impl SimulationThread {
                 thread::sleep(throttle.charge(started_at.elapsed(), Instant::now()));
             }
         })?;
+
         Ok(Self { requests })
     }
 
@@ -86,12 +89,14 @@ fn install_panic_hook() {
         if !IS_SIMULATION_THREAD.get() {
             return previous_hook(info);
         }
+
         let message = info.to_string().replace('\n', " ");
         tracing::warn!(
             panic = message,
             "a simulation panicked; the node is not affected. Please report this with the run's link"
         );
         reply(Err(Panicked(message)));
+
         #[cfg(panic = "abort")]
         loop {
             thread::park();

@@ -41,11 +41,13 @@ impl Change for DeleteGroup {
         let id = &self.group;
         let group = groups::describe(admin, id).await?;
         groups::require_empty(id, &group)?;
+
         let offsets = groups::offsets(admin, id, group.group_type).await?;
         if mode == Mode::Apply {
             all_succeeded(groups::delete(admin, vec![self.group]).await)?;
             user.api.groups.invalidate(user).await;
         }
+
         Ok(by_topic(offsets.partitions().cloned()))
     }
 }

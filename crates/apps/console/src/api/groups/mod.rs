@@ -82,10 +82,12 @@ pub(super) async fn measure(user: User, only: Option<String>) -> Result<(User, i
             groups.warnings.insert(0, format!("the lag was measured {age_s} s ago, because {brokers}"));
             return Ok((user, time_ms, groups));
         }
+
         (monitor.measure(&user, only).await, user)
     } else {
         join(monitor.measure(&user, only), probing).await
     };
+
     let mut groups = groups?;
     if let Some(brokers) = missing_brokers(user.admin()) {
         match groups.warnings.iter_mut().find(|warning| *warning != monitor::TRUNCATED) {
@@ -94,6 +96,7 @@ pub(super) async fn measure(user: User, only: Option<String>) -> Result<(User, i
             None => groups.warnings.push(brokers),
         }
     }
+
     Ok((user, now_ms(), groups))
 }
 

@@ -55,6 +55,7 @@ impl GroupMonitor {
     pub(super) async fn measure(self: &Arc<Self>, user: &User, only: Option<String>) -> Result<Listing<GroupLag>> {
         let this = Arc::clone(self);
         let sender = user.clone();
+
         // Measure in a separate task. Otherwise a client could bypass the rate limit by disconnecting, which would
         // cancel the measurement.
         let task = self.runtime.spawn(async move {
@@ -62,6 +63,7 @@ impl GroupMonitor {
                 let measurement = node.lag.measure_with_time_lag(only.as_deref()).await;
                 return this.record_from_node(measurement, only).await;
             }
+
             let mut groups = this.measure_as_client(sender.admin()).await?;
             groups.items.retain(|item| only.as_ref().is_none_or(|only| **only == *item.group.id));
             Ok(groups)
@@ -91,6 +93,7 @@ impl GroupMonitor {
         } else if let Some(client) = &mut *self.client.lock().await {
             client.last = None;
         }
+
         self.periodic.lock().take();
     }
 
@@ -109,6 +112,7 @@ impl GroupMonitor {
             None => (!measurement.has_all_monitored())
                 .then_some("a group coordinator is unavailable, so its groups are missing or their lag is unknown"),
         };
+
         let is_monitored = only.is_none() || measurement.is_of_monitored();
         let is_whole_cluster = only.is_none() && !measurement.is_partial();
         let is_truncated = only.is_none() && measurement.unmonitored() > 0;
@@ -116,15 +120,18 @@ impl GroupMonitor {
         if !is_monitored {
             return Ok(groups);
         }
+
         // Record on a blocking thread. With thousands of groups, this would delay the Kafka requests on this thread.
         let recording = tokio::task::spawn_blocking(move || {
             self.record(&groups, is_whole_cluster);
             groups
         });
+
         let mut groups = recording.await.map_err(|_| shutting_down())?;
         if is_truncated {
             groups.warnings.push(TRUNCATED.to_owned());
         }
+
         Ok(groups)
     }
 
@@ -134,6 +141,7 @@ impl GroupMonitor {
         if let Some((_, last)) = client.last.as_ref().filter(|(at, _)| at.elapsed() < CLIENT_MAX_AGE) {
             return last.clone();
         }
+
         let groups = Box::pin(client.monitor.measure_all()).await.inspect(|groups| self.record(groups, true));
         client.last = Some((Instant::now(), groups.clone()));
         groups
@@ -147,12 +155,14 @@ impl GroupMonitor {
     fn record(&self, groups: &Listing<GroupLag>, is_whole_cluster: bool) {
         let now_ms = ottla_operations::now_ms();
         let mut history = self.history.lock();
+
         // Drop the history of deleted groups only after a complete measurement. A group may also be missing because its
         // coordinator is down.
         if is_whole_cluster && groups.warnings.is_empty() {
             let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group.id).collect();
             history.retain(|id| ids.contains(id));
         }
+
         groups.items.iter().for_each(|group| history.record(group, now_ms));
     }
 }
@@ -167,6 +177,7 @@ async fn follow_node(
         let time_ms = ottla_operations::now_ms();
         let measurement = measured.borrow_and_update().select(|_| true);
         let is_partial = measurement.is_partial();
+
         let measurement = node.lag.add_time_lag(measurement).await;
         let Ok(groups) = Arc::clone(&monitor).record_from_node(measurement, None).await else { return };
         if !is_partial {
@@ -179,6 +190,7 @@ async fn poll_cluster(monitor: Weak<GroupMonitor>, admin: Admin) {
     loop {
         tokio::time::sleep(CLIENT_INTERVAL).await;
         let Some(monitor) = monitor.upgrade() else { return };
+
         let time_ms = ottla_operations::now_ms();
         match monitor.measure_as_client(&admin).await {
             Ok(groups) => *monitor.periodic.lock() = Some((time_ms, Arc::new(groups))),

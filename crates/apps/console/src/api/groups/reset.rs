@@ -90,6 +90,7 @@ impl Change for ResetOffsets {
             ResetTarget::Shift(count) => ("--to", format!("{:+}", count.0)),
             ResetTarget::Offsets(offsets) => ("--offsets", format_offsets(by_partition(offsets))),
         };
+
         Command::new("group seek")
             .arg(&self.group)
             .option(option, value)
@@ -109,10 +110,12 @@ impl Change for ResetOffsets {
         let admin = user.admin();
         let id = &self.group;
         let group = describe(admin, id).await?;
+
         // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
         if mode == Mode::Apply {
             require_empty(id, &group)?;
         }
+
         let offsets = groups::offsets(admin, id, group.group_type).await?;
         let targets = Box::pin(self.targets(user, &offsets)).await?;
         let plan = plan_seek(&targets, group.group_type, &offsets)
@@ -120,11 +123,13 @@ impl Change for ResetOffsets {
         if mode == Mode::Apply {
             let (results, undo) = commit(admin, id, &plan).await;
             user.api.groups.invalidate(user).await;
+
             if let Some(error) = results.into_values().find_map(|it| it.err()).map(ApiError::from) {
                 let hint = format!("other partitions were reset; their previous offsets are {undo}");
                 return Err(if undo.is_empty() { error } else { error.hint(hint) });
             }
         }
+
         let undo = plan.iter().filter_map(Seek::undo).map(|(name, offset)| CommittedOffset {
             topic: name.topic,
             partition: name.partition.get(),
@@ -151,13 +156,16 @@ impl ResetOffsets {
             (None, Some(topic), None) => topics::find(user, topic).await?.topic_partitions().collect(),
             (None, None, None) => default_partitions(admin, offsets).await?,
         };
+
         if partitions.is_empty() {
             return Err(ApiError::invalid("there are no offsets to reset").hint("choose a topic"));
         }
+
         let mut targets = locate_all(admin, &partitions, position).await?;
         for (partition, offset) in exact.into_iter().flatten() {
             targets.entry(partition).and_modify(|located| *located = located.at(offset));
         }
+
         Ok(targets)
     }
 }

@@ -160,6 +160,7 @@ impl ShareDelivery {
             first_offset: Int64(holder.first_offset),
             lock_expires_in_ms: holder.lock_expires_in_ms,
         });
+
         Self {
             in_flight_records: delivery.in_flight_records,
             delayed_records: delivery.delayed_records,

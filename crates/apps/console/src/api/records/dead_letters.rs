@@ -111,11 +111,13 @@ impl Change for Redrive {
         if limit > LIMIT_MAX {
             return Err(ApiError::invalid(format!("the limit is at most {LIMIT_MAX}")).hint("use the command line"));
         }
+
         let letters = read(user, self.group, self.all, limit).await?;
         let preview = match mode {
             Mode::DryRun => Some(Box::pin(letters.preview(user.admin())).await?),
             Mode::Apply => Box::pin(letters.redrive(user.admin(), user.producer())).await.map(|_| None)?,
         };
+
         let records = letters.items.iter().filter(|it| it.status.is_sent()).count();
         Ok(RedriveResult { dead_letters: letters.items.len(), records, preview })
     }
@@ -126,6 +128,7 @@ async fn read(user: &User, group: String, all: bool, limit: usize) -> Result<Dea
         "DESCRIBE and DESCRIBE_CONFIGS on group {group}, DESCRIBE on group {}, and READ on the dead-letter topic",
         progress_group(&group)
     );
+
     let work = async move |user: User| {
         let read = Box::pin(DeadLetters::read(user.admin(), Selection { group, topic: None, all, limit }));
         let too_slow = |_| ApiError::new(Code::TimedOut, "reading the dead letters takes too long");
@@ -138,6 +141,7 @@ impl From<DeadLetter> for DeadLetterRow {
     fn from(letter: DeadLetter) -> Self {
         let key_text = letter.key_text();
         let value_text = letter.value_text();
+
         let DeadLetter { partition, offset, timestamp_ms, source, delivery_count, message, status, is_handled, .. } =
             letter;
         let source = source.map(|source| DeadLetterSource {
@@ -145,6 +149,7 @@ impl From<DeadLetter> for DeadLetterRow {
             partition: source.partition.partition.get(),
             offset: Int64(source.offset),
         });
+
         let offset = Int64(offset);
         Self {
             partition,

@@ -26,6 +26,7 @@ pub(super) async fn analyze(user: User, query: KeysQuery) -> Result<TopicAnalysi
         0 => Position::Earliest,
         1.. => Position::Time((now_ms() - i64::from(minutes) * 60_000).max(0)),
     });
+
     let work = async move |user: User| {
         let topic = topics::find(&user, &query.topic).await?;
         let formats = Formats { key: query.key_format, ..Formats::default() };

@@ -64,6 +64,7 @@ async fn first(scan: &mut Scan) -> Result<Match> {
             return Ok(found);
         }
     }
+
     Err(match scan.coverage().pop().and_then(|it| it.error) {
         Some(error) => ApiError::new(Code::Unavailable, format!("cannot read the partition: {error}")),
         None => ApiError::new(Code::NotFound, "there is no record at this offset"),

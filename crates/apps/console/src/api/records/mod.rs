@@ -22,6 +22,7 @@ pub(super) fn routes(routes: &mut Routes) {
         stream::MEDIA_TYPE,
         stream::scan,
     );
+
     routes.get("record", "Returns the first record at or after an offset", lookup::describe);
     routes.get_raw::<lookup::RecordQuery, String, _>(
         "record/value",
@@ -29,6 +30,7 @@ pub(super) fn routes(routes: &mut Routes) {
         lookup::MEDIA_TYPE,
         lookup::download,
     );
+
     routes.get("record/status", "Shows which replicas have a record, and which groups are past it", status::describe);
     routes.get("topic/keys", "Samples a topic, and returns its most frequent keys and its record sizes", keys::analyze);
     routes.change::<produce::ProduceRecord>("records/produce", "Produces one record");

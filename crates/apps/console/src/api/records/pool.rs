@@ -74,6 +74,7 @@ impl ScanPool {
         work: impl FnOnce(User) -> F + Send + 'static,
     ) -> Result<ScanTask<T>> {
         user.require_records()?;
+
         let runtime = RUNTIME
             .as_ref()
             .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the scan thread: {error}")))?;
@@ -81,11 +82,13 @@ impl ScanPool {
             let message = format!("this server runs at most {SCANS_MAX} scans, and {SCANS_PER_USER_MAX} for one user");
             ApiError::new(Code::Busy, message).hint("stop a search or a live tail, and try again")
         })?;
+
         let user = user.clone();
         let run = async move {
             let _permit = permit;
             work(user.with_own_connections().await?).await
         };
+
         let mut task = JoinSet::new();
         task.spawn_on(async move { Box::pin(run).await.map_err(|error| error.needs(&permission)) }, runtime.handle());
         Ok(ScanTask(task))

@@ -82,6 +82,7 @@ impl Change for ProduceRecord {
         if !self.headers.is_empty() {
             command = command.options("--header-format", &self.header_formats);
         }
+
         match &self.value {
             Some(value) => command.arg(value),
             None => command,
@@ -104,19 +105,23 @@ impl Change for ProduceRecord {
         if self.key.is_none() && self.value.is_none() {
             return Err(ApiError::invalid("a tombstone needs a key"));
         }
+
         let topic = topics::find(user, &self.topic).await?;
         let partition = self.partition.map(PartitionId::new);
         if let Some(unknown) = partition.filter(|id| topic.partition(*id).is_none()) {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.topic)));
         }
+
         let formats = self.header_formats.clone().unwrap_or_default();
         let headers = self.headers.iter().map(|text| formats.encode(text).map_err(ApiError::invalid));
         let headers = headers.collect::<Result<Vec<_>>>()?;
         let key = self.encode(user, Field::Key).await?;
         let value = self.encode(user, Field::Value).await?;
+
         if mode == Mode::DryRun {
             return Ok(Produced::default());
         }
+
         let headers = headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect();
         let record =
             Record { partition, key: key.as_deref(), value: value.as_deref(), headers, ..Record::new(&self.topic) };
@@ -132,6 +137,7 @@ impl ProduceRecord {
             Field::Key => (&self.key, &self.key_format, self.encode_key, &self.key_schema, &self.key_message),
             Field::Value => (&self.value, &self.value_format, self.encode_value, &self.schema, &self.message),
         };
+
         let text = text.as_deref();
         let schema = schema.as_deref();
         let message = message.as_deref();
@@ -142,6 +148,7 @@ impl ProduceRecord {
         let mut command = Command::new("produce").arg(&self.topic).options("--partition", self.partition);
         for (field, prefix) in [(Field::Key, "key-"), (Field::Value, "")] {
             let Input { format, has_schema, schema, message, .. } = self.input(field);
+
             // Always name a version, so that a subject such as `shop.proto` is not taken for a file.
             let has_version = |name: &str| name.parse().is_ok_and(|it: SubjectVersion| it.version.is_some());
             let schema = schema.map(|it| if has_version(it) { it.to_owned() } else { format!("{it}:latest") });
@@ -150,6 +157,7 @@ impl ProduceRecord {
                 .options(&format!("--{prefix}schema"), has_schema.then(|| schema.unwrap_or_else(|| "latest".into())))
                 .options(&format!("--{prefix}message"), message);
         }
+
         if self.value.is_none() { command.flag("--tombstone") } else { command }
     }
 
@@ -161,6 +169,7 @@ impl ProduceRecord {
             let message = format!("the {name} needs either a format, or encode_{name} with its schema and message");
             return Err(ApiError::invalid(message));
         }
+
         let Some(text) = text.map(str::as_bytes) else { return Ok(None) };
         if !has_schema {
             let bytes = format.unwrap_or(&DataFormat::Text).encode(text);
@@ -168,6 +177,7 @@ impl ProduceRecord {
                 bytes.map_err(|why| ApiError::invalid(format!("cannot encode the {name}: {why}")))?.into(),
             ));
         }
+
         let default = SubjectVersion { subject: format!("{}-{name}", self.topic), version: None };
         let subject = schema.map_or(Ok(default), str::parse).map_err(ApiError::invalid)?;
         let (id, schema) = user.registry()?.parse_version(&subject).await?;

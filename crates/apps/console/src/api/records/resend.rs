@@ -93,11 +93,13 @@ impl Change for ResendRecords {
         {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.to)));
         }
+
         if mode == Mode::Apply {
             // The target topic's own limit decides whether a record is too large.
             let builder = user.producer().set("max.request.size", MATCHES_BYTES_MAX.to_string());
             self.send(&builder.set("allow.auto.create.topics", "false").build()?, &records).await?;
         }
+
         let Doubts { undecided_records, absent_fields } = doubts;
         let tombstones = records.iter().filter(|it| it.value.is_none()).count();
         Ok(Resent { records: records.len(), tombstones, undecided_records, absent_fields })
@@ -119,6 +121,7 @@ impl ResendRecords {
         let mut deliveries = Vec::new();
         let mut failure = None;
         let mut sent = 0;
+
         for stored in records {
             let record = Record {
                 partition: self.keep_partitions.then_some(stored.partition.partition),
@@ -128,6 +131,7 @@ impl ResendRecords {
                 headers: stored.headers().collect(),
                 ..Record::new(&self.to)
             };
+
             match producer.send(record).await {
                 Ok(delivery) => deliveries.push(delivery),
                 Err(error) => {
@@ -136,12 +140,14 @@ impl ResendRecords {
                 }
             }
         }
+
         for delivery in deliveries {
             match delivery.await {
                 Ok(_) => sent += 1,
                 Err(error) => failure = failure.or(Some(error)),
             }
         }
+
         let hint = format!("{sent} of {} records are known to have been sent", records.len());
         failure.map_or(Ok(()), |error| Err(ApiError::from(error).hint(hint)))
     }
@@ -150,6 +156,7 @@ impl ResendRecords {
     fn pipelines(&self, filter: &str) -> Command {
         let explicit = |format: &DataFormat| (*format != DataFormat::Auto).then(|| format.to_string());
         let flag_if = |command: Command, is_set, name| if is_set { command.flag(name) } else { command };
+
         let produce = Command::new("produce").arg(&self.to).flag("--json");
         let produce = flag_if(produce, !self.keep_partitions, "--repartition")
             .options("--timestamp", (!self.keep_timestamps).then_some("now"));
@@ -166,6 +173,7 @@ impl ResendRecords {
                 .options("--key-format", explicit(&self.formats.key))
                 .options("--value-format", explicit(&self.formats.value))
                 .options("--header-format", (!header_formats.is_empty()).then_some(header_formats));
+
             let consume = flag_if(consume, self.selection.ignore_case && !filter.is_empty(), "--ignore-case");
             consume.option("--output", "json").pipe(produce.clone())
         });
@@ -182,15 +190,19 @@ async fn collect(mut scan: Scan) -> Result<(Vec<ConsumerRecord>, Doubts)> {
             let Step::Match(found) = scan.step().await? else { continue };
             size_bytes += found.size_bytes();
             records.push(found.record);
+
             if records.len() > LIMIT_MAX as usize || size_bytes > MATCHES_BYTES_MAX {
                 let limits = format!("{LIMIT_MAX} records or {} MiB", MATCHES_BYTES_MAX >> 20);
                 return Err(ApiError::invalid(format!("the matches exceed {limits}")).hint(TOO_MANY_HINT));
             }
         }
+
         Ok(())
     };
+
     let too_slow = |_| ApiError::invalid("the search takes too long").hint(TOO_MANY_HINT);
     timeout(SEARCH_TIMEOUT, search).await.map_err(too_slow)??;
+
     match scan.coverage().into_iter().find_map(|it| Some((it.partition, it.error?))) {
         Some((partition, error)) => {
             Err(ApiError::new(Code::Unavailable, format!("cannot read partition {partition}: {error}")))

@@ -43,6 +43,7 @@ pub(super) async fn describe(user: User, query: StatusQuery) -> Result<RecordSta
     let topic = topics::find(&user, &query.topic).await;
     let topic = topic.map_err(|error| error.needs(format!("DESCRIBE on topic {}", query.topic)))?;
     topic.partition(partition.partition).ok_or_else(not_found)?;
+
     let (user, _, Listing { items, mut warnings }) = groups::measure(user, None).await?;
     let replicas = match Box::pin(record_status::replicas(user.admin(), &partition, record)).await {
         Ok(replicas) => Some(replicas.ok_or_else(not_found)?),
@@ -51,6 +52,7 @@ pub(super) async fn describe(user: User, query: StatusQuery) -> Result<RecordSta
             None
         }
     };
+
     let mut groups = Vec::new();
     for lag in &items {
         if let Some(GroupPosition { group, offset, consumption }) = record_status::position(lag, &partition, record) {
@@ -58,5 +60,6 @@ pub(super) async fn describe(user: User, query: StatusQuery) -> Result<RecordSta
             groups.push(RecordGroup { group, group_type: lag.group.group_type.name(), offset, consumption });
         }
     }
+
     Ok(RecordStatus { replicas, groups, warnings })
 }

@@ -90,12 +90,15 @@ pub(super) async fn scan(user: User, request: ScanRequest) -> Result<Response> {
     let reader = user.clone();
     let work = move |scan| Streamer::new(reader, scan, mode, limit, columns, sender).run();
     let task = user.api.scans.spawn(&user, request.into_query()?, work).await?;
+
     // Wait for the first update, so that a denial or an unknown topic gets its HTTP status.
     let Some(first) = receiver.recv().await else { return task.join().await.map(|()| ().into_response()) };
+
     // The body owns the task, so the scan ends when the client disconnects.
     let rest =
         stream::unfold((receiver, task), async |(mut receiver, task)| Some((receiver.recv().await?, (receiver, task))));
     let lines = stream::iter([first]).chain(rest).map(Ok::<_, std::convert::Infallible>);
+
     // `x-accel-buffering` keeps nginx from buffering the progress updates.
     Ok(([(CONTENT_TYPE.as_str(), MEDIA_TYPE), ("x-accel-buffering", "no")], Body::from_stream(lines)).into_response())
 }
@@ -145,10 +148,12 @@ impl Streamer {
             ScanMode::Search | ScanMode::Export => self.search(Instant::now() + SCAN_TIME_MAX).await,
             ScanMode::Tail => self.tail(Instant::now() + TAIL_TIME_MAX).await,
         };
+
         let result = match result {
             Ok(end) => self.send(Some(end)).await,
             Err(error) => Err(error),
         };
+
         match result {
             Ok(()) => Ok(()),
             Err(error) if self.sent_bytes == 0 => Err(error),
@@ -165,12 +170,14 @@ impl Streamer {
             if self.search(started + TAIL_ROUND_MAX).await? == ScanEnd::SizeLimit {
                 return Ok(ScanEnd::SizeLimit);
             }
+
             self.send(None).await?;
             sleep_until(started + TAIL_INTERVAL).await;
             self.scan.follow().await?;
             self.round += 1;
             self.sent_at = Instant::now();
         }
+
         Ok(ScanEnd::TimeLimit)
     }
 
@@ -183,16 +190,19 @@ impl Streamer {
             if self.sent_bytes >= RESPONSE_BYTES_MAX {
                 return Ok(ScanEnd::SizeLimit);
             }
+
             let Ok(step) = timeout_at(deadline, self.scan.step()).await else { return Ok(ScanEnd::TimeLimit) };
             if let Step::Match(found) = step? {
                 self.add(&found).await;
                 matches += 1;
             }
+
             let is_full = self.records.len() >= UPDATE_RECORDS_MAX || self.lines.len() >= UPDATE_BYTES_MAX;
             if is_full || self.sent_at.elapsed() >= UPDATE_INTERVAL {
                 self.send(None).await?;
             }
         }
+
         Ok(if self.scan.coverage().iter().any(|it| it.error.is_some()) {
             ScanEnd::Incomplete
         } else if self.scan.doubts() != Doubts::default() {
@@ -216,6 +226,7 @@ impl Streamer {
         let Ok(Ok(slot)) = timeout(SEND_TIMEOUT, self.sender.reserve()).await else {
             return Err(ApiError::new(Code::TimedOut, "the client did not read the results in time"));
         };
+
         if let Err(error) = self.user.check_again() {
             // Withhold the records. The last update still reports the error.
             self.records = Vec::new();
@@ -224,10 +235,12 @@ impl Streamer {
                 return Err(error);
             }
         }
+
         let coverage = self.scan.coverage();
         let doubts = self.scan.doubts();
         let failure =
             |it: &Coverage| Some(PartitionFailure { partition: it.partition, reason: it.error.as_ref()?.to_string() });
+
         let unfinished = coverage.iter().filter(|it| !it.remaining.is_empty());
         let update = ScanUpdate {
             records: take(&mut self.records),
@@ -248,6 +261,7 @@ impl Streamer {
             error: self.error.take(),
             end,
         };
+
         let mut line = serde_json::to_vec(&update).expect("all keys are strings");
         line.push(b'\n');
         self.sent_at = Instant::now();

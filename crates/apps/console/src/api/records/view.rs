@@ -56,9 +56,11 @@ impl RecordView {
             Detail::Preview(columns) => (PREVIEW_BYTES, 0, columns),
             Detail::Full => (FULL_BYTES, HEADERS_MAX, &[][..]),
         };
+
         let column = |column: &Column| {
             column.select(record, &decoded, formats).map(|it| Payload::shortened(it.text.len(), it, limit_bytes))
         };
+
         let header = |Header { key, value }: &Header| HeaderView {
             key: Payload::stored(key, HEADER_BYTES),
             value: value.as_deref().map(|data| Payload::new(data, formats.decode(key, data), HEADER_BYTES)),
