@@ -57,9 +57,11 @@ impl Player {
     pub fn new(run: Run) -> Result<Self, RequestError> {
         let spec = resolve_spec(&run)?;
         check_range("The number of commands", run.commands.len(), 0..=LIMITS.commands)?;
+
         if !run.commands.is_sorted_by_key(|command| command.at_us) {
             return Err(Code::InvalidSpec.error("The commands of this run are not sorted by time."));
         }
+
         let simulation = Simulation::new(&spec, &run.commands)?;
         let seq = simulation.recording().last();
         let mut state = simulation.recording().state().clone();
@@ -111,17 +113,20 @@ impl Player {
     pub fn move_to(&mut self, to: &Move) -> StopReason {
         let last = to.seq.unwrap_or(Seq::MAX).max(self.recording().first());
         let is_stop = |event: &&Event| Filter::any(&to.stop, event);
+
         let work_until = self.simulation.work() + MAX_STEPS_PER_MOVE;
         let mut seen = self.seq;
         loop {
             let recording = self.recording();
             let now = self.simulation.now();
+
             let end = recording.last_at(to.t_us).min(last);
             let backward = recording.between(end - 1, self.seq - 1).iter().rev().take_while(|it| it.t_us >= to.t_us);
             if let Some(event) = recording.between(seen, end).iter().chain(backward).find(is_stop) {
                 self.set_position(event.t_us, event.seq);
                 return StopReason::Event;
             }
+
             let stopped = if now >= to.t_us || end < recording.last() {
                 StopReason::Time
             } else if self.simulation.is_at_limit() {
@@ -133,6 +138,7 @@ impl Player {
                 self.simulation.advance(to.t_us);
                 continue;
             };
+
             // Never advance the clock past an event that has not been applied.
             self.set_position(recording.get(end + 1).map_or(now, |next| next.t_us).min(to.t_us), end);
             return stopped;
@@ -168,6 +174,7 @@ impl Player {
     pub fn command(&mut self, cmd: Command) -> Result<(), RequestError> {
         let retained = self.simulation.commands_until(self.seq);
         check_range("The number of commands", retained + 1, 0..=LIMITS.commands)?;
+
         if self.simulation.now() == self.t_us && retained == self.simulation.commands_until(Seq::MAX) {
             self.simulation.command(&cmd)?;
         } else {
@@ -175,6 +182,7 @@ impl Player {
             branch.command(&cmd)?;
             self.simulation = branch;
         }
+
         self.run.commands.truncate(retained);
         self.run.commands.push(TimedCommand { at_us: self.t_us, cmd });
         self.set_position(self.t_us, self.recording().last());
@@ -211,6 +219,7 @@ impl Player {
         if !matches!(replica, Id::Replica(..)) || !self.state.has(replica) {
             return Err(Code::InvalidTarget.error(format!("{replica} is not a replica at this time.")));
         }
+
         let recording = self.recording();
         let events = recording.between(0, self.seq).iter().filter(|event| event.subject() == *replica);
         Ok(projection::whole_log(events, |rec| recording.cell_of(rec)))
@@ -246,6 +255,7 @@ impl Player {
         let passed = recording.between(before.max(recording.first() - 1), self.seq);
         let tracked =
             rec.into_iter().flat_map(|rec| recording.record_events(rec)).take_while(|event| event.seq <= self.seq);
+
         let timeline = recording.timeline();
         let in_flight = self.simulation.messages().in_flight(self.t_us);
         Frame {
@@ -296,10 +306,12 @@ fn resolve_spec(run: &Run) -> Result<Spec, RequestError> {
         (None, Some(spec)) => spec.clone(),
         _ => return Err(Code::InvalidSpec.error("A run must have either a scenario or a spec.")),
     };
+
     if let Some(other) = [run.v, spec.v].into_iter().find(|v| *v != VERSION) {
         return Err(Code::InvalidSpec
             .error(format!("This run has version {other}, but Ottla {ENGINE} supports only version {VERSION}.")));
     }
+
     let spec = spec.with_variant(run.variant.as_deref())?;
     Ok(Spec { seed: run.seed.unwrap_or(spec.seed), ..spec })
 }

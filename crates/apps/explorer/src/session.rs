@@ -81,6 +81,7 @@ impl Session {
     pub fn handle(&mut self, request: &str) -> String {
         let json = parse_json(request);
         let re = json.as_ref().ok().and_then(|json| json["id"].as_u64());
+
         let request = json.and_then(|json| serde_json::from_value(json).map_err(|error| parse_error(&error)));
         let reply = match request.and_then(|request| self.serve(request)) {
             Ok((fields, moved)) => {
@@ -124,6 +125,7 @@ impl Session {
                     Filter::check(&list)?;
                     self.list = list;
                 }
+
                 self.rec = rec.unwrap_or(self.rec);
                 (json!({}), Some((before, StopReason::Time)))
             }

@@ -49,6 +49,7 @@ impl Challenge {
             Some(Id::Consumer(..)) => &self.consumer_faults,
             _ => &[],
         };
+
         let is_allowed = match command {
             Command::Fault { fault, .. } => faults.contains(fault),
             Command::Heal { .. } => !faults.is_empty(),
@@ -56,12 +57,14 @@ impl Challenge {
             Command::Drop { .. } => self.broker_faults.iter().chain(&self.consumer_faults).any(|it| *it == Fault::Cut),
             _ => false,
         };
+
         if !is_allowed && !self.options.iter().any(|option| option.cmd == *command) {
             return Err(Code::Rejected.error("This challenge does not allow that."));
         }
         if self.moves.is_some_and(|moves| moves_made >= moves) {
             return Err(Code::Rejected.error("You have no moves left. Rewind to take one back, or start over."));
         }
+
         Ok(())
     }
 }

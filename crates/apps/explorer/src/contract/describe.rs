@@ -17,10 +17,12 @@ impl Event {
             ([rec], _) => format!("record {rec}"),
             (recs, _) => format!("{} records", recs.len()),
         };
+
         let node = match &self.node {
             Id::Consumer(group, member) => format!("{member} of {group}"),
             other => other.label(),
         };
+
         let subject = on.label();
         let text = self
             .describe_record_event(&node, &subject, &records)

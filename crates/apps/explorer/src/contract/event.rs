@@ -318,6 +318,7 @@ impl Event {
     #[must_use]
     pub fn subject(&self) -> Id {
         use Detail::*;
+
         match &self.detail {
             FaultInjected { target, .. } | FaultCleared { target, .. } | Removed { target } => target.clone(),
             HeartbeatReceived { from } | HeartbeatMissed { from, .. } => from.clone(),
@@ -386,6 +387,7 @@ impl Event {
     /// Returns whether the event can be one of several that result from a single controller decision.
     pub(crate) const fn is_part_of_decision(&self) -> bool {
         use Detail::*;
+
         matches!(
             self.detail,
             PartitionCreated { .. }

@@ -104,14 +104,17 @@ impl Spec {
         check_range("The seed", self.seed, 0..=(1 << 53) - 1)?;
         check_range("The number of steps", self.steps.len(), 0..=200)?;
         check_range("The number of expectations and results", self.expect.len() + self.results.len(), 0..=50)?;
+
         let commands = self.script.len() + self.steps.iter().map(|step| step.commands.len()).sum::<usize>();
         check_range("The number of commands", commands, 0..=LIMITS.commands)?;
+
         for step in &self.steps {
             check_range("The delay of a step in µs", step.when.after_us, 0..=LIMITS.duration_us)?;
             check_range("The number of preconditions of a step", step.requires.len(), 0..=32)?;
             Filter::check(step.when.event.as_slice())?;
             step.text.iter().flatten().chain(&step.highlight).try_for_each(|text| check_text("a sentence", text))?;
         }
+
         self.results.iter().try_for_each(|result| check_text("a result", &result.value))?;
         self.expect.iter().flat_map(|it| &it.otherwise).try_for_each(|text| check_text("a sentence", text))?;
         self.cluster.check()
@@ -124,6 +127,7 @@ impl ClusterSpec {
         if !matches!(self.controllers, 1 | 3) {
             return Err(Code::Limit.error("A simulation must have 1 or 3 controllers."));
         }
+
         self.racks.iter().try_for_each(|rack| check_name(rack))?;
         for (key, value) in &self.config {
             check_key(key, CLUSTER_KEYS)?;
@@ -138,6 +142,7 @@ impl ClusterSpec {
                 check_range(key, ms, min_ms..=3_600_000)?;
             }
         }
+
         Ok(())
     }
 }
@@ -147,6 +152,7 @@ impl TopicSpec {
         check_name(&self.id)?;
         check_range("The number of partitions", self.partitions, 1..=LIMITS.partitions)?;
         check_range("The replication factor", self.rf, 1..=LIMITS.rf)?;
+
         if self.replicas.iter().any(|brokers| brokers.len() != self.rf as usize) {
             return Err(Code::InvalidSpec.error(format!("Each partition of {} needs {} replicas.", self.id, self.rf)));
         }
@@ -160,9 +166,11 @@ impl ProducerSpec {
         self.note.iter().chain(&self.source).try_for_each(|note| check_text("a note", note))?;
         self.config.values().try_for_each(|value| check_text("a setting", value))?;
         self.value.iter().try_for_each(|value| check_text("a value", value))?;
+
         if self.rate != 0.0 {
             check_range("The rate in records per second", self.rate, 0.01..=LIMITS.rate)?;
         }
+
         match &self.keys {
             Keys::None => Ok(()),
             Keys::Counter { prefix, .. } | Keys::Uniform { prefix, .. } => check_text("a key", prefix),
@@ -179,6 +187,7 @@ impl GroupSpec {
         check_range("The processing time per record in µs", self.process_us, 0..=LIMITS.duration_us)?;
         check_range("The commit interval in µs", self.commit_interval_us, 0..=LIMITS.duration_us)?;
         self.external.iter().try_for_each(|name| check_text("a name", name))?;
+
         let conflict = if self.is_share && self.has_consumer_group_settings() {
             "A share group has no commit mode, static members, transactions, schema, output or client configs."
         } else if self.is_transactional && !matches!(self.commit, CommitMode::Sync | CommitMode::Manual) {
@@ -211,6 +220,7 @@ impl Filter {
         check_range("The number of filters", filters.len(), 0..=32)?;
         let mut kinds = filters.iter().flat_map(|filter| filter.kinds.iter().flatten());
         check_range("The number of kinds in filters", kinds.clone().count(), 0..=200)?;
+
         match kinds.find(|pattern| !Detail::KINDS.iter().any(|kind| matches_kind(pattern, kind))) {
             Some(unknown) => Err(Code::BadRequest.error(format!("No event has the kind {unknown:?}."))),
             None => Ok(()),
@@ -236,6 +246,7 @@ pub(crate) fn check_text(what: &str, text: &str) -> Result<(), RequestError> {
 pub(crate) fn check_topic_config(key: &str, value: &str) -> Result<(), RequestError> {
     check_key(key, TOPIC_KEYS)?;
     check_text("a setting", value)?;
+
     if let ("segment.ms", Ok(ms)) = (key, value.trim().parse()) {
         check_range(key, ms, SEGMENT_MS_MIN..=i64::MAX)?;
     }
@@ -256,6 +267,7 @@ fn check_name(name: &str) -> Result<(), RequestError> {
     if is_plain && !name.is_empty() && !name.starts_with("__") && name != SCHEMAS_TOPIC {
         return Ok(());
     }
+
     Err(Code::Rejected.error(format!(
         "{name:?} is not a valid name. Use letters, digits, '.', '_' and '-', and avoid internal topic names."
     )))

@@ -84,6 +84,7 @@ impl State {
         let voters = self.controller.voters.iter().map(|it| (Id::Controller(it.id), &it.faults));
         let brokers = self.brokers.iter().map(|it| (Id::Broker(it.id), &it.faults));
         let producers = self.producers.iter().map(|it| (Id::Producer(it.id.clone()), &it.faults));
+
         let members = self.groups.iter().flat_map(|group| {
             group.members.iter().map(|it| (Id::Consumer(group.id.clone(), it.id.clone()), &it.faults))
         });
@@ -128,6 +129,7 @@ impl State {
             Target::TransactionCoordinator(id) => self.transaction(id).and_then(|it| it.coordinator).map(Id::Broker),
             Target::ActiveController => self.controller.active.map(Id::Controller),
         };
+
         found.ok_or_else(|| {
             Code::InvalidTarget.error(format!("The simulation does not have {} at this time.", target.label()))
         })

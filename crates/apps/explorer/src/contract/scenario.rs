@@ -162,6 +162,7 @@ impl Spec {
             let Some(id) = id else { return Ok(self) };
             return Err(Code::InvalidSpec.error(format!("{} has no variant {id:?}.", self.name)));
         };
+
         let invalid =
             |reason: String| Code::InvalidSpec.error(format!("The variant {} is invalid: {reason}.", variant.id));
         let mut json = serde_json::to_value(&self).map_err(|error| invalid(error.to_string()))?;
@@ -173,6 +174,7 @@ impl Spec {
             let (object, key) = field.ok_or_else(|| invalid(format!("the spec has no field {pointer}")))?;
             object.insert(key.to_owned(), value.clone());
         }
+
         let mut spec: Self = serde_json::from_value(json).map_err(|error| invalid(error.to_string()))?;
         let applies = |only: &[String]| only.is_empty() || only.contains(&variant.id);
         spec.steps.retain(|step| applies(&step.only));

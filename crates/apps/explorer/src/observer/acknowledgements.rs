@@ -80,6 +80,7 @@ impl Observer {
                 None => self.acknowledgements.mark_unverified(&part, since),
             }
         }
+
         for mut batch in std::mem::take(&mut self.acknowledgements.in_flight) {
             let state = recording.state();
             let broker = Id::Broker(batch.broker);
@@ -89,6 +90,7 @@ impl Observer {
             {
                 batch.t_us = now;
             }
+
             if now < batch.t_us + MAX_TRANSIT_US {
                 self.acknowledgements.in_flight.push(batch);
             } else {
@@ -103,9 +105,11 @@ impl Observer {
         let (present, mut missing): (_, BTreeMap<_, _>) =
             std::mem::take(expected).into_iter().partition(|(rec, _)| self.logs.has(part, leader, *rec, recording));
         *expected = present;
+
         // Records removed by retention or compaction do not count as lost.
         let is_removal = |event: &Event| matches!(event.detail, Detail::Expired { .. } | Detail::Compacted { .. });
         missing.retain(|rec, _| !recording.record_events(*rec).any(is_removal));
+
         for acked in [true, false] {
             let lost: Vec<Rec> = missing.iter().filter(|(_, it)| **it == acked).map(|(rec, _)| *rec).collect();
             if !lost.is_empty() {

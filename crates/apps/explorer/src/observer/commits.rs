@@ -25,6 +25,7 @@ impl Commits {
             let value = record.value.map(Bytes::copy_from_slice);
             Some((log_offset, GroupRecord::from_key_value(key, value).ok()??))
         });
+
         for (log_offset, record) in records.into_iter().flatten() {
             if let GroupRecord::OffsetCommit(key, Some(value)) = record
                 && let Some(group) = state.group(&key.group).filter(|it| it.coordinator == Some(broker))

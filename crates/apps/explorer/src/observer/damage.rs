@@ -27,10 +27,12 @@ impl Observer {
         recording: &mut Recording,
     ) -> Option<()> {
         use DamageChange::{Found, Repaired, Unrepairable};
+
         let (Found { offsets, .. } | Repaired { offsets, .. } | Unrepairable { offsets }) = change else { return None };
         let from = offsets.start.get();
         let to = offsets.end.get();
         let recs = self.logs.recs(&part, broker, from..to);
+
         let detail = match change {
             Found { .. } => Detail::DamageFound { part, broker, from, to },
             Repaired { source, .. } => Detail::Repaired { part, broker, from, to, source: source.map(|it| it.get()) },

@@ -25,6 +25,7 @@ impl Fields {
             ("state", FieldValue::Text(state)) => fields.is_empty = state == "Empty",
             _ => {}
         });
+
         fields
     }
 }
@@ -44,6 +45,7 @@ impl Observer {
         recording: &mut Recording,
     ) -> Option<()> {
         let Fields { member_id, reason, generation, is_empty } = Fields::of(kind);
+
         // An isolated former coordinator keeps managing its groups. Ignore its events.
         let known = recording.state().group(id).filter(|it| it.coordinator.map(Id::Broker).as_ref() == Some(&node))?;
         let generation = generation.unwrap_or(known.generation);
@@ -52,6 +54,7 @@ impl Observer {
             let state = if matches!(change, GroupChange::Classic(_)) { classic } else { consumer };
             Detail::GroupState { group: id.clone(), state, generation }
         };
+
         let member = match known.is_share {
             // The members of a share group join and leave without a rebalance.
             true if !kind.name().starts_with("member.") => return None,
@@ -59,8 +62,10 @@ impl Observer {
             // A member id is the consumer's name, a hyphen and a random suffix.
             false => Name::from(member_id.split('-').next()?),
         };
+
         let group = id.clone();
         let from = Id::Consumer(group.clone(), member.clone());
+
         let is_joining = known.member(&member).is_some_and(|it| it.state == MemberState::Joining);
         let is_former = is_joining || self.member_ids.get(&from) != Some(&member_id);
         let details = match kind.name() {
@@ -81,9 +86,11 @@ impl Observer {
             "rebalance.finished" => vec![state("Stable", "Stable")],
             _ => return None,
         };
+
         for detail in details {
             recording.record(node.clone(), detail);
         }
+
         finish_rebalance(id, recording)
     }
 }
@@ -92,6 +99,7 @@ impl Observer {
 pub(crate) fn finish_rebalance(id: &Name, recording: &mut Recording) -> Option<()> {
     let group = recording.state().group(id).filter(|group| is_converged(group))?;
     let rebalance = group.rebalance.as_ref().filter(|it| it.ended_us.is_none())?;
+
     let generation = group.generation;
     let moved = rebalance.moved.clone();
     let paused_us = rebalance.paused_us;

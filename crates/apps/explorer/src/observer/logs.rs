@@ -92,6 +92,7 @@ impl Observer {
     pub(super) fn store(&mut self, part: Part, broker: i32, batch: &PendingBatch, recording: &mut Recording) {
         let base = batch.base_offset.get();
         let epoch = batch.leader_epoch.get();
+
         let leo = base + i64::from(batch.summary.offset_count);
         let txn_pid = if batch.summary.is_transactional { batch.summary.producer.map(|it| it.id.get()) } else { None };
         if batch.summary.is_control
@@ -100,12 +101,14 @@ impl Observer {
         {
             return self.store_marker(part, broker, pid, batch, recording);
         }
+
         let cells = records_of(batch, |offset, record| {
             let rec = record.headers().next().and_then(|header| rec_of(header.value?));
             let rec = rec.expect("simulated producers set the record number header");
             projection::written_cell(recording.cell_of(rec), offset, epoch, txn_pid)
         });
         let recs: Vec<Rec> = cells.iter().filter_map(|cell| cell.rec).collect();
+
         // Only compaction produces a batch without records, so a broker that appends one must be a follower.
         let is_replicated = (cells.first().zip(recs.first()))
             .is_none_or(|(first, rec)| leader_appends(*rec, recording).any(|cell| is_same(&cell, first)));
@@ -120,6 +123,7 @@ impl Observer {
             let top_key = self.logs.count_keys(&part, &cells, top_key);
             Detail::Appended { part: part.clone(), broker, base, leo, epoch, twice, txn_pid, top_key }
         };
+
         self.logs.of(&part, broker).extend(cells);
         recording.record_about(Id::Broker(broker), &recs, detail);
     }
@@ -127,12 +131,14 @@ impl Observer {
     fn store_marker(&mut self, part: Part, broker: i32, pid: i64, batch: &PendingBatch, recording: &mut Recording) {
         let offset = batch.base_offset.get();
         let epoch = batch.leader_epoch.get();
+
         let results = records_of(batch, |_, record| TransactionResult::of_marker(ControlType::from_key(record.key?)?));
         let is_commit = results == [Some(TransactionResult::Commit)];
         let is_leader = self.logs.markers.insert((part.clone(), offset, epoch));
         let cells = self.logs.of(&part, broker);
         let recs = projection::end_transaction(cells, pid, is_commit);
         cells.push(projection::marker(offset, epoch, pid, is_commit));
+
         let detail = Detail::Marked { part, broker, offset, epoch, pid, is_commit, is_leader };
         recording.record_about(Id::Broker(broker), &recs, detail);
     }
@@ -188,6 +194,7 @@ impl Observer {
         let recs = self.logs.recs(&part, broker, to..from);
         let cells = self.logs.of(&part, broker);
         projection::truncate(cells, to);
+
         let tail = projection::tail(cells);
         recording.record_about(Id::Broker(broker), &recs, Detail::Truncated { part, broker, from, to, tail, fault });
     }

@@ -33,6 +33,7 @@ impl Observer {
                 );
             }
         }
+
         for topic in image.topics.iter() {
             let leaders = || topic.partitions.iter().map(|it| it.leader.map(NodeId::get)).collect();
             match &*topic.name {
@@ -46,6 +47,7 @@ impl Observer {
                 _ => self.read_topic(topic, image, recording),
             }
         }
+
         self.find_coordinators(recording);
         for detail in self.metadata_log.on_image_applied(sim.node_id(at).get(), image) {
             record_decision(detail, recording);
@@ -69,6 +71,7 @@ impl Observer {
             let to = *self.coordinators.get(usize::try_from(group.offsets_partition).ok()?)?;
             (to != group.coordinator).then(|| Detail::CoordinatorMoved { group: group.id.clone(), to })
         });
+
         let moves = moves.chain(recording.state().transactions.iter().filter_map(|transaction| {
             let to = *self.transaction_coordinators.get(usize::try_from(transaction.state_partition).ok()?)?;
             (to != transaction.coordinator).then(|| Detail::TxnCoordinatorMoved { id: transaction.id.clone(), to })
@@ -95,6 +98,7 @@ impl Observer {
             let config = config.clone();
             record_decision(Detail::TopicConfigured { topic, min_isr, lag_max_us: self.lag_max_us, config }, recording);
         }
+
         for (id, now) in topic.iter() {
             let part = Part::of(&topic.name, id.get());
             let Some(before) = recording.state().partition(&part) else {
@@ -104,11 +108,14 @@ impl Observer {
                     Detail::PartitionCreated { part, replicas, leader: now.leader.map(NodeId::get), isr },
                     recording,
                 );
+
                 continue;
             };
+
             if before.epoch != now.leader_epoch.get() {
                 self.acknowledgements.mark_unverified(&part, recording.now);
             }
+
             for detail in changes(&part, before, now) {
                 record_decision(detail, recording);
             }
@@ -124,11 +131,13 @@ fn changes(part: &Part, before: &Partition, now: &metadata::Partition) -> Vec<De
     let [replicas, adding, removing] = [&now.replicas, &now.adding, &now.removing].map(|it| raw_node_ids(it));
     let is_reassigned = !before.replicas.iter().map(|it| &it.id).eq(&replicas)
         || (&before.adding, &before.removing) != (&adding, &removing);
+
     let is_reassigning = !adding.is_empty() || !removing.is_empty();
     let mut changes = Vec::new();
     if is_reassigned && is_reassigning {
         changes.push(Detail::ReassignmentStarted { part: part.clone(), replicas: replicas.clone(), adding, removing });
     }
+
     if (leader, epoch) != (before.leader, before.epoch) {
         changes.push(leader.map_or(Detail::PartitionOffline { part: part.clone(), epoch }, |to| {
             let clean = [&before.isr, &before.elr].iter().any(|it| it.contains(&to))
@@ -137,16 +146,20 @@ fn changes(part: &Part, before: &Partition, now: &metadata::Partition) -> Vec<De
             Detail::LeaderElected { part: part.clone(), from: before.leader, to, epoch, clean }
         }));
     }
+
     let left = before.isr.iter().filter(|it| !isr.contains(it) && replicas.contains(it));
     changes.extend(left.map(|it| Detail::IsrShrunk { part: part.clone(), broker: *it, isr: isr.clone() }));
+
     let joined = isr.iter().filter(|it| !before.isr.contains(it));
     changes.extend(joined.map(|it| Detail::IsrExpanded { part: part.clone(), broker: *it, isr: isr.clone() }));
+
     if elr != before.elr {
         changes.push(Detail::ElrChanged { part: part.clone(), elr });
     }
     if is_reassigned && !is_reassigning {
         changes.push(Detail::ReassignmentFinished { part: part.clone(), replicas, isr });
     }
+
     changes
 }
 

@@ -62,6 +62,7 @@ fn describe(offset: i64, value: Bytes, image: &Image) -> Option<Detail> {
         MetadataRecord::PartitionChangeRecord(it) => partition(it.topic_id, it.partition_id),
         _ => None,
     };
+
     let is_hidden = matches!(&about, Some(Id::Topic(topic) | Id::Partition(Part { topic, .. })) if is_internal(topic));
     (!is_hidden).then(|| Detail::MetadataAppended { offset, name: record.type_name(), about })
 }

@@ -114,6 +114,7 @@ impl Observer {
             EventKind::Transaction { id, change } => {
                 let known = recording.state().transaction(id)?;
                 let id = known.id.clone();
+
                 let timeout_us = known.timeout_us;
                 let detail = match change {
                     TransactionChange::State { state, producer } => Detail::TxnState {
@@ -136,6 +137,7 @@ impl Observer {
             }
             _ => {}
         }
+
         Some(())
     }
 
@@ -146,6 +148,7 @@ impl Observer {
         for (part, leader) in led {
             let Some((report, clock_origin)) = self.leader_report(&part, leader, sim) else { continue };
             self.advance_high_watermark(part.clone(), leader, report.high_watermark, sim, recording);
+
             for (follower, at) in report.caught_up {
                 let broker = follower.get();
                 let at_us = (clock_origin + at.as_micros()).saturating_sub(started_at);
@@ -188,6 +191,7 @@ impl Observer {
             None if known.lso == from => to,
             None => known.lso,
         };
+
         if to > from || lso != known.lso {
             let recs = self.logs.recs(&part, broker, from..to);
             recording.record_about(Id::Broker(broker), &recs, Detail::HighWatermarkAdvanced { part, from, to, lso });

@@ -28,18 +28,22 @@ impl Observer {
                 let loaded = node.into_iter().flat_map(|(node, _)| node.share_partitions(Mono::from_micros(0)));
                 let mut loaded = loaded.filter(|it| it.group == group.id);
                 let status = loaded.find(|it| self.user_partition(&it.partition).as_ref() == Some(&part));
+
                 // A leader unloads an idle share-partition, and loses the locks when it stops.
                 let Some(start) = status.as_ref().map(|it| it.start_offset.get()).or(known.committed) else { continue };
+
                 let locks = status.iter().flat_map(|it| &it.holders).filter_map(|holder| {
                     let member = self.share_members.get(&*holder.member_id)?.clone();
                     Some(RecordLock { offset: holder.first_offset.get(), member })
                 });
+
                 let locks: Vec<_> = locks.collect();
                 if (Some(start), &locks) != (known.committed, &known.locks) {
                     changes.push((leader, Detail::ShareSampled { group: group.id.clone(), part, start, locks }));
                 }
             }
         }
+
         for (leader, detail) in changes {
             recording.record(Id::Broker(leader), detail);
         }

@@ -28,15 +28,18 @@ pub(super) fn apply(state: &mut State, event: &Event) {
         Removed { target: Id::Group(id) } => state.groups.retain(|group| group.id != *id),
         _ => {}
     }
+
     let subject = if matches!(event.node, Id::Consumer(..)) { event.node.clone() } else { event.subject() };
     if let Id::Group(id) | Id::Consumer(id, _) = &subject
         && let Some(group) = state.group_mut(id)
     {
         apply_to_group(group, event);
         apply_to_offsets(group, event);
+
         if let Id::Consumer(_, member) = &subject {
             apply_to_member(group, member, event);
             group.idle = group.members.iter().filter(|member| member.state == MemberState::Idle).count();
+
             if group.is_share {
                 let is_empty = group.members.iter().all(|member| member.assigned.is_empty());
                 (if is_empty { "Empty" } else { "Stable" }).clone_into(&mut group.state);
@@ -44,6 +47,7 @@ pub(super) fn apply(state: &mut State, event: &Event) {
             }
         }
     }
+
     update_lag(state);
 }
 
@@ -55,12 +59,14 @@ fn apply_to_group(group: &mut Group, event: &Event) {
             group.is_static = spec.is_static;
             group.is_share = spec.is_share;
             group.process_us = Some(spec.process_us);
+
             group.commit = (!spec.is_share).then_some(spec.commit);
             group.is_idempotent = spec.is_idempotent;
             group.role = spec.role;
             group.external = spec.external.clone();
             group.output = spec.output.as_ref().map(|output| output.topic.clone());
             group.is_transactional = spec.is_transactional;
+
             group.commit_interval_us = spec.commit_interval_us;
             group.schema = spec.schema;
             group.on_error = spec.on_error;
@@ -70,6 +76,7 @@ fn apply_to_group(group: &mut Group, event: &Event) {
         }
         CoordinatorMoved { to, .. } => {
             group.coordinator = *to;
+
             // A new coordinator restarts every member's session timeout.
             if to.is_some() {
                 for member in &mut group.members {
@@ -129,6 +136,7 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
         Positioned { part, offset, why, .. } => {
             let at = group.offset_mut(part.partition)?;
             at.position = Some(*offset);
+
             match *why {
                 "committed" => at.committed = Some(*offset),
                 "earliest" | "latest" => at.began_at = *offset,
@@ -156,6 +164,7 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
                 let start = at.redelivered.filter(|last| last.to == *offset).map_or(*offset, |last| last.from);
                 at.redelivered = Some(OffsetRange { from: start, to: at.delivered_to.clamp(*offset + 1, *next) });
             }
+
             at.from = Some(*from);
             at.position = Some(*next);
             at.delivered_to = at.delivered_to.max(*next);
@@ -175,6 +184,7 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
         }
         _ => {}
     }
+
     Some(())
 }
 
@@ -228,12 +238,14 @@ fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
         }
         _ => {}
     }
+
     Some(())
 }
 
 fn assign(group: &mut Group, to: &Name, partitions: &[i32], t_us: u64) {
     for at in group.offsets.iter_mut().filter(|at| partitions.contains(&at.id)) {
         at.owner = Some(to.clone());
+
         let from = at.last_owner.replace(to.clone());
         let unread_since = at.unread_since_us.take();
         if let Some(rebalance) = group.rebalance.as_mut().filter(|last| last.ended_us.is_none()) {
@@ -243,6 +255,7 @@ fn assign(group: &mut Group, to: &Name, partitions: &[i32], t_us: u64) {
             }
         }
     }
+
     release(group, to, t_us, |partition| !partitions.contains(&partition));
 }
 
@@ -254,10 +267,12 @@ fn release(group: &mut Group, member: &Name, t_us: u64, is_released: impl Fn(i32
             .into_iter()
             .for_each(|member| member.assigned.retain(|assigned| !is_released(*assigned)));
     }
+
     for at in group.offsets.iter_mut().filter(|at| at.owner.as_ref() == Some(member) && is_released(at.id)) {
         at.owner = None;
         stop_reading(at, t_us);
     }
+
     for member in &mut group.members {
         let owned = group.offsets.iter().filter(|at| at.owner.as_ref() == Some(&member.id));
         member.assigned = owned.map(|at| at.id).collect();
@@ -280,11 +295,13 @@ fn update_lag(state: &mut State) {
     for group in &mut state.groups {
         let Some(topic) = state.topics.iter().find(|topic| topic.id == group.topic) else { continue };
         group.offsets.resize_with(topic.partitions.len(), GroupOffset::default);
+
         for (at, partition) in group.offsets.iter_mut().zip(&topic.partitions) {
             at.id = partition.id;
             let behind = partition.leo - at.committed.unwrap_or(at.began_at.max(partition.start));
             at.lag = Some((behind - i64::try_from(at.accepted.len()).unwrap_or(i64::MAX)).max(0));
         }
+
         group.lag = group.offsets.iter().map(|at| at.lag).sum();
     }
 }

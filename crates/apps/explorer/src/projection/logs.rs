@@ -12,6 +12,7 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
             if state.topic(topic).is_none() {
                 state.topics.push(Topic { id: topic.clone(), ..Topic::default() });
             }
+
             let topic = state.topic_mut(topic)?;
             topic.min_isr = *min_isr;
             topic.lag_max_us = *lag_max_us;
@@ -35,6 +36,7 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
             let partition = state.partition_mut(part)?;
             assign(partition, replicas, &[], &[]);
             partition.isr.clone_from(isr);
+
             // Like Kafka's tools, report the replication factor of the first partition.
             if part.partition == 0 {
                 state.topic_mut(&part.topic)?.rf = replicas.len();
@@ -44,6 +46,7 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
             let subject = event.subject();
             let (Id::Partition(part) | Id::Replica(part, _)) = &subject else { return None };
             let partitions = state.topic(&part.topic)?.partitions.len().max(1);
+
             let partition = state.partition_mut(part)?;
             if let Id::Replica(_, broker) = subject {
                 // The leaders of a topic share a budget, so that a large topic does not enlarge every frame.
@@ -53,9 +56,11 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
                 apply_to_replica(replica, event, cell_of);
                 keep_last(&mut replica.tail, share.clamp(TAIL_LEN, LEADER_TAIL_MAX));
             }
+
             apply_to_partition(partition, event);
         }
     }
+
     Some(())
 }
 
@@ -66,6 +71,7 @@ fn empty_replica(id: i32) -> Replica {
 fn assign(partition: &mut Partition, replicas: &[i32], adding: &[i32], removing: &[i32]) {
     let logs = &mut partition.former_replicas;
     logs.append(&mut partition.replicas);
+
     let take = |id: &i32| logs.extract_if(.., |log| log.id == *id).next().unwrap_or_else(|| empty_replica(*id));
     partition.replicas = replicas.iter().map(take).collect();
     partition.adding = adding.to_vec();
@@ -77,6 +83,7 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
         LeaderElected { to, epoch, .. } => {
             partition.leader = Some(*to);
             partition.epoch = *epoch;
+
             let shared_end = partition.replica_mut(*to).and_then(|leader| leader.diverges_at.take().or(leader.leo));
             for replica in partition.replicas.iter_mut().filter(|it| it.id != *to && it.leo > shared_end) {
                 replica.diverges_at = replica.diverges_at.into_iter().chain(shared_end).min();
@@ -99,6 +106,7 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
         Copied { broker, .. } | Marked { broker, .. } if partition.leader != Some(*broker) => return,
         _ => {}
     }
+
     if let Some(&Replica { start, leo: Some(leo), records, .. }) = partition.leader.and_then(|id| partition.replica(id))
     {
         partition.start = start;
@@ -155,10 +163,12 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
         CaughtUp { at_us, .. } => replica.caught_up_us = Some(*at_us),
         _ => {}
     }
+
     if matches!(event.detail, Truncated { .. } | Expired { .. } | Compacted { .. }) {
         replica.records -= event.recs.len();
         replica.removed.retain(|cell| replica.start <= cell.offset && Some(cell.offset) < replica.leo);
     }
+
     if matches!(event.detail, Truncated { .. } | Copied { .. }) {
         replica.diverges_at = None;
     }
@@ -179,6 +189,7 @@ pub(crate) fn whole_log<'a>(events: impl Iterator<Item = &'a Event>, cell_of: im
             _ => append(&mut cells, event, &cell_of),
         }
     }
+
     cells
 }
 
@@ -227,6 +238,7 @@ pub(crate) fn end_transaction(cells: &mut [Cell], pid: i64, is_commit: bool) -> 
         cell.txn = Some(if is_commit { TransactionStatus::Committed } else { TransactionStatus::Aborted });
         ended.extend(cell.rec);
     }
+
     ended.reverse();
     ended
 }

@@ -57,6 +57,7 @@ pub(super) fn apply(state: &mut State, event: &Event) {
         }
         _ => {}
     }
+
     update_lag(state, t_us);
     if event.detail.level() >= Level::Notice {
         for (id, value) in state.gauges() {
@@ -83,16 +84,19 @@ fn change(metrics: &mut Vec<Metric>, id: &'static str, t_us: u64, to: impl FnOnc
         metrics.push(Metric { id, ..Metric::default() });
         metrics.len() - 1
     });
+
     let metric = &mut metrics[at];
     let value = to(metric.value);
     if value == metric.value {
         return;
     }
+
     let keeps_direction = (value > metric.value) == (metric.value > metric.from);
     let continues_trend = |last: u64| last == t_us || (keeps_direction && t_us - last <= TREND_GAP_US);
     if !metric.moved_us.is_some_and(continues_trend) {
         metric.from = metric.value;
     }
+
     metric.value = value;
     metric.moved_us = (value != metric.from).then_some(t_us);
 }

@@ -85,6 +85,7 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
                 delay_us: *delay_us,
                 by: *by,
             });
+
             if matches!(fault, Fault::Crash | Fault::Kill | Fault::Stop) {
                 state.controller.active.take_if(|active| Id::Controller(*active) == *target);
             }
@@ -129,5 +130,6 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
         }
         _ => {}
     }
+
     Some(())
 }

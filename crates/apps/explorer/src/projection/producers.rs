@@ -13,6 +13,7 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
         Removed { .. } => state.producers.retain(|producer| producer.id != *id),
         _ => {}
     }
+
     apply_to_producer(state.producer_mut(id)?, event)
 }
 
@@ -43,10 +44,12 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
             producer.rate = spec.rate;
             producer.keys = spec.keys;
             producer.config = spec.config;
+
             if producer.schema != spec.schema {
                 producer.schema = spec.schema;
                 producer.schema_id = None;
             }
+
             if producer.source.is_none() {
                 producer.source = spec.source.map(|table| SourceProgress { table, read: 0, stored: 0 });
             }
@@ -84,10 +87,12 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
                 if producer.pid != *pid {
                     producer.sequences.clear();
                 }
+
                 producer.pid = *pid;
                 producer.epoch = *epoch;
                 update_sequence(&mut producer.sequences, part.partition, *base_seq, event.recs.len());
             }
+
             let batch = batch_of(producer, *batch)?;
             batch.to = Some(*to);
             batch.sent_us = Some(event.t_us);
@@ -111,6 +116,7 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
         }
         _ => {}
     }
+
     Some(())
 }
 

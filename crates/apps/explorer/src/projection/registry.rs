@@ -7,6 +7,7 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
     if matches!(event.detail, RegistryStarted {}) {
         state.registry.get_or_insert_default().is_running = true;
     }
+
     let registry = state.registry.as_mut()?;
     match &event.detail {
         RegistryStopped {} => registry.is_running = false,
@@ -17,6 +18,7 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
             if registry.subjects.iter().all(|known| known.id != *subject) {
                 registry.subjects.push(Subject { id: subject.clone(), versions: Vec::new() });
             }
+
             let known = registry.subjects.iter_mut().find(|known| known.id == *subject)?;
             known.versions.push(SchemaVersion { version, id, schema });
             registry.rejection.take_if(|rejected| (&rejected.subject, rejected.schema) == (subject, schema));
@@ -31,5 +33,6 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
         SchemaResolved { .. } => registry.requests += 1,
         _ => {}
     }
+
     Some(())
 }

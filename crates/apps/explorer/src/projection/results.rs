@@ -20,6 +20,7 @@ pub(super) fn apply<'a>(state: &mut State, event: &Event, content_of: impl Fn(Re
             let is_aborted = state
                 .partition(part)
                 .is_some_and(|partition| event.recs.iter().any(|rec| partition.aborted.contains(rec)));
+
             let group = state.group_mut(group)?;
             let outcome = if *is_again && group.is_idempotent { Outcome::NotApplied } else { Outcome::Applied };
             let result = group.result.as_mut()?;
@@ -45,6 +46,7 @@ pub(super) fn apply<'a>(state: &mut State, event: &Event, content_of: impl Fn(Re
         }
         _ => {}
     }
+
     Some(())
 }
 
@@ -84,13 +86,16 @@ fn include(result: &mut GroupResult, content: &Content, outcome: Outcome) {
             &mut rows[at]
         }
     };
+
     if outcome == Outcome::Applied {
         update(&mut row.actual, content);
     }
+
     if counted.insert(content.origin) && (*kind != ResultKind::Table || content.origin > row.newest) {
         update(&mut row.expected, content);
         row.newest = content.origin;
     }
+
     *wrong = rows.iter().filter(|row| row.actual != row.expected).count();
 }
 

@@ -26,21 +26,26 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
             transaction.state = new;
             transaction.pid = Some(pid);
             transaction.epoch = Some(epoch);
+
             let was_open = transaction.began_us.is_some();
             transaction.committed += usize::from(was_open && new == "CompleteCommit");
             transaction.aborted += usize::from(was_open && new == "CompleteAbort");
+
             let is_open = matches!(new, "Ongoing" | "PrepareCommit" | "PrepareAbort");
             transaction.began_us = is_open.then(|| transaction.began_us.unwrap_or(event.t_us));
+
             if matches!(new, "CompleteAbort" | "Empty") {
                 let owner = transaction.owner.clone();
                 drop_pending_offsets(state, &owner);
             }
+
             forget_unused(state);
         }
         TxnFailed { .. } => drop_pending_offsets(state, &event.node)?,
         Removed { .. } | GroupConfigured { .. } => forget_unused(state),
         _ => {}
     }
+
     Some(())
 }
 

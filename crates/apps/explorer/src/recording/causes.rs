@@ -155,6 +155,7 @@ impl Recording {
     fn group_cause(&self, event: &Event) -> Option<Seq> {
         let subject = event.subject();
         let node = &event.node;
+
         let partitions_added =
             |group| self.latest(&Id::Topic(self.state.group(group)?.topic.clone()), is!(PartitionCreated));
         match &event.detail {
@@ -228,12 +229,14 @@ impl Recording {
             // The batch was deliberately sent to a follower, so the record's own events explain the failure.
             return None;
         }
+
         let broker_cause =
             if let Request { to, .. } = last.detail { self.fault_between(&Id::Broker(to), &last.node) } else { None };
         let dropped = self.latest_notable(|earlier| {
             earlier.seq > last.seq
                 && matches!(&earlier.detail, MessageDropped { from, to, .. } if [from, to].contains(&&last.node))
         });
+
         let partition_cause = self.latest(&last.subject(), is!(IsrShrunk | LeaderElected | PartitionOffline));
         match event.detail {
             Retry { code, .. } | Failed { code, .. } if code.starts_with("NOT_") => partition_cause,
@@ -249,6 +252,7 @@ impl Recording {
         if broker.is_fenced {
             return self.latest(&id, is!(BrokerFenced));
         }
+
         let hands_over = broker.faults.iter().any(|it| matches!(it.fault, Fault::Stop | Fault::HungDisk));
         if hands_over { self.latest(&id, is!(FaultInjected)) } else { None }
     }

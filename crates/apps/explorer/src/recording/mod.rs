@@ -52,26 +52,31 @@ impl Recording {
         if self.last().is_multiple_of(CHECKPOINT_EVERY) {
             self.checkpoints.push(self.state.clone());
         }
+
         let seq = self.last() + 1;
         let mut event = Event { seq, t_us: self.now, node, cause: Box::default(), recs: recs.into(), detail };
         event.cause = self.causes_of(&event);
         projection::apply(&mut self.state, &event, |rec| &self.records[index(rec)].content);
+
         for rec in recs {
             let events = &mut self.records[index(*rec)].events;
             events.push(seq);
             self.mentions += 1 + events.len() / 256;
         }
+
         if event.detail.level() >= Level::Notice {
             self.notable.push(seq);
         }
         if let Detail::DaysSkipped { days } = event.detail {
             self.skips.push((self.now, days));
         }
+
         if self.run_began.is_some() {
             self.timeline.add(&event, &self.state);
         } else if matches!(event.detail, Detail::RunBegan {}) {
             self.run_began = Some(seq);
         }
+
         self.digests.push(self.digests.last().copied().unwrap_or_default().after(&event));
         self.events.push(event);
         seq
@@ -141,6 +146,7 @@ impl Recording {
             state.clone_from(&self.checkpoints[checkpoint as usize]);
             from = checkpoint * CHECKPOINT_EVERY;
         }
+
         for event in self.between(from, to) {
             projection::apply(state, event, |rec| &self.records[index(rec)].content);
         }

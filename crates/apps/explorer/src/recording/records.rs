@@ -42,9 +42,11 @@ impl Recording {
             let mut earlier = first.derived.iter().rev().chain([&origin]);
             earlier.any(|it| self.records[index(*it)].writer == writer && self.has_taken_effect(*it))
         });
+
         if let Some(first) = self.records.get_mut(index(origin)) {
             first.derived.push(rec);
         }
+
         let content = Content { origin, key, value, is_generated, schema_id: None, is_duplicate };
         self.records.push(Record { writer, content, derived: Vec::new(), events: Vec::new() });
         rec

@@ -39,10 +39,12 @@ impl Timeline {
             ScenarioStep { id, .. } => return self.steps.push(StepMark { id: id.clone(), t_us, seq }),
             _ => return,
         };
+
         if self.flags.last().is_none_or(|last| last.text != text || t_us - last.t_us > 1_000_000) {
             self.flags.push(Flag { t_us, seq, text, is_fault });
             self.flags.drain(..self.flags.len().saturating_sub(FLAGS_MAX));
         }
+
         match (self.fault_spans.last_mut().filter(|last| last.until_us.is_none()), state.faults().next()) {
             (None, Some(_)) => self.fault_spans.push(FaultSpan { from_us: t_us, until_us: None }),
             (Some(open), None) => open.until_us = Some(t_us),

@@ -80,6 +80,7 @@ impl Scope {
         let Some(other) = serde_json::from_str(right).ok().map(Cow::Owned).or_else(|| self.get(right)) else {
             return (false, format!("no {right}"));
         };
+
         let order = found.as_f64().zip(other.as_f64()).map(|(found, other)| found.total_cmp(&other));
         let holds = match (operator, order) {
             ("==" | "!=", _) => order.map_or(found == other, |order| order.is_eq()) == (operator == "=="),
@@ -102,6 +103,7 @@ impl Scope {
             && let Some((content, after)) = after.split_once('}')
         {
             text += before;
+
             let (path, noun) = content.split_once('|').map_or((content, None), |(path, noun)| (path, Some(noun)));
             text += &match (self.get(path), noun) {
                 (None, _) => format!("{{{content}}}"),
@@ -116,6 +118,7 @@ impl Scope {
             };
             rest = after;
         }
+
         text + rest
     }
 
@@ -132,6 +135,7 @@ impl Scope {
         if let Some(bound) = self.bindings.get(path) {
             return Some(Cow::Borrowed(bound));
         }
+
         let mut value = &self.json;
         let mut rest = Some(path);
         while let Some(path) = rest {
@@ -139,6 +143,7 @@ impl Scope {
             if let Some(found) = value.get(path) {
                 return Some(Cow::Borrowed(found));
             }
+
             let segment;
             (segment, rest) = path.split_once('.').map_or((path, None), |(segment, rest)| (segment, Some(rest)));
             value = match value {
@@ -150,6 +155,7 @@ impl Scope {
                 _ => value.get(segment)?,
             };
         }
+
         Some(Cow::Borrowed(value))
     }
 }

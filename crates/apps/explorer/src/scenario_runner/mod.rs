@@ -62,6 +62,7 @@ impl ScenarioRunner {
         for condition in triggers.chain(spec.expect.iter().map(|it| &it.that)) {
             Condition::parse(condition)?;
         }
+
         let is_timed = spec.steps.is_empty() || spec.challenge.is_some();
         let ends_us = if is_timed { (!spec.expect.is_empty()).then_some(spec.duration_us) } else { Some(0) };
         let steps = spec.steps.clone().into();
@@ -82,6 +83,7 @@ impl ScenarioRunner {
         {
             challenge.check_move(command, self.moves_made, state)?;
         }
+
         self.moves_made += 1;
         Ok(())
     }
@@ -91,6 +93,7 @@ impl ScenarioRunner {
         if self.is_over(is_tick, recording) {
             self.end(recording);
         }
+
         let trigger = self.check_trigger(is_tick, recording)?;
         self.since_us = recording.now;
         Some(StartedStep { step: self.steps.pop_front()?, trigger })
@@ -104,6 +107,7 @@ impl ScenarioRunner {
         if is_due || !(is_tick && self.steps.is_empty() && recording.now.is_multiple_of(JUDGE_EVERY_US)) {
             return is_due;
         }
+
         self.work += state_scan_cost(recording.state());
         check_expectations(&self.expect, &Scope::of(recording.state(), recording.now)).iter().all(|goal| goal.holds)
     }
@@ -114,28 +118,34 @@ impl ScenarioRunner {
         if recording.now < self.since_us + after_us {
             return None;
         }
+
         let mut matching =
             unseen.iter().filter(|event| filter.as_ref().is_some_and(|filter| filter.matches(event))).peekable();
         if matching.peek().is_none() && !(is_tick && filter.is_none()) {
             return None;
         }
+
         self.work += state_scan_cost(recording.state());
+
         let mut scope = Scope::of(recording.state(), recording.now);
         let holds = |scope: &Scope| that.as_ref().is_none_or(|that| scope.evaluate(that).0);
         for event in matching {
             self.work += 1;
             scope.set_event(event);
+
             if holds(&scope) {
                 self.seen = event.seq;
                 return Some(scope);
             }
         }
+
         (filter.is_none() && holds(&scope)).then_some(scope)
     }
 
     fn end(&mut self, recording: &mut Recording) {
         self.ends_us = None;
         self.steps.clear();
+
         let scope = Scope::of(recording.state(), recording.now);
         let result = |it: &ResultValue| ResultValue { label: it.label.clone(), value: scope.interpolate(&it.value) };
         let expect = check_expectations(&self.expect, &scope);

@@ -15,6 +15,7 @@ use crate::contract::{Author, Detail, Id, Script, State, Step};
 pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Option<Detail> {
     let Step { id, text, requires, highlight, .. } = step;
     let text = text?;
+
     let then = Scope::of(state, t_us);
     let operands = requires.iter().filter_map(|it| Condition::parse(it).ok()).flat_map(|it| it.operands());
     let bindings = text.iter().chain(&highlight).flat_map(|it| placeholders(it)).chain(operands).filter_map(|path| {
@@ -25,9 +26,11 @@ pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Op
         };
         is_small(&value).then(|| (path.to_owned(), value.into_owned()))
     });
+
     let bindings = bindings.collect();
     let script = Arc::new(Script { text, requires, bindings });
     let scope = then.with_bindings(script.bindings.clone());
+
     // Fall back to the state before the commands if a placeholder no longer resolves. For example, if the commands
     // crashed the active controller, highlight the controller that was active before.
     let highlight = highlight.map(|it| trigger.interpolate_id(&scope.interpolate_id(&it)));
@@ -62,6 +65,7 @@ fn fill_in(
     state: &State,
 ) -> Option<[String; 2]> {
     let mut paths = script.text.iter().flat_map(|sentence| placeholders(sentence));
+
     // Hide the narration while a user-injected fault is active, because the fault may make the text untrue. The story
     // continues with the next step once a stopped broker is fenced: the preconditions can then see all the effects.
     let is_gone = |id: &Id| state.brokers.iter().any(|it| *id == Id::Broker(it.id) && it.is_fenced && !it.is_running);

@@ -55,12 +55,14 @@ impl Simulation {
         if by == Author::You {
             self.scenario.make_move(command, self.recording.state())?;
         }
+
         let has_own_event =
             matches!(&action, Action::Heal(faulty) if !faulty.is_empty()) || matches!(action, Action::Fault(..));
         if !has_own_event {
             let target = command.target().and_then(|it| self.recording.state().resolve(it).ok());
             self.record_root(target.unwrap_or(Id::Cluster), Detail::CommandGiven { cmd: command.clone().into(), by });
         }
+
         match action {
             Action::Send(name, options, count) => {
                 let provenance = if by == Author::You { Provenance::Manual } else { Provenance::Generated };
@@ -106,6 +108,7 @@ impl Simulation {
                 self.sim.set_latency(latency_us);
             }
         }
+
         self.recording.command = None;
         self.update_network();
         self.observe();

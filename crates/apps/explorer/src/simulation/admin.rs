@@ -65,6 +65,7 @@ impl ClientApp for AdminApp {
                 cx.recording.record(Id::Cluster, Detail::CommandRejected { reason });
             }
         }
+
         None
     }
 
@@ -89,11 +90,13 @@ pub(super) fn create_topic(spec: &TopicSpec, state: &State) -> RequestBody {
         .cloned()
         .chain(assign_replicas(spec.replicas.len()..count, spec.rf as usize, state.assignable_brokers()))
         .take(count);
+
     let assignment = |(partition_index, broker_ids)| CreatableReplicaAssignment {
         partition_index,
         broker_ids,
         ..Default::default()
     };
+
     let config = |(name, value)| CreatableTopicConfig { name, value: Some(value), ..Default::default() };
     let topic = CreatableTopic {
         name: spec.id.to_string(),
@@ -113,6 +116,7 @@ pub(super) fn create_partitions(topic: &Topic, count: u32, state: &State) -> Req
             .map(assignment)
             .collect(),
     );
+
     let topic = CreatePartitionsTopic {
         name: topic.id.to_string(),
         count: count.cast_signed(),
@@ -147,6 +151,7 @@ pub(super) fn elect_leaders(of: &Id, is_unclean: bool, state: &State) -> Request
         partitions: vec![name.partition],
         ..Default::default()
     });
+
     let election_type = is_unclean.into();
     let topic_partitions = Some(named.collect());
     RequestBody::ElectLeaders(ElectLeadersRequest {
@@ -164,6 +169,7 @@ pub(super) fn reassign(assignments: &[(Part, Vec<i32>)]) -> RequestBody {
         replicas: Some(replicas.clone()),
         ..Default::default()
     };
+
     let topics =
         assignments.chunk_by(|(one, _), (other, _)| one.topic == other.topic).map(|of_topic| ReassignableTopic {
             name: of_topic[0].0.topic.to_string(),
@@ -211,6 +217,7 @@ fn first_error(response: ResponseBody) -> Option<String> {
         ResponseBody::InitProducerId(it) => vec![(it.error_code, None)],
         _ => Vec::new(),
     };
+
     // CONCURRENT_TRANSACTIONS counts as success: it means that the coordinator has started to abort the transaction.
     let successes =
         [ErrorCode::None, ErrorCode::ElectionNotNeeded, ErrorCode::ConcurrentTransactions].map(ErrorCode::code);

@@ -25,13 +25,16 @@ impl Simulation {
         let displayed = ProducerSpec { config: displayed_config(config.entries()), ..spec.clone() };
         let keeps_client = self.recording.state().producer(&name).is_some_and(|it| it.config == displayed.config);
         self.recording.record(Id::Producer(name.clone()), Detail::ProducerConfigured { spec: displayed.into() });
+
         if let Some(workload) = self.crashed_producers.get_mut(&name) {
             return workload.update_spec(spec);
         }
+
         self.with_producer(&name, |producer, _| producer.workload.update_spec(spec.clone()));
         if keeps_client {
             return;
         }
+
         let seed = self.random.next();
         let workload =
             self.processes.producer(&name).map_or_else(|| Workload::new(spec, seed), |(_, it)| it.workload.clone());
@@ -42,6 +45,7 @@ impl Simulation {
     fn start_producer(&mut self, workload: Workload, seed: u64) {
         let mut config = workload.spec.client_config().expect(VALIDATED);
         config.client.bootstrap_servers = addresses(&self.sim);
+
         let producer = ProducerApp::new(Producer::new(config, seed).expect(VALIDATED), workload, self.clock());
         let process = self.processes.next_id();
         self.processes.producers.insert(process, producer);
@@ -57,6 +61,7 @@ impl Simulation {
             self.crashed_producers.entry(name.clone()).or_insert_with(|| producer.workload.clone());
             self.terminate(process);
         }
+
         self.recording.record_about(id, &unacknowledged, Detail::ProducerStopped { prod: name.clone() });
     }
 
@@ -67,6 +72,7 @@ impl Simulation {
             let detail = Detail::SourceRead { prod: name.clone(), rows: workload.sent() };
             self.recording.record(Id::Producer(name.clone()), detail);
         }
+
         let seed = self.random.next();
         self.start_producer(workload, seed);
     }
@@ -128,6 +134,7 @@ impl Simulation {
         let member = Member { group: group.clone(), name: member.clone(), after_stop: None };
         self.recording
             .record(member.id(), Detail::ConsumerStarted { group: group.clone(), member: member.name.clone() });
+
         let process = self.processes.next_id();
         if spec.is_share {
             let consumer = self.new_share_consumer(&spec, member);
@@ -136,6 +143,7 @@ impl Simulation {
             let consumer = self.new_consumer(&spec, member);
             self.processes.consumers.insert(process, consumer);
         }
+
         self.update_network();
         self.run(process);
     }
@@ -144,6 +152,7 @@ impl Simulation {
         let mut config = share_config(&spec.id);
         config.client.bootstrap_servers = addresses(&self.sim);
         config.client.client_id = member.name.to_string();
+
         let mut client = ShareConsumer::new(config, self.random.next()).expect("the explorer's share config is valid");
         client.subscribe(self.clock(), [&spec.topic]);
         self.observer.joined_share_group(&spec.id, &member.name, client.member_id());
@@ -155,11 +164,13 @@ impl Simulation {
         config.client.bootstrap_servers = addresses(&self.sim);
         config.client.client_id = member.name.to_string();
         config.group_instance_id = spec.is_static.then(|| member.name.to_string());
+
         let client = Consumer::new(config, self.random.next()).expect(VALIDATED);
         let producer = spec.producer_config(&member.name).map(|mut config| {
             config.client.bootstrap_servers = addresses(&self.sim);
             Producer::new(config, self.random.next()).expect("the explorer's producer config is valid")
         });
+
         let owner = member.id();
         if let Some(config) = producer.as_ref().map(Producer::config)
             && let Some(id) = config.transactional_id.as_deref()
@@ -170,6 +181,7 @@ impl Simulation {
             self.recording.record(owner.clone(), Detail::TxnConfigured { id, owner, state_partition, timeout_us });
             self.observer.find_coordinators(&mut self.recording);
         }
+
         ConsumerApp::new(client, producer, spec, member, self.clock())
     }
 
@@ -177,6 +189,7 @@ impl Simulation {
     pub(super) fn on_consumer_exit(&mut self, consumer: &Member, mut skipped: Vec<Rec>) {
         let id = consumer.id();
         let (group, member) = consumer.names();
+
         // After a seek, the consumer may hold records that were already processed. Those do not count as skipped.
         skipped.retain(|rec| !self.sinks.get(&group).is_some_and(|sink| sink.contains(self.recording.origin_of(*rec))));
         self.recording.record_about(
@@ -184,6 +197,7 @@ impl Simulation {
             &skipped,
             Detail::ConsumerStopped { group, member, skipped: skipped.len() },
         );
+
         match consumer.after_stop {
             Some(AfterStop::Remove) => self.remove(id),
             Some(AfterStop::Restart) => self.restart_consumer(&consumer.group, &consumer.name),
@@ -193,6 +207,7 @@ impl Simulation {
             }
             None => {}
         }
+
         finish_rebalance(&consumer.group, &mut self.recording);
     }
 
@@ -200,6 +215,7 @@ impl Simulation {
         let now = self.now();
         let (due, later) = std::mem::take(&mut self.failed_consumers).into_iter().partition(|(_, at)| *at <= now);
         self.failed_consumers = later;
+
         for (group, member) in due.into_keys() {
             self.restart_consumer(&group, &member);
         }
@@ -222,6 +238,7 @@ impl Simulation {
         if !matches!(id, Id::Consumer(..)) || !self.is_running(&id) {
             self.recording.record(id.clone(), Detail::Removed { target: id.clone() });
         }
+
         match &id {
             Id::Producer(name) => {
                 self.crashed_producers.remove(name);
@@ -233,6 +250,7 @@ impl Simulation {
                 self.sim.stop(machine);
             }),
         }
+
         self.stop_consumers(&id, AfterStop::Remove);
     }
 }

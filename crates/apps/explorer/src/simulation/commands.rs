@@ -31,6 +31,7 @@ impl Simulation {
         if self.is_at_limit() {
             return Err(Code::Limit.error("This run has reached its size limit. Rewind it, or start over."));
         }
+
         let state = self.recording.state();
         let count_of =
             |count: &u32| check_range("The number of records", *count, 1..=LIMITS.send_count).map(|()| *count as usize);
@@ -39,17 +40,21 @@ impl Simulation {
                 let topic = &self.producer_spec(prod)?.topic;
                 self.require_running(&Id::Producer(prod.clone()))?;
                 check_range("The number of headers", headers.len(), 0..=4)?;
+
                 let mut texts = key.iter().chain(value).flatten().chain(headers.keys()).chain(headers.values());
                 texts.try_for_each(|text| check_text("a key or value", text))?;
                 partition.iter().try_for_each(|number| self.require(Id::Partition(Part::of(topic, *number))))?;
                 to.iter().try_for_each(|broker| self.require(Id::Broker(*broker)))?;
+
                 if to.is_some() && partition.is_none() {
                     return Err(Code::Rejected.error("Sending to a specific broker requires a partition."));
                 }
+
                 let key = key.clone();
                 let value = value.clone();
                 let partition = *partition;
                 let to = *to;
+
                 let is_raw = *is_raw;
                 let options = SendOptions {
                     key,
@@ -106,11 +111,13 @@ impl Simulation {
 
     fn validate_abort(&self, target: &Target) -> Result<Action, RequestError> {
         const NONE_OPEN: &str = "has no open transaction";
+
         let state = self.recording.state();
         let Id::Transaction(id) = state.resolve(target)? else {
             let (id, _) = self.running_consumers(target)?;
             return self.require_consumer(&id, ConsumerApp::can_abort, NONE_OPEN).map(|()| Action::Abort(id));
         };
+
         match state.transaction(&id).filter(|it| it.began_us.is_some()).map(|it| it.coordinator) {
             Some(Some(coordinator)) => Ok(Action::Terminate(id, coordinator)),
             Some(None) => Err(Code::Rejected.error(format!("{id} has no transaction coordinator."))),
@@ -121,6 +128,7 @@ impl Simulation {
     fn validate_setting(&self, id: &Id, key: &str, value: &Value) -> Result<Action, RequestError> {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         check_range("The length of a value in bytes", text.len(), 0..=1024)?;
+
         match id {
             Id::Cluster if key == "latency_us" => {
                 let latency_us = parse(key, &text)?;
@@ -140,12 +148,14 @@ impl Simulation {
                     // derives that setting from `acks`.
                     spec.config.retain(|key, value| (key.as_str(), value.as_str()) != ("enable.idempotence", "true"));
                 }
+
                 match key {
                     "rate" => spec.rate = parse(key, &text)?,
                     "keys" => spec.keys = parse(key, &text)?,
                     "schema" => spec.schema = parse(key, &value.to_string())?,
                     _ => spec.config.extend([(key.to_owned(), text)]),
                 }
+
                 self.validate_producer(spec)
             }
             Id::Group(name) => {
@@ -162,6 +172,7 @@ impl Simulation {
                     "on_error" => spec.on_error = parse(key, &value.to_string())?,
                     _ => spec.config.extend([(key.to_owned(), text)]),
                 }
+
                 self.validate_group(spec)
             }
             _ => Err(Code::InvalidTarget.error(format!("{} has no changeable setting {key:.40}.", id.label()))),
@@ -186,6 +197,7 @@ impl Simulation {
                     self.sim.machines() + 1,
                     1..=MACHINES_MAX,
                 )?;
+
                 Ok(Action::AddBroker)
             }
             Addition::Topic { spec } => self.validate_topic(spec),
@@ -210,11 +222,13 @@ impl Simulation {
         spec.check()?;
         self.require_new(&Id::Topic(spec.id.clone()))?;
         check_range("The number of topics", self.topics.len() + 1, 0..=LIMITS.topics)?;
+
         let brokers = self.recording.state().assignable_brokers().len();
         if spec.rf as usize > brokers {
             return Err(Code::Rejected
                 .error(format!("Replication factor {0} needs {0} brokers, but this cluster has {brokers}.", spec.rf)));
         }
+
         Ok(Action::AddTopic(spec.clone()))
     }
 
@@ -224,6 +238,7 @@ impl Simulation {
             return Err(Code::Rejected
                 .error("Producers cannot send to consumers. They write to a topic, which consumers read."));
         }
+
         self.require_client_can_start(&spec.topic)?;
         spec.schema.iter().try_for_each(|_| self.require_registry())?;
         Ok(Action::Producer(spec.client_config()?.into(), spec))
@@ -262,10 +277,12 @@ impl Simulation {
         let (Id::Group(group) | Id::Consumer(group, _)) = &id else {
             return Err(Code::InvalidTarget.error("Only consumers poll, seek and commit."));
         };
+
         let spec = self.group_spec(group)?;
         if spec.is_share {
             return Err(Code::Rejected.error("The consumers of a share group have no position, and do not commit."));
         }
+
         self.require_running(&id).map(|()| (id, spec.commit))
     }
 
@@ -329,6 +346,7 @@ impl Simulation {
             self.processes.ids().count(),
             0..=PROCESSES_MAX,
         )?;
+
         self.require(Id::Topic(topic.clone()))
     }
 

@@ -31,17 +31,21 @@ impl Simulation {
             Id::Producer(_) | Id::Registry => (is_network_partition || fault == Fault::Crash, 0),
             _ => (false, 0),
         };
+
         if !is_possible {
             return Err(Code::InvalidTarget.error(format!("This fault does not apply to {}.", id.label())));
         }
+
         if !is_network_partition && fault != Fault::Wipe {
             self.require_running(&id)?;
         }
         if let Some(Peers::One(other)) = &from {
             self.recording.state().resolve(&Target::Id(other.clone()))?;
         }
+
         let delay_us = delay_us.unwrap_or(slow_us);
         check_range("A delay in µs", delay_us, 0..=600_000_000)?;
+
         let from = is_network_partition.then(|| from.unwrap_or(Peers::All));
         let delay_us = (fault == Fault::Slow).then_some(delay_us);
         Ok(Action::Fault(id, ActiveFault { fault, since_us: self.now(), from, delay_us, by }))
@@ -54,6 +58,7 @@ impl Simulation {
                 self.restarts.remove(&machine);
                 self.sim.kill(machine);
                 self.on_node_stopped(machine);
+
                 if fault == Fault::Wipe {
                     self.sim.wipe(machine);
                     self.observer.on_disk_wiped(self.sim.node_id(machine).get(), &mut self.recording);
@@ -63,6 +68,7 @@ impl Simulation {
                 self.restarts.remove(&machine);
                 let ends = self.sim.cut_power(machine);
                 self.on_node_stopped(machine);
+
                 for (log, end) in ends {
                     self.observer.on_power_lost(self.sim.node_id(machine).get(), log, end, &mut self.recording);
                 }
@@ -91,16 +97,19 @@ impl Simulation {
             return Err(Code::InvalidTarget.error("Only a replica's records can be corrupted."));
         };
         self.require_running(&Id::Broker(broker))?;
+
         let partition = self.recording.state().partition(&part);
         let intact = partition.and_then(|it| it.replica(broker)).filter(|it| it.damage.is_none());
         let Some((partition, replica)) = partition.zip(intact) else {
             return Err(Code::Rejected.error(format!("{label} is already damaged.")));
         };
+
         let committed = replica.start..replica.leo.unwrap_or(0).min(partition.hw);
         let offset = offset.unwrap_or(committed.end - 1);
         if !committed.contains(&offset) {
             return Err(Code::Rejected.error(format!("{label} has no such committed record.")));
         }
+
         Ok(Action::Corrupt(part, broker, offset))
     }
 
@@ -130,6 +139,7 @@ impl Simulation {
                 id.clone(),
                 Detail::FaultCleared { target: id.clone(), by, is_restart: !self.is_running(&id) },
             );
+
             match (self.machine(&id), &id) {
                 (Some(machine), _) if self.is_running(&id) => {
                     self.restarts.extend(is_stopping.then_some(machine));
@@ -157,6 +167,7 @@ impl Simulation {
         if self.recording.state().broker(broker).is_some_and(|it| it.is_running) {
             self.recording.record(Id::Broker(broker), Detail::BrokerStopped { broker });
         }
+
         if self.restarts.remove(&machine) {
             self.boot(machine);
         }
@@ -175,11 +186,13 @@ impl Simulation {
                 if is_bidirectional {
                     affected.extend(others.clone().map(|(remote, _)| (*local, *remote)));
                 }
+
                 for link in affected {
                     links.entry(link).and_modify(|worst| *worst = link_fault.max(*worst)).or_insert(link_fault);
                 }
             }
         }
+
         self.sim.set_link_faults(links);
     }
 }

@@ -62,6 +62,7 @@ impl Member {
             records.iter().map(|it| number(it).expect("simulated producers set the record number header")).collect();
         let is_own = |detail: &Detail| matches!(detail, Detail::Polled { group, .. } if *group == self.group);
         let again = recs.iter().filter(|rec| cx.recording.record_events(**rec).any(|it| is_own(&it.detail))).count();
+
         let (group, member) = self.names();
         let part = part_of(&first.partition);
         let from = first.broker.get();

@@ -124,11 +124,13 @@ impl Simulation {
         let command_at = self.pending.front().map_or(u64::MAX, |(_, command)| command.at_us);
         self.step(self.started_at.unwrap_or(0) + until.min(self.tick_at).min(command_at));
         self.finish_instant();
+
         let now = self.now();
         if now == self.tick_at {
             self.tick();
             self.finish_instant();
         }
+
         while self.pending.front().is_some_and(|(_, command)| command.at_us <= now)
             && let Some((by, command)) = self.pending.pop_front()
         {
@@ -180,9 +182,11 @@ impl Simulation {
         self.restart_failed_consumers();
         self.observer.find_losses(&self.sim, &mut self.recording);
         self.observer.sample_share_groups(&self.sim, &mut self.recording);
+
         if self.now().is_multiple_of(SAMPLE_US) {
             self.drain_brokers();
             self.observer.sample_leaders(&self.sim, self.started_at.unwrap_or(0), &mut self.recording);
+
             let groups = self.recording.state().groups.iter();
             for (group, lag, processed) in
                 groups.filter_map(|it| Some((it.id.clone(), it.lag?, it.processed))).collect::<Vec<_>>()
@@ -190,6 +194,7 @@ impl Simulation {
                 self.recording.record(Id::Group(group.clone()), Detail::LagSampled { group, lag, processed });
             }
         }
+
         self.advance_scenario(true);
     }
 
@@ -208,6 +213,7 @@ impl Simulation {
             observations.into_iter().for_each(|observation| self.handle(observation));
             self.observer.read_metadata(&self.sim, &mut self.recording);
         }
+
         self.log_messages();
     }
 

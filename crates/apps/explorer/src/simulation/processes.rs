@@ -138,6 +138,7 @@ impl Processes {
                 sim.close(socket);
             }
         }
+
         Some(())
     }
 }
@@ -158,6 +159,7 @@ impl Simulation {
             // A record's lock must be visible by the time that its consumer receives it.
             self.observer.sample_share_groups(&self.sim, &mut self.recording);
         }
+
         if let Some(client) = self.processes.app(to.process).and_then(|app| app.clients().into_iter().nth(to.client)) {
             client.step(now, input);
             self.run_application(to.process);
@@ -169,28 +171,34 @@ impl Simulation {
         let (processes, mut cx) = self.context();
         let Some(app) = processes.app(process) else { return };
         let mut deadlines = vec![app.work(&mut cx)];
+
         let mut effects = Vec::new();
         for (index, client) in app.clients().into_iter().enumerate() {
             deadlines.push(client.next_deadline());
             effects.extend(std::iter::from_fn(|| client.poll_effect()).map(|effect| (index, effect)));
         }
+
         let call = app.registry_client().and_then(|registry| {
             deadlines.push(registry.next_deadline(cx.now.mono_us));
             registry.take_call()
         });
+
         let has_exited = app.has_exited();
         for (client, effect) in effects {
             self.processes.execute(process, client, effect, &mut self.sim);
         }
+
         if has_exited {
             return self.terminate(process);
         }
+
         if let Some(at) = deadlines.into_iter().flatten().min() {
             self.wake(process, at);
         }
         if let Some(call) = call {
             self.call_registry(process, call);
         }
+
         self.deliver_replies();
     }
 
@@ -242,8 +250,10 @@ impl Simulation {
         for Owner { client, connection, .. } in open {
             self.processes.execute(process, client, Effect::Close { connection }, &mut self.sim);
         }
+
         self.processes.alarms.remove(&process);
         self.processes.producers.remove(&process);
+
         if let Some(consumer) = self.processes.consumers.remove(&process) {
             self.on_consumer_exit(&consumer.member, consumer.committed_unprocessed(self.recording.state()));
         } else if let Some(consumer) = self.processes.share_consumers.remove(&process) {

@@ -75,6 +75,7 @@ impl ProducerApp {
         if let Some((partition, broker)) = partition.zip(to) {
             self.writer.assume_leader(Part::of(&topic, partition), broker);
         }
+
         let key = key.clone().unwrap_or_else(|| self.workload.next_key());
         let value = value.clone().or_else(|| self.spec().value.clone().map(Some));
         let record =
@@ -85,6 +86,7 @@ impl ProducerApp {
     fn send_next(&mut self, cx: &mut Context<'_>) {
         let first = self.workload.advance();
         let provenance = first.map_or(Provenance::Generated, Provenance::Repeats);
+
         // A row that is sent again keeps its original key, even if the producer's key settings have changed.
         let generated = self.workload.next_key();
         let key = Some(first.map_or(generated, |first| cx.recording.key_of(first)));
@@ -106,6 +108,7 @@ impl ProducerApp {
             self.paused_until = now + SOURCE_RETRY_US;
             self.record_row(cx);
         }
+
         if let Some(rows) = self.workload.store(now, self.writer.unacknowledged()) {
             let detail = Detail::SourceStored { prod: self.spec().id.clone(), rows };
             cx.recording.record(self.id(), detail);
@@ -137,17 +140,21 @@ impl ClientApp for ProducerApp {
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64> {
         let now = cx.now.mono_us;
         self.writer.work(&mut self.registry, cx);
+
         if self.is_closing && !self.writer.awaits_serializer() {
             self.writer.producer.close(cx.now);
             self.writer.work(&mut self.registry, cx);
         }
+
         if self.is_closing || !cx.is_started {
             return None;
         }
+
         self.track_source_offset(cx);
         if self.next_due(now).is_some_and(|at| at <= now) {
             self.send_next(cx);
         }
+
         // Set no timer for an overdue source offset flush. The flush is waiting for acks, which wake the application
         // anyway.
         self.next_due(now).into_iter().chain(self.workload.store_due().filter(|at| *at > now)).min()

@@ -21,18 +21,22 @@ impl Simulation {
             Id::Partition(part) => (&part.topic, (!brokers.is_empty()).then_some(brokers.len())),
             _ => return Err(Code::InvalidTarget.error("Only partitions and topics can be reassigned.")),
         };
+
         let rf = rf.map(|rf| rf as usize).or(implied_rf).or(state.topic(topic).map(|it| it.rf)).unwrap_or(1);
         check_range("The replication factor", rf, 1..=LIMITS.rf as usize)?;
+
         for (at, broker) in brokers.iter().enumerate() {
             state.resolve(&Target::Id(Id::Broker(*broker)))?;
             if brokers[..at].contains(broker) {
                 return Err(Code::Rejected.error("A broker can hold only one replica of a partition."));
             }
         }
+
         let brokers = if brokers.is_empty() { state.assignable_brokers() } else { brokers.to_vec() };
         if rf > brokers.len() {
             return Err(Code::Rejected.error(format!("Replication factor {rf} needs {rf} brokers.")));
         }
+
         let parts = state.partitions().map(|(part, _)| part).filter(|part| id.contains(&Id::Partition(part.clone())));
         let assignments: Vec<_> = parts.zip(admin::assign_replicas(0..usize::MAX, rf, brokers)).collect();
         Ok(Action::AdminRequest(admin::reassign(&assignments).into()))
@@ -47,6 +51,7 @@ impl Simulation {
             return;
         }
         let Some((_, image)) = newest_image(&self.sim) else { return };
+
         let brokers = state.assignable_brokers();
         let mut assignments = Vec::new();
         for topic in image.topics.iter() {
@@ -56,6 +61,7 @@ impl Simulation {
                 assignments.extend(replicas.map(|replicas| (Part::of(&topic.name, id.get()), replicas)));
             }
         }
+
         if !assignments.is_empty() {
             self.send_admin_request(admin::reassign(&assignments));
         }

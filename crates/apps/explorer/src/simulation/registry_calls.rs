@@ -22,6 +22,7 @@ impl Simulation {
             request_timeout_ms: CALL_TIMEOUT_MS,
             ..ClientConfig::default()
         };
+
         let seed = self.random.next();
         let client = |component| Admin::new(config.clone(), seed ^ component as u64).expect("the cluster has a broker");
         self.processes.registry.start(Component::ALL.map(client), seed);

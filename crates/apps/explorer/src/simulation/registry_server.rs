@@ -83,11 +83,14 @@ impl RegistryApp {
                 self.replies.push((caller, Some(response)));
                 continue;
             }
+
             self.last_id += 1;
             self.pending.insert(self.last_id, (caller, call));
+
             let handler = Arc::new(move |state: &State| request.handle(state));
             instance.service.handle(self.last_id, handler, now.plus_ms(CALL_TIMEOUT_MS));
         }
+
         for (component, client) in Component::ALL.into_iter().zip(&mut instance.clients) {
             while let Some(event) = client.poll_event() {
                 event.result.iter().for_each(|response| self.report_records(response, cx));
@@ -104,6 +107,7 @@ impl RegistryApp {
             if data.high_watermark < self.reported_to && data.diverging_epoch.end_offset < 0 {
                 self.on_lost_records(cx);
             }
+
             let batches = data.records.as_ref().and_then(Records::in_memory).cloned().unwrap_or_default();
             for (offset, detail) in read_batches(&batches, |offset, record| (offset, record.value.and_then(describe))) {
                 if offset >= self.reported_to
@@ -141,6 +145,7 @@ impl RegistryApp {
             let message = body["message"].as_str().unwrap_or_default().to_owned();
             cx.recording.record(Id::Registry, Detail::SchemaRejected { subject, schema, message });
         }
+
         self.replies.push((caller, (response.status < SERVER_ERROR).then_some(response)));
     }
 }
@@ -163,8 +168,10 @@ impl ClientApp for RegistryApp {
             if effects.is_empty() {
                 break;
             }
+
             effects.into_iter().for_each(|effect| self.execute(effect, &mut instance, cx));
         }
+
         let deadline = self.instance.insert(instance).service.next_deadline().map(Mono::as_micros);
         deadline.into_iter().chain(self.arriving.front().map(|(at, ..)| *at)).min()
     }
@@ -189,6 +196,7 @@ fn http_request(call: &Call) -> Request {
         Call::Lookup { id } => ("GET", format!("/schemas/ids/{id}"), String::new()),
         Call::Configure(level) => ("PUT", "/config".to_owned(), json!({ "compatibility": level }).to_string()),
     };
+
     let http = HttpRequest { method, path: &path, query: "", content_type: None, accept: None, body: body.as_bytes() };
     Request::parse(&http).expect("topic names need no escaping, so every call is well-formed")
 }
@@ -199,6 +207,7 @@ fn describe(value: &[u8]) -> Option<Detail> {
     if let Ok(compatibility) = serde_json::from_value(value["compatibilityLevel"].take()) {
         return Some(Detail::RegistryConfigured { compatibility });
     }
+
     let number = |field: &str| i32::try_from(value[field].as_i64()?).ok();
     Some(Detail::SchemaRegistered {
         subject: value["subject"].as_str()?.into(),

@@ -71,6 +71,7 @@ impl ClusterSpec {
             ("share.coordinator.state.topic.replication.factor", replicas.to_string()),
             ("share.coordinator.state.topic.min.isr", min_isr.to_string()),
         ];
+
         properties.extend(internal_topics.map(|(key, value)| (key.to_owned(), value)));
         properties.extend(self.config.clone());
         properties
@@ -94,10 +95,12 @@ impl ProducerSpec {
     pub(super) fn client_config(&self) -> Result<ProducerConfig, RequestError> {
         let mut config = ProducerConfig::default();
         configure(&[CLIENTS], &self.config, |key, value| config.set(key, value))?;
+
         // The WebAssembly build has no codecs, and a run must work on every platform.
         if config.compression != Compression::None {
             return Err(Code::Limit.error("The explorer cannot compress batches. Remove compression.type."));
         }
+
         config.client.client_id = self.id.to_string();
         config.validate().map_err(|error| invalid_config(&error))?;
         Ok(config)
@@ -120,6 +123,7 @@ impl GroupSpec {
         if !self.is_transactional && self.written_topics().next().is_none() {
             return None;
         }
+
         let mut config = ProducerConfig {
             transactional_id: self.is_transactional.then(|| format!("{}-{member}", self.id)),
             transaction_timeout_ms: TRANSACTION_TIMEOUT_MS,
@@ -156,6 +160,7 @@ fn configure(
     if let Some(key) = UNSUPPORTED.iter().find(|key| config.contains_key(**key)) {
         return Err(invalid_config(&ConfigError::UnknownKey { key: (*key).to_owned() }));
     }
+
     let overrides = config.iter().map(|(key, value)| (key.as_str(), value.as_str()));
     defaults
         .concat()

@@ -35,17 +35,21 @@ impl Simulation {
         if let Some(error) = check_properties(&spec.cluster.properties()).errors.first() {
             return Err(Code::InvalidSpec.error(format!("{}: {}.", error.key, error.message)));
         }
+
         let mut simulation = Self::with_cluster(&spec.cluster, spec.seed);
         simulation.set_up(spec)?;
         simulation.started_at = Some(simulation.sim.now());
+
         let started_at = simulation.recording.record(Id::Cluster, Detail::RunBegan {});
         simulation.scenario = ScenarioRunner::new(spec, started_at)?;
         simulation.pending.extend(spec.script.iter().map(|it| (Author::Scenario, it.clone())));
         simulation.pending.extend(commands.iter().map(|it| (Author::You, it.clone())));
         simulation.pending.make_contiguous().sort_by_key(|(_, command)| command.at_us);
+
         for process in simulation.processes.ids().collect::<Vec<_>>() {
             simulation.run(process);
         }
+
         simulation.log_messages();
         simulation.advance(0);
         Ok(simulation)
@@ -59,9 +63,11 @@ impl Simulation {
             let ctrl = sim.node_id(machine).get();
             recording.record(Id::Controller(ctrl), Detail::ControllerAdded { ctrl });
         }
+
         for _ in 0..cluster.brokers {
             add_machine(cluster, &mut sim, &mut recording);
         }
+
         let config = ClientConfig { bootstrap_servers: addresses(&sim), ..ClientConfig::default() };
         Self {
             sim,
@@ -96,17 +102,21 @@ impl Simulation {
         })?;
         self.send_admin_request(admin::find_coordinator());
         self.wait_until("the group coordinators", |it| it.observer.has_coordinators())?;
+
         if let Some(registry) = spec.registry {
             self.set_up_registry(registry.compatibility)?;
         }
+
         for topic in &spec.topics {
             self.execute(&Command::Add(Addition::Topic { spec: topic.clone() }), Author::Scenario)?;
             self.wait_until("the topics", |it| it.recording.state().topic(&topic.id).is_some())?;
         }
+
         let groups = spec.groups.iter().map(|spec| Addition::Group { spec: spec.clone() });
         for client in groups.chain(spec.producers.iter().map(|spec| Addition::Producer { spec: spec.clone() })) {
             self.execute(&Command::Add(client), Author::Scenario)?;
         }
+
         self.wait_until("the clients to connect", Self::are_clients_ready)
     }
 
@@ -117,9 +127,11 @@ impl Simulation {
         let config = config.map(|(key, value)| (key.to_owned(), value)).into();
         let topic = TopicSpec { id: SCHEMAS_TOPIC.into(), partitions: 1, rf, replicas: Vec::new(), config };
         self.send_admin_request(admin::create_topic(&topic, self.recording.state()));
+
         if compatibility != Compatibility::default() {
             self.call_registry(ADMIN_PROCESS, Call::Configure(compatibility));
         }
+
         self.wait_until("Schema Registry", |simulation| {
             simulation
                 .recording
@@ -148,15 +160,18 @@ impl Simulation {
             let seen = self.recording.last();
             let until = self.sim.now() + PROPAGATION_US;
             while !self.is_at_limit() && self.step(until) {}
+
             for event in self.recording.between(seen, self.recording.last()) {
                 if matches!(event.detail, Detail::CommandRejected { .. } | Detail::NodeFailed { .. }) {
                     return Err(Code::InvalidSpec.error(self.recording.view(event).text + "."));
                 }
             }
+
             if held_before && condition(self) {
                 return Ok(());
             }
         }
+
         Err(Code::InvalidSpec.error(format!("With these settings, setup timed out while waiting for {what}.")))
     }
 
@@ -171,6 +186,7 @@ fn add_machine(cluster: &ClusterSpec, sim: &mut ManualSimulation, recording: &mu
     let rack: Option<Name> = cluster.racks.iter().cycle().nth(sim.endpoints().count()).cloned();
     let mut properties = cluster.properties();
     properties.extend(rack.iter().map(|rack| ("broker.rack".to_owned(), rack.to_string())));
+
     let machine = sim.add_machine(properties);
     let broker = sim.node_id(machine).get();
     let session_us = cluster.micros("broker.session.timeout.ms");

@@ -44,14 +44,17 @@ impl ShareConsumerApp {
             self.consumer.acknowledge(now, &record, AcknowledgeType::Accept);
             return true;
         }
+
         if self.job.is_some() || self.is_closing {
             return false;
         }
+
         if self.member.after_stop.is_some() {
             self.is_closing = true;
             self.consumer.close(now);
             return false;
         }
+
         self.consumer.receive(now, 1, |record| {
             let rec = self.member.record_poll(slice::from_ref(&record.record), cx)[0];
             self.job = Some(Job { record, rec, since_us: None });
@@ -99,10 +102,12 @@ impl ClientApp for ShareConsumerApp {
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64> {
         let process_us = self.member.processing_time_us(cx.recording.state());
         self.drain_events(cx);
+
         match process_us {
             Some(process_us) => while self.run_once(process_us, cx) {},
             None => self.job.iter_mut().for_each(|job| job.since_us = None),
         }
+
         self.drain_events(cx);
         Some(self.job.as_ref()?.since_us? + process_us?)
     }

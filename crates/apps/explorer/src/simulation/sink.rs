@@ -30,8 +30,10 @@ impl Sink {
         if !self.records.insert(rec) {
             return Arrival { is_again: true, ..Arrival::default() };
         }
+
         let raise = |latest: &mut Rec| std::mem::replace(latest, rec.max(*latest));
         raise(self.latest_by_partition.entry(partition).or_default());
+
         Arrival {
             is_again: false,
             is_out_of_order: key.is_some_and(|key| raise(self.latest_by_key.entry(key).or_default()) > rec),

@@ -64,6 +64,7 @@ impl Workload {
         if self.spec.rate == 0.0 || self.spec.limit.is_some_and(|limit| *sent >= limit) {
             return None;
         }
+
         let mean_us = (1e6 / self.spec.rate) as u64;
         let from = if self.spec.source.is_some() { previous_at.unwrap_or(now) } else { now };
         Some(*next_at.get_or_insert_with(|| from + mean_us / 2 + random.below(mean_us)))
@@ -94,6 +95,7 @@ impl Workload {
         if self.storing.is_none() && self.store_due()? <= now {
             self.storing = Some((self.cursor.clone(), unacknowledged.last().copied()));
         }
+
         let (cursor, _) =
             self.storing.take_if(|(_, last)| unacknowledged.first().is_none_or(|it| Some(*it) > *last))?;
         self.stored = (cursor, now);

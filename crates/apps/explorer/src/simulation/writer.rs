@@ -115,15 +115,18 @@ impl Writer {
             Provenance::Input(input) => (Some(input), Some(input)),
             Provenance::Repeats(first) => (None, Some(first)),
         };
+
         let number = derives_from.map_or_else(|| cx.recording.next_rec(), |from| cx.recording.origin_of(from));
         let generate = || Some(schema.map_or_else(|| format!("{{\"n\":{number}}}"), |it| it.example(number)).into());
         let prod = self.name.clone();
+
         let is_generated = value.is_none();
         let value = value.unwrap_or_else(generate);
         let new =
             NewRecord { writer: prod.clone(), key: key.clone(), value: value.clone(), is_generated, derives_from };
         let rec = cx.recording.new_record(new);
         let headers = [(REC_HEADER.into(), format!("{rec:04}").into())].into_iter().chain(headers);
+
         let headers: Box<[_]> = headers.map(|(key, value)| RecordHeader { key, value }).collect();
         let record = ProducerRecord {
             partition: partition.map(PartitionId::new),
@@ -132,6 +135,7 @@ impl Writer {
             ..ProducerRecord::new(topic).key(key.as_deref())
         };
         self.unserialized.push_back(Unserialized { rec, record, value: value.clone(), schema, bytes });
+
         let timestamp_ms = cx.now.wall.get();
         let is_manual = provenance == Provenance::Manual;
         self.record(&[rec], Detail::Send { prod, key, value, headers, timestamp_ms, input, is_manual }, cx.recording);
@@ -157,6 +161,7 @@ impl Writer {
                     let others = self.unserialized.iter().take_while(|it| is_affected(it)).count();
                     let recs: Vec<_> =
                         [next.rec].into_iter().chain(self.unserialized.drain(..others).map(|it| it.rec)).collect();
+
                     let prod = self.name.clone();
                     let code = error.code();
                     let message = Some(error.to_string());
@@ -176,6 +181,7 @@ impl Writer {
         let Some((value, schema)) = value.as_deref().zip(*schema) else {
             return Poll::Ready(Ok(bytes.clone().or_else(|| value.as_deref().map(utf8))));
         };
+
         let id = std::task::ready!(registry.id_of(&record.topic, schema, &self.node, cx))?;
         let bytes = schema.serialize(id, value)?;
         cx.recording.set_schema_id(*rec, id);
@@ -191,9 +197,11 @@ impl Writer {
                 let redirected = Detail::Redirected { prod: prod.clone(), part: part.clone(), from, to: *to };
                 cx.recording.record_about(self.node.clone(), &recs, redirected);
             }
+
             if let Detail::Acked { part, from, base_offset, .. } = &detail {
                 let part = part.clone();
                 let recs = recs.clone();
+
                 let t_us = cx.recording.now;
                 let sent = CompletedBatch {
                     producer: self.node.clone(),
@@ -205,6 +213,7 @@ impl Writer {
                 };
                 cx.observer.on_batch_completed(sent, cx.recording);
             }
+
             self.record(&recs, detail, cx.recording);
         }
     }
@@ -240,6 +249,7 @@ impl Writer {
                 let (recs, batch, part) = unpack(&info)?;
                 let pid = producer.map(|it| it.id.get());
                 let base_seq = producer.and_then(|it| Some(it.base_sequence?.get()));
+
                 let to = to.get();
                 let acks = acks_name(self.producer.config().acks);
                 let reason = reason_name(reason);

@@ -8,6 +8,7 @@ impl Recording {
     pub(super) fn transaction_cause(&self, event: &Event) -> Option<Seq> {
         let subject = event.subject();
         let node = &event.node;
+
         let owner = |id: &str| self.state.transaction(id).map(|it| &it.owner);
         let terminated = |id| self.latest_command(id, |it| matches!(it, Command::Abort { .. }));
         match &event.detail {

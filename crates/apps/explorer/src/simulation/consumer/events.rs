@@ -13,6 +13,7 @@ impl ConsumerApp {
     pub(super) fn receive(&mut self, records: &[ConsumerRecord], cx: &mut Context<'_>) {
         let Some(first) = records.first() else { return };
         let recs = self.member.record_poll(records, cx);
+
         let part = part_of(&first.partition);
         self.unprocessed.extend(records.iter().zip(&recs).map(|(record, rec)| Polled {
             part: part.clone(),
@@ -39,6 +40,7 @@ impl ConsumerApp {
         if let ConsumerEvent::Committed { commit } | ConsumerEvent::CommitFailed { commit, .. } = event {
             self.commit.take_if(|awaited| *awaited == commit);
         }
+
         match event {
             ConsumerEvent::Assigned { partitions } => {
                 Some(Detail::Assigned { group, member, partitions: numbers(&partitions) })
@@ -51,6 +53,7 @@ impl ConsumerApp {
                     self.unprocessed.retain(|it| !partitions.contains(&it.part.partition));
                 }
                 self.uncommitted_from.retain(|it, _| !partitions.contains(&it.partition.get()));
+
                 // Abort the open transaction, because the partitions' next owner will process the same input again.
                 self.abort(cx.now);
                 Some(Detail::Revoked { group, member, partitions, is_lost })
@@ -104,6 +107,7 @@ impl ConsumerApp {
                 has_advanced = true;
             }
         }
+
         has_advanced
     }
 

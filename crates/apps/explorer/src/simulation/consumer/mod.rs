@@ -88,6 +88,7 @@ impl ConsumerApp {
         now: Now,
     ) -> Self {
         consumer.subscribe(now, [spec.topic.clone()]);
+
         let writer = producer.map(|mut producer| {
             spec.written_topics().for_each(|topic| producer.load_metadata(now, topic));
             if spec.is_transactional {
@@ -95,6 +96,7 @@ impl ConsumerApp {
             }
             Writer::new(producer, member.id(), spec.id.clone())
         });
+
         Self {
             member,
             consumer,
@@ -139,6 +141,7 @@ impl ConsumerApp {
     pub(super) fn commit(&mut self, cx: &mut Context<'_>) {
         self.must_commit = false;
         self.commit_due_us = None;
+
         if self.transaction_state().is_some() {
             self.commit_transaction(cx);
         } else if self.has_failed {
@@ -199,6 +202,7 @@ impl ConsumerApp {
         let has_work = self.has_records() && self.mode != CommitMode::Manual && !is_waiting && !self.has_failed;
         let is_busy = has_work && self.deserialize(cx);
         self.busy_since = is_busy.then(|| self.busy_since.unwrap_or(now));
+
         if has_work && !is_busy && self.member.after_stop.is_some() {
             // The deserializer is waiting for the registry. Exit now, so that an unavailable registry cannot delay the
             // requested stop.
@@ -223,8 +227,10 @@ impl ConsumerApp {
                 // transaction markers moves the position without ending the poll.
                 return self.finish_poll(false, cx);
             }
+
             self.poll(capacity, cx);
         }
+
         true
     }
 
@@ -245,6 +251,7 @@ impl ConsumerApp {
     /// Returns whether the loop blocks on the serializer or the transaction coordinator.
     fn awaits_producer(&self) -> bool {
         use TransactionState::{Aborting, Committing, Initializing};
+
         let awaits_coordinator = match self.transaction_state() {
             Some(Initializing) => self.member.after_stop.is_none(),
             state => matches!(state, Some(Committing | Aborting)),
@@ -256,10 +263,12 @@ impl ConsumerApp {
         if self.can_abort() {
             return self.abort(now);
         }
+
         self.is_closing = true;
         if self.has_failed {
             self.consumer.disable_auto_commit();
         }
+
         self.consumer.close(now);
         self.writer.iter_mut().for_each(|writer| writer.producer.close(now));
     }
@@ -279,9 +288,11 @@ impl ConsumerApp {
         self.drain_events(cx);
         self.is_polling = records.is_empty();
         self.manual_poll.0 = self.manual_poll.0.saturating_sub(records.len());
+
         if !records.is_empty() || !self.can_abort() {
             self.polled_as = self.consumer.group_metadata();
         }
+
         for partition_records in records.chunk_by(|one, next| one.partition == next.partition) {
             self.receive(partition_records, cx);
         }
@@ -333,14 +344,17 @@ impl ClientApp for ConsumerApp {
             }
             return None;
         };
+
         loop {
             self.check_output(cx);
             let has_progressed = self.run_once(process_us, cx);
             self.drain_clients(cx);
+
             if !has_progressed {
                 break;
             }
         }
+
         let timers = self.commit_due_us.into_iter().chain([self.registry_retry_us]).filter(|at| *at > cx.now.mono_us);
         timers.chain(self.busy_since.map(|since| since + process_us)).min()
     }

@@ -19,6 +19,7 @@ impl ConsumerApp {
     pub(super) fn deserialize(&mut self, cx: &mut Context<'_>) -> bool {
         let node = self.id();
         let now = cx.now.mono_us;
+
         let Some((record, reader)) = self.unprocessed.front_mut().zip(self.schema) else { return true };
         let Some(value) = &record.value else { return true };
         if record.deserialized.is_none() && now >= self.registry_retry_us {
@@ -28,6 +29,7 @@ impl ConsumerApp {
                 Poll::Pending => {}
             }
         }
+
         record.deserialized.is_some()
     }
 
@@ -37,14 +39,18 @@ impl ConsumerApp {
             return;
         }
         let Some(record) = self.unprocessed.pop_front() else { return };
+
         let interval_us = cx.recording.state().group(&self.member.group).map_or(0, |group| group.commit_interval_us);
         self.commit_due_us.get_or_insert(cx.now.mono_us + interval_us);
+
         if let Some(Err(error)) = record.deserialized.clone() {
             return self.reject(record, &error, cx);
         }
+
         let Polled { part, offset, rec, .. } = record;
         self.member.apply(part, offset, rec, cx);
         self.begin_transaction(cx.now);
+
         if let Some(output) = self.output.clone() {
             let Cell { value, is_tombstone, .. } = cx.recording.cell_of(rec);
             // A given value is copied, unless it would have to match a schema.
@@ -68,6 +74,7 @@ impl ConsumerApp {
         let rec = record.rec;
         let detail = Detail::Poisoned { group, member, part, offset: record.offset, reason: error.to_string(), policy };
         cx.recording.record_about(self.id(), &[rec], detail);
+
         match (policy, dead_letters) {
             (ErrorPolicy::Crash, _) => {
                 self.unprocessed.push_front(record);

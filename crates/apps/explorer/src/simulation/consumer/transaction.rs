@@ -57,11 +57,14 @@ impl ConsumerApp {
         if !self.can_write() {
             return;
         }
+
         self.begin_transaction(cx.now);
         self.committing = self.processed_offsets();
+
         let offsets = self.committing.clone();
         self.record_commit(offsets.iter().map(|it| (&it.partition, it.offset)), true, cx);
         self.producer().send_offsets_to_transaction(cx.now, offsets, group).expect(VALID_CALL);
+
         // Check again, because the producer may have failed while adding the offsets.
         if self.can_write() {
             self.producer().commit_transaction(cx.now).expect(VALID_CALL);
@@ -87,6 +90,7 @@ impl ConsumerApp {
                 TransactionEvent::Initialized { .. } | TransactionEvent::OffsetsSent => {}
             }
         }
+
         // If a write failed and no transaction abort will rewind the input, exit without committing. A commit would
         // skip input whose output was never written.
         if self.writer.as_mut().is_some_and(Writer::take_failure) && self.can_write() {
@@ -99,8 +103,10 @@ impl ConsumerApp {
         self.unprocessed.clear();
         self.must_commit = false;
         self.commit_due_us = None;
+
         // Clear the writer's failure. An abort fails all buffered records, so the failure is expected.
         self.writer.iter_mut().for_each(|writer| _ = writer.take_failure());
+
         for (partition, offset) in &self.uncommitted_from {
             if self.consumer.position(partition) != Some(*offset) {
                 self.consumer.seek(now, partition, SeekTo::Offset(*offset));

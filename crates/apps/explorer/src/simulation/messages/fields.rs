@@ -55,19 +55,24 @@ impl Decoded {
             Body::Request { client_id, body } => (client_id.as_ref(), format!("{body:#?}")),
             Body::Response(body) => (None, format!("{body:#?}")),
         };
+
         let mut reader =
             Reader { lines: text.lines(), record_sets: self.record_sets().into_iter(), fields: Vec::new() };
         reader.add(0, "correlation_id", Some(&self.correlation_id.to_string()));
+
         if let Some(client_id) = client_id {
             reader.add(0, "client_id", Some(&format!("{client_id:?}")));
         }
+
         // The first lines open the enum variant and the message's structure.
         reader.lines.nth(1);
         reader.read_contents(0, None);
+
         if reader.fields.len() > FIELDS_MAX {
             let omitted = reader.fields.drain(FIELDS_MAX..).count();
             reader.add(0, "…", Some(&format!("{omitted} more fields")));
         }
+
         reader.fields
     }
 
@@ -110,6 +115,7 @@ impl Reader<'_> {
         for index in 0.. {
             let line = self.lines.next().map(|line| line.trim().trim_end_matches(','));
             let Some(line) = line.filter(|line| !line.starts_with([')', ']', '}'])) else { return };
+
             let is_name = |name: &str| name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_' || it == '#');
             match (wrapped, line.split_once(": ").filter(|(name, _)| is_name(name))) {
                 (Some(name), _) => self.read_value(depth, name, line),
@@ -153,9 +159,11 @@ impl Reader<'_> {
                     self.add(depth + 1, name, Some(&value.to_string()));
                 }
             }
+
             self.add(depth + 1, &format!("[{index}]"), None);
             self.add(depth + 2, "key", Some(&text(record.key)));
             self.add(depth + 2, "value", Some(&text(record.value)));
+
             for header in record.headers() {
                 self.add(depth + 2, &format!("header {}", header.key.escape_ascii()), Some(&text(header.value)));
             }

@@ -61,6 +61,7 @@ impl MessageLog {
     fn push(&mut self, entry: Entry) {
         self.bytes += entry.frame.len();
         self.entries.push_back(entry);
+
         while (self.entries.len() > MESSAGES_MAX || self.bytes > BYTES_MAX)
             && let Some(oldest) = self.entries.pop_front()
         {
@@ -117,6 +118,7 @@ impl Simulation {
         for id in from.iter().chain(to) {
             self.recording.state().resolve(&Target::Id(id.clone()))?;
         }
+
         match api {
             Some(name) if !ApiKey::ALL.iter().any(|api| api.name() == &**name) => {
                 Err(Code::Rejected.error(format!("Kafka has no API named {name:.40}.")))
@@ -142,6 +144,7 @@ impl Simulation {
             let due = drops.iter().position(|(filter, ..)| entry.matches(filter)).map(|at| drops.remove(at));
             let due = due.map(|(_, by, command)| (entry.message(&self.recording), entry.connection, by, command));
             self.messages.push(entry);
+
             if let Some((message, connection, by, command)) = due {
                 self.recording.command = command;
                 self.break_connection(message, connection, by);
@@ -156,6 +159,7 @@ impl Simulation {
             let [key @ .., high, low] = *bytes.first_chunk::<4>()?;
             Some((ApiKey::from_code(i16::from_be_bytes(key))?, i16::from_be_bytes([high, low])))
         })?;
+
         let summary = Message {
             due_us: arrives_at - self.started_at?,
             from: self.id_of(from)?,
@@ -178,6 +182,7 @@ impl Simulation {
         let now = self.now();
         self.recording.record_about(from.clone(), &recs, Detail::MessageDropped { from, to, api, is_response, by });
         self.sim.break_connection(connection);
+
         for lost in self.messages.entries.iter_mut().filter(|it| it.connection == connection && it.is_in_flight(now)) {
             lost.summary.dropped_us = Some(now);
         }

@@ -58,6 +58,7 @@ impl RegistryClient {
         if self.is_sent {
             return None;
         }
+
         let call = self.call.clone()?;
         self.is_sent = true;
         Some(call)
@@ -83,6 +84,7 @@ impl RegistryClient {
                 return Poll::Ready(result);
             }
         }
+
         if self.call.is_none() {
             let (subject, schema, id) = match &wanted {
                 Call::Register { subject, schema } => (Some(subject.clone()), Some(*schema), None),
@@ -93,6 +95,7 @@ impl RegistryClient {
             self.call = Some(wanted);
             self.is_sent = false;
         }
+
         Poll::Pending
     }
 
@@ -101,6 +104,7 @@ impl RegistryClient {
             cx.recording.record(node.clone(), Detail::SchemaUnavailable {});
             return Err(SerdeError::Unavailable);
         };
+
         let body: Value = serde_json::from_str(&response.body).unwrap_or_default();
         let message = || body["message"].as_str().unwrap_or_default().to_owned();
         let (id, schema) = match call {
@@ -116,6 +120,7 @@ impl RegistryClient {
             }
             Call::Configure(_) => return Ok(()),
         };
+
         self.schemas.insert(id, schema);
         cx.recording.record(node.clone(), Detail::SchemaResolved { id, schema });
         Ok(())

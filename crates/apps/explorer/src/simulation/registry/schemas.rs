@@ -71,6 +71,7 @@ impl OrderSchema {
     /// Checks that this reader schema can read a payload that was written with `writer`.
     pub(super) fn read(self, writer: Self, payload: &[u8]) -> Result<(), SerdeError> {
         writer.parsed().decode(&[], payload).map_err(|error| SerdeError::Invalid(error.to_string()))?;
+
         let comparison = Comparison { direction: Direction::Backward, policy: Policy::default() };
         let problems = self.parsed().compare(writer.parsed(), comparison, &mut Budget::for_comparisons());
         match problems.expect("the schemas are small").first() {
@@ -86,6 +87,7 @@ impl OrderSchema {
                 Schema::parse(Format::Avro, &text, &[], Strictness::New).expect("the built-in schemas are valid")
             })
         });
+
         &PARSED[self as usize]
     }
 
