@@ -54,6 +54,7 @@ pub fn require_idle(transaction: &OpenTransaction) -> Result<(), Error> {
     if transaction.idle_ms.is_some_and(|ms| Duration::from_millis(ms) >= MAX_TRANSACTION_TIMEOUT) {
         return Ok(());
     }
+
     Err(Rejection::new(Failure::Unsafe, "the producer has written to the partition in the last 15 minutes")
         .why("the transaction may still be active, under an id that this client is not authorized to describe")
         .hint("wait, or add --force if the producer has stopped")

@@ -30,11 +30,13 @@ pub fn command(verb: &str, acl: &Acl) -> Option<String> {
         }
         ResourceType::DelegationToken | ResourceType::User => return None,
     };
+
     let short = acl.principal.strip_prefix("User:").filter(|name| !name.is_empty() && !name.contains(':'));
     let mut words = vec![shell_flag("principal", short.unwrap_or(&acl.principal)), resource];
     words.extend((acl.pattern_type == PatternType::Prefixed).then(|| "--prefix".to_owned()));
     words.push(shell_flag("operation", &spelling(acl.operation.name())));
     words.extend((acl.permission == Permission::Deny).then(|| "--deny".to_owned()));
+
     // Always pass `--host` to `remove`, which would otherwise remove the matching ACLs of every host.
     words.extend((acl.host != WILDCARD || verb == "remove").then(|| shell_flag("host", &acl.host)));
     Some(format!("ottla acl {verb} {}", words.join(" ")))

@@ -72,12 +72,15 @@ pub async fn clients(admin: &Admin, query: &ClientQuery, flags: &str) -> Result<
         if report.omitted > 0 {
             warnings.push(format!("broker {broker} left out its {}", plural(report.omitted, "least active client")));
         }
+
         if report.is_full {
             warnings
                 .push(format!("broker {broker} cannot track all its clients; raise ottla.client.tracking.max.bytes"));
         }
+
         tracked_since_ms = tracked_since_ms.max(Some(report.tracked_since_ms));
         clients.extend(report.clients);
+
         if query.topic.is_none() && query.client_id.is_none() {
             failed_logins.extend(report.failed_logins);
         }
@@ -155,6 +158,7 @@ pub async fn timeline(admin: &Admin, query: &EventQuery) -> Result<Timeline> {
     if !reports.is_supported()? {
         return Ok(Timeline::default());
     }
+
     let warnings = reports.warnings("latest events", UNSUPPORTED);
     let records = reports.items.into_iter().map(|(_, record)| record).collect();
     Ok(Timeline { warnings, ..Timeline::build(records, query) })

@@ -22,6 +22,7 @@ pub async fn backup_status(admin: &Admin) -> Result<Option<BackupStatus>> {
     if results.iter().any(Result::is_ok) {
         return Ok(combine(&Vec::from_iter(results.into_iter().flatten().flatten())));
     }
+
     // In a mixed cluster, the errors of Ottla's brokers matter.
     let errors = results.into_iter().filter_map(Result::err);
     let error = errors.min_by_key(|error| error.code() == Some(ErrorCode::UnsupportedVersion));
@@ -80,12 +81,14 @@ impl BackupRequest {
             Self::Update => "ottla.backup.request",
             Self::Purge => "ottla.backup.purge.request",
         };
+
         // The config is ahead of the status while a request is pending, and behind it if it has been deleted.
         let mut latest = self.completed(status);
         for entries in admin.describe_configs([ConfigResource::Cluster]).await.into_values() {
             let value = entries?.into_iter().find(|it| it.name == name).and_then(|it| it.value);
             latest = latest.max(value.and_then(|it| it.trim().parse().ok()).unwrap_or(0));
         }
+
         let number = latest.checked_add(1).ok_or(ErrorCode::InvalidConfig)?;
         admin.alter_configs(&ConfigResource::Cluster, &[(name.to_owned(), Some(number.to_string()))]).await?;
         Ok(number)

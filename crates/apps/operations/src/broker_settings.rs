@@ -24,8 +24,10 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
     if brokers.len() < 2 {
         return found;
     }
+
     let names = RETENTION_TIMES.iter().map(|(name, _)| *name).chain(compared_as_text());
     let names = Vec::from_iter(names.map(str::to_owned));
+
     let resources = Vec::from_iter(brokers.iter().copied().map(ConfigResource::Broker));
     let mut brokers_by_value = BTreeMap::<&str, BTreeMap<String, Vec<NodeId>>>::new();
     for (resource, described) in admin.describe_named_configs(resources, &names).await {
@@ -37,6 +39,7 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
                 if let Some(ms) = retention_ms(&entries) {
                     add(RETENTION_MS, ms.to_string());
                 }
+
                 for name in compared_as_text() {
                     add(name, value_of(&entries, name).unwrap_or("not set").to_owned());
                 }
@@ -51,12 +54,14 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
             }
         }
     }
+
     for (name, values) in brokers_by_value {
         if values.len() > 1 {
             let values = Vec::from_iter(values.iter().map(|(value, ids)| format!("{value} on {}", name_brokers(ids))));
             found.items.push(format!("{name} ({})", values.join("; ")));
         }
     }
+
     found
 }
 

@@ -66,6 +66,7 @@ pub async fn add_statuses(brokers: &mut [BrokerSummary], forwarder: &Admin) {
     for broker in brokers {
         let status = balancer.broker(broker.id);
         broker.state = broker.state.max(status.condition);
+
         if status.is_being_removed {
             broker.restriction = Some(Restriction::Removing);
         } else if status.is_in_maintenance {
@@ -95,6 +96,7 @@ pub async fn survey(
 ) -> Listing<BrokerSummary> {
     let admin = &admin.limited_to(DETAIL_TIMEOUT);
     let (fenced, log_dirs) = join(admin.list_fenced_brokers(), admin.describe_log_dirs(partitions)).await;
+
     let warning = |(broker, dirs): (&NodeId, &Result<_>)| {
         Some(format!("cannot read the log directories of broker {broker}: {}", dirs.as_ref().err()?))
     };
@@ -106,6 +108,7 @@ pub async fn survey(
         // The lookup of the brokers has failed, which says nothing about any one of them.
         Err(error) => (unmeasured(admin, metadata), vec![format!("cannot read the log directories: {error}")]),
     };
+
     // Ignore an error in `fenced`, because an older cluster cannot list fenced brokers. Fenced brokers that have
     // replicas are still found through the replica lists.
     Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings }
@@ -147,6 +150,7 @@ fn summarize(
             BrokerSummary { address: Some(address), rack: broker.rack.clone(), ..Default::default() },
         );
     }
+
     for (_, partition) in metadata.partitions() {
         for replica in &partition.replicas {
             let broker = brokers.entry(*replica).or_default();
@@ -154,6 +158,7 @@ fn summarize(
             broker.leaders += usize::from(partition.leader == Some(*replica));
         }
     }
+
     for id in metadata.brokers.iter().map(|it| it.id) {
         let broker = brokers.entry(id).or_default();
         broker.state = match log_dirs.get(&id) {
@@ -162,6 +167,7 @@ fn summarize(
                 broker.free_bytes = dirs.iter().filter_map(|dir| dir.usable_bytes).min();
                 broker.offline_log_dirs = dirs.iter().filter(|it| !it.is_online).map(|it| it.path.clone()).collect();
                 broker.log_dirs = dirs.iter().map(log_dir_facts).collect();
+
                 let is_closed =
                     dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online);
                 broker.restriction = is_closed.then_some(Restriction::Cordoned);
@@ -174,6 +180,7 @@ fn summarize(
             None => BrokerCondition::Down,
         };
     }
+
     brokers.into_iter().map(|(id, broker)| BrokerSummary { id: id.get(), ..broker }).collect()
 }
 

@@ -83,6 +83,7 @@ impl Worker {
         struct Expanded {
             status: Reported,
         }
+
         let all: BTreeMap<String, Expanded> =
             self.0.json(Method::GET, "/connectors?expand=status", Bytes::new(), timeout).await?;
         let connector = |Reported { name, r#type, connector: status, tasks }| Connector { name, r#type, status, tasks };
@@ -98,6 +99,7 @@ impl Worker {
         if matches!(name, "" | "." | "..") {
             return Err(self.0.error(Failure::Invalid, format!("invalid connector name \"{name}\"")));
         }
+
         let (method, path) = match action {
             Action::Pause => (Method::PUT, "pause".to_owned()),
             Action::Resume => (Method::PUT, "resume".to_owned()),

@@ -48,6 +48,7 @@ pub(crate) async fn read_all<R: Report>(admin: &Admin, request: &R) -> Result<Re
     let results = join_all(brokers.iter().map(|it| read(admin, it.id, request)));
     let (results, fenced) = join(results, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
     let fenced = fenced.map(|brokers| brokers.iter().map(|it| it.id).collect());
+
     let has_response = results.iter().any(Result::is_ok);
     let mut reports = Reports { items: Vec::new(), has_response, failures: Vec::new(), fenced };
     for (broker, result) in brokers.iter().zip(results) {
@@ -57,6 +58,7 @@ pub(crate) async fn read_all<R: Report>(admin: &Admin, request: &R) -> Result<Re
             Err(error) => reports.failures.push((broker.id, error)),
         }
     }
+
     Ok(reports)
 }
 
@@ -85,6 +87,7 @@ impl<T> Reports<T> {
             miss(*id, if is_unsupported(error) { unsupported.to_owned() } else { error.to_string() });
         }
         self.fenced.iter().flatten().for_each(|id| miss(*id, "down".to_owned()));
+
         let warnings =
             missing.iter().map(|(why, brokers)| format!("cannot read the {entries} of {}: {why}", brokers.join(", ")));
         let unlisted =

@@ -49,6 +49,7 @@ pub fn plan(
         leader: description.leader.map(NodeId::get),
         new_leader: if is_unclean { None } else { description.replicas.first().map(|node| node.get()) },
     });
+
     let skipped = Vec::from_iter(skipped.into_iter().map(|(name, _)| name));
     let warning =
         (!skipped.is_empty()).then(|| format!("the preferred leader is out of sync for {}", abbreviate(&skipped)));

@@ -103,6 +103,7 @@ impl From<ErrorCode> for Failure {
     #[allow(clippy::wildcard_enum_match_arm, reason = "most error codes are internal to brokers or to the clients")]
     fn from(code: ErrorCode) -> Self {
         use ErrorCode as E;
+
         match code {
             E::InvalidTopicException
             | E::InvalidGroupId

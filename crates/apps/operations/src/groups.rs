@@ -54,8 +54,10 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
         state: listing.state,
         coordinator: coordinator.get(),
     });
+
     let mut items: Vec<_> = items.collect();
     items.sort_by(|a, b| a.group.cmp(&b.group));
+
     // Remove duplicates: a group's former coordinator may still list it.
     items.dedup_by(|a, b| a.group == b.group);
     Ok(Listing { items, warnings })
@@ -110,6 +112,7 @@ pub fn require_empty(id: &str, group: &GroupDescription) -> Result<(), Error> {
     if group.members.is_empty() {
         return Ok(());
     }
+
     let members: Vec<_> = group.members.iter().map(|it| format!("{} ({})", it.client_id, it.host)).collect();
     let rejection = Rejection::new(Failure::Conflict, format!("group \"{id}\" is active"))
         .why(format!("it has {}: {}", plural(members.len(), "member"), abbreviate(&members)))

@@ -63,13 +63,16 @@ impl Recommendation {
             blocked_brokers: BTreeSet::new(),
             throttle_bytes_per_second: status.throttle_bytes_per_second,
         };
+
         if recommendation.pause.is_some() {
             return recommendation;
         }
+
         recommendation.voter = status.voter;
         let mut layout = Layout::new(metadata, running, Some(status.clone()), None);
         // Most of the time there is nothing to heal, which the free space shows without the size of every replica.
         layout.add_details(admin, Some(&[])).await;
+
         let goals = match ottla_planner::prepare_healing(&mut layout.inner, &status) {
             Ok(goals) if goals == Goals::default() => return recommendation,
             Ok(goals) => goals,
@@ -78,19 +81,24 @@ impl Recommendation {
                 return Self { pause: Some(pause.to_string()), awaited_brokers, ..recommendation };
             }
         };
+
         layout.inner.brokers.values_mut().for_each(|it| it.disks.clear());
         layout.add_details(admin, None).await;
         layout.inner.pin_unmeasured();
+
         let percent = u64::from(status.max_disk_percent);
         let mut full = brokers_to_relieve(&layout.inner, percent);
+
         // Planning takes long on a large cluster, and would delay the runtime's other tasks.
         let planned = tokio::task::spawn_blocking(move || layout.plan(&goals)).await;
         let (plan, blocked) = planned.expect("the planner does not panic");
         if !plan.moves.is_empty() {
             recommendation.pause = status.last_pause;
         }
+
         let loses_replica = |id: &i32| plan.moves.iter().any(|it| it.from.contains(id) && !it.to.contains(id));
         full.retain(|id| running.is_empty() && !loses_replica(id));
+
         let blocked_brokers = blocked.iter().map(|it| it.broker).chain(full.iter().copied()).collect();
         let mut obstacles = describe_obstacles(&blocked);
         let describe = |id| format!("a disk of broker {id} is more than {percent}% full, and no replica can leave it");
@@ -111,11 +119,13 @@ impl Recommendation {
         for planned in &self.plan.moves {
             sizes.entry(planned.reason.as_deref().unwrap_or_default()).or_default().push(planned.size_bytes);
         }
+
         let moves = sizes.into_iter().map(|(reason, sizes)| {
             let partitions = plural(sizes.len(), "partition");
             let size = total(sizes).map(|bytes| format!(" ({})", format_bytes(bytes))).unwrap_or_default();
             format!("move {partitions}{size} because {reason}")
         });
+
         let voter = self.voter.map(|VoterReplacement { dead, spare }| match spare {
             Some(spare) => format!("replace voter {dead} with node {spare}"),
             None => format!("remove voter {dead}"),
@@ -158,6 +168,7 @@ fn describe_obstacles(blocked: &[Blocked]) -> Vec<String> {
     for entry in blocked {
         *counts.entry((entry.broker, entry.obstacle)).or_default() += 1;
     }
+
     let describe = |((broker, obstacle), count)| {
         let cause = match obstacle {
             Obstacle::NoBroker => "there is no other broker to take them",

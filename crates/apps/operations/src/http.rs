@@ -61,6 +61,7 @@ pub(crate) fn client(transport: &Connector, connect_timeout: Duration) -> Result
             .with_root_certificates(RootCertStore::empty())
             .with_no_client_auth(),
     };
+
     let builder = Client::builder().tls_backend_preconfigured(tls).http1_only().connect_timeout(connect_timeout);
     Ok(builder.no_proxy().redirect(Policy::none()).build()?)
 }
@@ -86,6 +87,7 @@ async fn exchange(client: &Client, request: Request<Bytes>) -> Result<Response, 
         }
         body.extend_from_slice(&chunk);
     }
+
     Ok(Response { status: response.status(), body: body.freeze() })
 }
 

@@ -98,6 +98,7 @@ impl<T> Listing<(NodeId, T)> {
                 .find_map(Result::err)
                 .unwrap_or(Error::from(ErrorCode::BrokerNotAvailable)));
         }
+
         let mut listing = Self { items: Vec::new(), warnings: Vec::new() };
         for (broker, list) in lists {
             match list {
@@ -105,11 +106,13 @@ impl<T> Listing<(NodeId, T)> {
                 Err(error) => listing.warnings.push(format!("the list omits results from broker {broker}: {error}")),
             }
         }
+
         if metadata.topic(internal_topic).is_some_and(|topic| topic.partitions.iter().any(|it| it.leader.is_none())) {
             listing
                 .warnings
                 .push(format!("the list may be incomplete, because partitions of {internal_topic} are offline"));
         }
+
         Ok(listing)
     }
 }

@@ -50,6 +50,7 @@ pub async fn cordon(admin: &Admin, broker: i32, path: &str, is_cordoned: bool) -
         let value = configs.iter().find(|it| it.name == name).and_then(|it| it.value.as_deref()).unwrap_or_default();
         Vec::from_iter(value.split(',').map(str::trim).filter(|entry| !entry.is_empty()))
     };
+
     // A broker describes its directories by their absolute paths, but the config must spell them as `log.dirs` does.
     let is_same = |it: &&str| !it.starts_with('/') && Path::new(path).ends_with(it.trim_start_matches(['.', '/']));
     let entry = list(LOG_DIRS).into_iter().filter(|it| path != ALL_LOG_DIRS && is_same(it)).max_by_key(|it| it.len());
@@ -58,6 +59,7 @@ pub async fn cordon(admin: &Admin, broker: i32, path: &str, is_cordoned: bool) -
     if cordoned.contains(&entry) == is_cordoned {
         return Ok(());
     }
+
     cordoned.retain(|it| *it != entry);
     if is_cordoned && entry == ALL_LOG_DIRS && !cordoned.is_empty() {
         // Apache Kafka accepts no other entry beside `*`. Where it can stay, the end of a drain leaves it in place.
@@ -66,6 +68,7 @@ pub async fn cordon(admin: &Admin, broker: i32, path: &str, is_cordoned: bool) -
         }
         cordoned.clear();
     }
+
     cordoned.extend(is_cordoned.then_some(entry));
     let value = (!cordoned.is_empty()).then(|| cordoned.join(","));
     admin.alter_configs(&resource, &[(CORDONED.to_owned(), value)]).await
@@ -91,9 +94,11 @@ pub fn find<'a>(dirs: &'a [LogDir], path: &str) -> Result<&'a LogDir, Error> {
         let rejection = Rejection::new(Failure::NotFound, format!("the broker has no log directory {path}"));
         return Err(rejection.why(format!("it has {paths}")).code(ErrorCode::LogDirNotFound).into());
     };
+
     if dir.is_online {
         return Ok(dir);
     }
+
     let rejection = Rejection::new(Failure::Conflict, format!("{path} has failed"));
     Err(rejection.hint("remove it from log.dirs and restart the broker, which then copies the replicas again").into())
 }
@@ -111,15 +116,18 @@ pub fn plan(
 ) -> Result<Vec<DirMove>, Error> {
     let is_open = |it: &&LogDir| it.is_online && !it.is_cordoned && it.path != source.path;
     let open = dirs.iter().filter(is_open).filter(|dir| only.is_none_or(|only| only.path == dir.path));
+
     // Each directory with its remaining space, and its number of replicas.
     let mut targets = Vec::from_iter(open.map(|it| (it, disk_of(it).capacity_bytes(), it.replica_bytes.len())));
     let mut replicas = Vec::from_iter(source.replica_bytes.iter().filter(|(name, _)| is_selected(name)));
     replicas.sort_by_key(|(_, size_bytes)| Reverse(**size_bytes));
+
     let mut moves = Vec::new();
     for (name, &size_bytes) in replicas {
         let rank = |(dir, capacity, count): &&mut (&LogDir, u64, usize)| {
             (dir.replica_bytes.contains_key(name), *capacity >> 30, Reverse(*count))
         };
+
         let fitting = targets.iter_mut().filter(|it| it.0.replica_bytes.contains_key(name) || it.1 > size_bytes);
         let Some((dir, capacity_bytes, count)) = fitting.max_by_key(rank) else {
             let rejection = Rejection::new(Failure::Conflict, format!("no other log directory can take {name}"))
@@ -127,11 +135,14 @@ pub fn plan(
                 .hint("add a directory to log.dirs, or move the replicas to other brokers with `ottla broker drain`");
             return Err(rejection.into());
         };
+
         *capacity_bytes = capacity_bytes.saturating_sub(size_bytes);
         *count += 1;
+
         let to = dir.path.clone();
         moves.push(DirMove { topic: name.topic.to_string(), partition: name.partition.get(), to, size_bytes });
     }
+
     moves.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
     Ok(moves)
 }

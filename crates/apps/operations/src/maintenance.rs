@@ -119,9 +119,11 @@ impl Maintenance {
             let rejection = Rejection::new(Failure::Conflict, format!("broker {other} is already in maintenance"));
             return Err(rejection.hint(format!("first run `ottla broker maintenance {other} --end`")).into());
         }
+
         if self.risks.is_empty() {
             return Ok(());
         }
+
         let rejection =
             Rejection::new(Failure::Unsafe, format!("stopping broker {} would cause an outage", self.broker))
                 .why(self.risks.join("; "))
@@ -143,6 +145,7 @@ fn describe_risks(stop: &Stop<'_>) -> Vec<String> {
     if !stop.unreplicated.is_empty() {
         risks.push(format!("too few replicas would remain for {}", name_partitions(&stop.unreplicated)));
     }
+
     if let QuorumAfterStop::TooSmall(count) = stop.quorum {
         risks.push(format!("a quorum of {} has no majority without it", plural(count, "voter")));
     }
@@ -162,11 +165,14 @@ fn describe_waits(stop: &Stop<'_>, cluster: &BalancerStatus) -> Vec<String> {
             };
             sentence += &format!("; broker {broker} does not count, because it {doubt}");
         }
+
         waits.push(sentence);
     }
+
     if let QuorumAfterStop::Waiting(voters) = &stop.quorum {
         waits.push(format!("these voters are down or behind: {}", abbreviate(voters)));
     }
+
     waits
 }
 

@@ -96,6 +96,7 @@ pub(crate) async fn locate(
         let spec = OffsetSpec::Timestamp(Timestamp::new(timestamp_ms));
         found = list(admin, partitions, spec, IsolationLevel::ReadUncommitted).await;
     }
+
     let located = bounds.into_iter().map(|(partition, bounds)| {
         let located = found.remove(&partition).transpose().and_then(|offset| {
             let located = Located { bounds: bounds?, position };
@@ -119,11 +120,13 @@ pub(crate) async fn online_bounds(
 
 pub(crate) async fn bounds(admin: &Admin, partitions: &[TopicPartition]) -> Results<TopicPartition, LogBounds> {
     use IsolationLevel::{ReadCommitted, ReadUncommitted};
+
     let (mut starts, mut ends) = join(
         list(admin, partitions, OffsetSpec::Earliest, ReadUncommitted),
         list(admin, partitions, OffsetSpec::Latest, ReadUncommitted),
     )
     .await;
+
     // The last stable offset is read after the high watermark. In the other order, records that arrive in between would
     // look like an open transaction.
     let responded: Vec<_> = ends.iter().filter(|(_, end)| end.is_ok()).map(|(it, _)| it.clone()).collect();

@@ -27,6 +27,7 @@ pub fn partitions_of(key: &[u8], partitions: NonZeroU32) -> [KeyPartition; 3] {
     if key.is_empty() {
         librdkafka.partition = None;
     }
+
     [
         choice("murmur2", "Ottla, Java, franz-go, KafkaJS, kafka-python", (murmur2(key) & i32::MAX).cast_unsigned()),
         librdkafka,

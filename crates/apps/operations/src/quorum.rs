@@ -69,6 +69,7 @@ impl From<&Quorum> for QuorumStatus {
             last_fetch_ms_ago: ago(replica.last_fetch),
             caught_up_ms_ago: ago(replica.last_caught_up),
         };
+
         let role = |it: &QuorumReplica| if it.id == quorum.leader { Role::Leader } else { Role::Follower };
         let voters = quorum.voters.iter().map(|it| status(it, role(it)));
         let observers = quorum.observers.iter().filter(|it| !is_superseded(it, quorum));

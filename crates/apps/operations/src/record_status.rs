@@ -72,6 +72,7 @@ pub async fn replicas(admin: &Admin, partition: &TopicPartition, offset: Offset)
     if !(bounds.log_start_offset..bounds.high_watermark).contains(&offset) {
         return Ok(None);
     }
+
     let mut local_starts =
         offsets::list(&admin, only, OffsetSpec::EarliestLocal, IsolationLevel::ReadUncommitted).await;
     let local_start = match local_starts.remove(partition).ok_or(unknown)? {
@@ -80,6 +81,7 @@ pub async fn replicas(admin: &Admin, partition: &TopicPartition, offset: Offset)
         result => result?,
     };
     let in_sync = if Some(offset) < local_start { RecordPresence::Remote } else { RecordPresence::Stored };
+
     // Read the ISR last: the high watermark may have passed the record only because the ISR shrank.
     let topic = admin.describe_topic(&partition.topic).await?;
     let described = topic.partition(partition.partition).ok_or(unknown)?;
@@ -100,6 +102,7 @@ pub fn position(lag: &GroupLag, partition: &TopicPartition, record: Offset) -> O
     if !lag.is_current {
         return Some(GroupPosition { group, offset: None, consumption: Consumption::Unknown });
     }
+
     // The start offset that a share group has stored can trail the one that the leader reports.
     let leader_start = measured.delivery().and_then(|it| it.start_offset).map(Offset::new);
     let offset = measured.committed.max(leader_start);

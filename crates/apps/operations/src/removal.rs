@@ -53,20 +53,24 @@ impl Removal {
         let is_registered = layout.inner.brokers.contains_key(&broker);
         let is_up = layout.status(broker).is_running();
         check_risks(&layout, broker)?;
+
         let balancer = layout.balancer.clone();
         let planned = tokio::task::spawn_blocking(move || layout.plan_drain(&[broker])).await;
         let plan = match planned.expect("the planner does not panic") {
             Err(PlanError::UnknownBroker(_)) => Plan::default(),
             planned => planned?,
         };
+
         let mut running = Move::list(admin).await?;
         running.retain(|it| it.from.contains(&broker) && !it.to.contains(&broker));
+
         let warnings = Vec::from_iter(voters::removal_warning(&quorum, broker));
         let controller_directory = if is_registered || balancer.is_none() {
             None
         } else {
             voters::controller_directory(admin, &quorum, broker).await?
         };
+
         let removal =
             Self { broker, plan, running, is_up, is_registered, is_voter, controller_directory, warnings, balancer };
         Ok((is_registered || is_voter || controller_directory.is_some() || !removal.is_empty()).then_some(removal))
@@ -99,15 +103,18 @@ impl Removal {
     /// Fails if the broker has replicas again, or if a controller that runs Apache Kafka would let it register again.
     pub async fn finish(&self, admin: &Admin) -> Result<(), Error> {
         assert!(self.is_empty(), "the caller moves the replicas first");
+
         if let Some(directory) = self.controller_directory {
             voters::bar_controller(admin, self.broker, directory).await?;
         }
         voters::remove(admin, self.broker).await?;
+
         if self.is_up && self.balancer.is_none() {
             let message =
                 format!("broker {} is empty, but a controller that runs Apache Kafka cannot stop it", self.broker);
             return Err(Rejection::new(Failure::Conflict, message).hint("stop it, and run the command again").into());
         }
+
         match admin.unregister_broker(NodeId::new(self.broker)).await {
             Err(error) if error.code() != Some(ErrorCode::BrokerIdNotRegistered) => Err(error.into()),
             Ok(()) | Err(_) => Ok(()),
@@ -130,6 +137,7 @@ pub async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
                 .hint("to add a removed node again, start it with --join and an empty data directory");
             return Err(rejection.into());
         }
+
         admin.edit_config_list(&ConfigResource::Cluster, DECOMMISSIONING_BROKERS, &broker.to_string(), false).await?;
     }
     if is_running {

@@ -76,6 +76,7 @@ pub async fn delays(prober: &Admin, admin: &Admin, for_controller: Option<&Admin
     let started_at = Instant::now();
     let all_slow = || "the brokers are slow".to_owned();
     let Ok(probe) = timeout(PROBE_TIMEOUT + CHECK_TIMEOUT, probe(prober)).await else { return vec![all_slow()] };
+
     let limited = |admin: &Admin| admin.avoiding(&probe).limited_to(CHECK_TIMEOUT);
     let admin = limited(admin);
     let brokers = late_brokers(&admin);
@@ -83,6 +84,7 @@ pub async fn delays(prober: &Admin, admin: &Admin, for_controller: Option<&Admin
         // The other checks could time out only because of that.
         return vec![all_slow()];
     }
+
     let controller = async { limited(for_controller?).describe_quorum().await.err().filter(Error::is_retriable) };
     let (controller, metadata) = join(Box::pin(controller), Box::pin(admin.metadata())).await;
     let leaders = metadata.ok().and_then(|metadata| missing_leaders(&metadata, |_| true));
@@ -94,8 +96,10 @@ pub async fn delays(prober: &Admin, admin: &Admin, for_controller: Option<&Admin
 pub fn missing_leaders(metadata: &Metadata, is_relevant: impl Fn(&TopicPartition) -> bool) -> Option<String> {
     let mut offline =
         Vec::from_iter(metadata.partitions().filter(|(name, it)| it.leader.is_none() && is_relevant(name)));
+
     // The list is abbreviated, so the many partitions of internal topics come last.
     offline.sort_by_key(|(name, _)| name.topic.starts_with('_'));
+
     let brokers = name_brokers(&offline.iter().flat_map(|(_, it)| &it.replicas).copied().collect())?;
     let names = abbreviate(&Vec::from_iter(offline.iter().map(|(name, _)| name)));
     Some(format!("{names} on {brokers} {} no leader", if offline.len() == 1 { "has" } else { "have" }))
@@ -152,6 +156,7 @@ pub async fn registry_outage(admin: impl Future<Output = Option<Admin>>) -> Stri
         admin = admin.avoiding(&probe(&admin).await);
         probe_ended.await;
     }
+
     let offline = async { missing_leaders(&admin.metadata().await.ok()?, |it| &*it.topic == REGISTRY_TOPIC) };
     let Some(cause) = offline.await.or_else(|| missing_brokers(&admin)) else { return pending().await };
     format!("the schema registry cannot read its topic in time: {cause}")

@@ -70,6 +70,7 @@ impl Server {
             #[serde(alias = "error")]
             message: String,
         }
+
         let Response { status, body } = match Box::pin(self.send(method, path, body, timeout)).await {
             Ok(response) => response,
             Err(HttpError::Invalid(reason)) => {
@@ -80,6 +81,7 @@ impl Server {
             }
             Err(error) => return Err(self.error(Failure::Unreachable, format!("is not reachable: {error}"))),
         };
+
         let failure = match status.as_u16() {
             200..300 => return Ok(body),
             400 => Failure::Invalid,
@@ -89,6 +91,7 @@ impl Server {
             409 => Failure::Conflict,
             _ => Failure::Other,
         };
+
         let reason = serde_json::from_slice::<Rejection>(&body).map_or_else(|_| status.to_string(), |it| it.message);
         Err(self.error(failure, format!("rejected the request: {reason}")))
     }
@@ -101,6 +104,7 @@ impl Server {
         if let Some(authorization) = self.url.authorization() {
             request = request.header(header::AUTHORIZATION, authorization);
         }
+
         let request = request.body(body).map_err(|error| HttpError::Invalid(error.to_string()))?;
         let client = http::client(&self.transport, timeout)?;
         http::send(&client, request, timeout).await

@@ -72,6 +72,7 @@ pub async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> (Results<Topic
     } else {
         admin.alter_group_offsets(group, changes).await
     };
+
     let undo =
         plan.iter().filter_map(Seek::undo).filter(|(partition, _)| matches!(results.get(partition), Some(Ok(()))));
     let undo = format_offsets(undo);
@@ -112,6 +113,7 @@ impl Trim {
 pub async fn trim(admin: &Admin, plan: &[Trim]) -> BTreeMap<TopicPartition, Result<(), Error>> {
     let trims = plan.iter().filter(|it| it.deleted_records > 0);
     let offsets = Vec::from_iter(trims.map(|it| (it.topic_partition(), Offset::new(it.new_log_start_offset))));
+
     let explain = |error: ottla_client::Error| match error.code() {
         Some(code @ ErrorCode::PolicyViolation) => {
             Rejection::new(Failure::Conflict, "the topic's cleanup.policy does not include \"delete\"")
@@ -155,6 +157,7 @@ pub fn plan_seek(
         let committed = offsets.get(partition);
         let requested = target.offset(committed).ok_or_else(|| PositionError::NoCommittedOffset(partition.clone()))?;
         let new = target.clamp(requested);
+
         // Clamp the committed offset to the log, so that deleted records do not count as replayed or skipped.
         // A share group has also finished records after its start offset, so count the change of its lag.
         let share_lag = offsets.share.get(partition).and_then(|it| it.ok()?.lag);
@@ -188,6 +191,7 @@ pub fn plan_trim(targets: &BTreeMap<TopicPartition, Located>) -> Result<Vec<Trim
         if offset > end {
             return Err(PositionError::BeyondEnd { partition: partition.clone(), offset, end });
         }
+
         Ok(Trim {
             topic: Arc::clone(&partition.topic),
             partition: partition.partition.get(),

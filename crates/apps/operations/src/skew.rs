@@ -23,10 +23,12 @@ impl Skew {
         for (partition, offsets) in partitions {
             counts.push((offsets?, partition));
         }
+
         let &(largest, partition) = counts.iter().max()?;
         if largest == 0 {
             return None;
         }
+
         let total: f64 = counts.iter().map(|(offsets, _)| *offsets as f64).sum();
         let ratio = largest as f64 * counts.len() as f64 / total;
         Some(Self { partition, ratio, is_hot: ratio >= HOT_RATIO && largest >= HOT_OFFSETS_MIN })

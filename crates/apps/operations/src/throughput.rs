@@ -25,6 +25,7 @@ pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>>
     let read = async |id| (id, diagnostics::read(admin, id, &TrafficRequest).await);
     let reports = join_all(admin.describe_cluster().await?.brokers.into_iter().map(|broker| read(broker.id)));
     let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
+
     let mut histories = BTreeMap::new();
     let mut missing = Vec::from_iter(fenced.iter().flatten().map(|it| it.id));
     for (broker, report) in reports {
@@ -34,6 +35,7 @@ pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>>
             Err(_) => missing.push(broker),
         }
     }
+
     let mut history = add_up(&histories);
     history.warnings.extend(missing.iter().map(|id| format!("the rates omit broker {id}, which does not report them")));
     Ok(Some(history))
@@ -46,6 +48,7 @@ fn add_up(histories: &BTreeMap<NodeId, Vec<ThroughputSample>>) -> Listing<Throug
     for sample in histories.values().flatten().filter(|it| it.time_ms <= end_ms) {
         totals.entry(sample.time_ms).and_modify(|total| add_rates(total, sample)).or_insert(*sample);
     }
+
     let start_ms = totals.keys().next().map_or(end_ms, |first| first.saturating_add(LATE_START_MS));
     let late = histories.iter().filter(|(_, samples)| samples.first().map_or(end_ms, |it| it.time_ms) > start_ms);
     let warnings = late.map(|(id, _)| format!("the rates omit broker {id} before it last started")).collect();
@@ -83,12 +86,14 @@ impl Reading {
     pub async fn take(admin: &Admin, with_sizes: bool) -> Result<Self> {
         let mut metadata = admin.metadata().await?;
         metadata.topics.retain(|topic| !topic.is_internal);
+
         let online = metadata.partitions().filter(|(_, it)| it.leader.is_some());
         let specs = Vec::from_iter(online.map(|(name, _)| (name, OffsetSpec::Latest)));
         let at = Instant::now();
         let ends = admin.limited_to(DETAIL_TIMEOUT).list_offsets(specs, IsolationLevel::ReadUncommitted).await;
         let error = ends.values().find_map(|end| end.as_ref().err());
         let warnings = Vec::from_iter(error.map(|error| format!("the rates omit some partitions: {error}")));
+
         let values = ends.into_iter().filter_map(|(name, end)| Some((name, end.ok()??.get().try_into().ok()?)));
         let mut reading = Self { offsets: Counters { at, values: values.collect() }, sizes: None, warnings };
         if with_sizes {
@@ -99,6 +104,7 @@ impl Reading {
             reading.sizes = is_known.then(|| Counters { at, values: items.into_iter().collect() });
             reading.warnings.extend(warnings);
         }
+
         Ok(reading)
     }
 

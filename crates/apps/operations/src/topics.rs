@@ -141,21 +141,25 @@ impl Conditions {
         let missing = reports.missing_reports.iter();
         let mut warnings =
             Vec::from_iter(missing.map(|(id, error)| format!("cannot read the problems of broker {id}: {error}")));
+
         let listed = match forwarder {
             _ if !partitions().any(|it| replication(it, None).is_under_replicated()) => Ok(BTreeMap::new()),
             Some(forwarder) => forwarder.list_partition_reassignments().await,
             None => Err(ErrorCode::ClusterAuthorizationFailed.into()),
         };
+
         let reassignments = listed.unwrap_or_else(|error| {
             warnings.push(format!("cannot check whether under-replicated partitions are being reassigned: {error}"));
             BTreeMap::new()
         });
+
         let mut problems = BTreeMap::<_, Vec<_>>::new();
         for problem in rules::of_reports(&reports) {
             if let Some(partition) = problem.subjects.iter().find_map(Subject::topic_partition) {
                 problems.entry(partition).or_default().push(problem);
             }
         }
+
         Self { reassignments, problems, unresponsive_brokers: admin.avoided_brokers().collect(), warnings }
     }
 
@@ -212,6 +216,7 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     let admin = admin.limited_to(DETAIL_TIMEOUT);
     let partitions = Vec::from_iter(topic.topic_partitions());
     let resource = ConfigResource::Topic(topic.name.to_string());
+
     let cluster = admin.describe_cluster().await;
     let brokers = cluster.as_ref().map(|it| it.brokers.clone()).unwrap_or_default();
     let metadata = Metadata { topics: vec![topic], brokers, ..Metadata::default() };
@@ -222,14 +227,17 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
         Conditions::read(&admin, forwarder, &metadata),
     )
     .await;
+
     let summary = conditions.summarize(&metadata.topics[0]);
     let sizes = partition_sizes(&log_dirs);
+
     let configs = configs.remove(&resource).transpose();
     let is_tiered = configs.iter().flatten().any(|entries| is_tiered(entries));
     let tiered = Vec::from_iter(bounds.iter().filter(|(_, it)| is_tiered && it.is_ok()).map(|(it, _)| it.clone()));
     let list = |spec| offsets::list(&admin, &tiered, spec, IsolationLevel::ReadUncommitted);
     let (local_starts, last_uploaded) = join(list(OffsetSpec::EarliestLocal), list(OffsetSpec::LatestTiered)).await;
     let tiered_sizes = if is_tiered { diagnostics::tiered_sizes(&admin).await } else { BTreeMap::new() };
+
     let errors = [
         ("remote offsets", last_uploaded.values().find_map(|it| it.as_ref().err())),
         ("offsets", bounds.values().find_map(|it| it.as_ref().err())),
@@ -237,8 +245,10 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
         ("problems", cluster.as_ref().err()),
         ("configs", configs.as_ref().err()),
     ];
+
     let warnings = errors.into_iter().filter_map(|(what, error)| Some(format!("cannot read all {what}: {}", error?)));
     let warnings = warnings.chain(conditions.warnings.iter().cloned()).collect();
+
     let partitions = metadata.partitions().map(|(partition, description)| {
         let bounds = bounds.get(&partition).and_then(|bounds| bounds.as_ref().ok());
         let offset_in = |offsets: &Results<_, Option<Offset>>| offsets.get(&partition)?.as_ref().ok()?.map(Offset::get);
@@ -265,6 +275,7 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
             remote_size_bytes: tiered_sizes.get(&partition).map(|sizes| sizes.remote_bytes),
         }
     });
+
     let partitions: Vec<_> = partitions.collect();
     let configs = configs.ok().flatten().map(|entries| {
         entries.into_iter().filter(|it| it.source == ConfigSource::Topic).map(|it| (it.name, it.value)).collect()
@@ -321,5 +332,6 @@ pub(crate) async fn min_insync_replicas<'a>(
             Err(error) => _ = values.insert(topic, Err(error)),
         }
     }
+
     values
 }

@@ -98,6 +98,7 @@ pub async fn list(admin: &Admin) -> Result<Listing<Transaction>> {
             Err(error) => warnings.push(format!("cannot describe {id}: {error}")),
         }
     }
+
     Ok(Listing { items, warnings })
 }
 
@@ -115,6 +116,7 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
     if open.is_empty() {
         return Ok(Listing { items: Vec::new(), warnings });
     }
+
     let listed = listings(admin).await?;
     let producers: BTreeSet<_> = open.iter().map(|(_, state)| state.producer.id).collect();
     let candidates = listed.items.into_iter().filter(|(_, it)| producers.contains(&it.producer_id));
@@ -122,6 +124,7 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
     let described = admin.describe_transactions(ids).await;
     let is_complete = listed.warnings.is_empty() && described.values().all(Result::is_ok);
     warnings.extend(listed.warnings);
+
     let mut owners = BTreeMap::new();
     for (id, description) in described
         .iter()
@@ -129,6 +132,7 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
     {
         owners.extend(description.partitions.iter().map(|partition| ((partition, description.producer.id), id)));
     }
+
     let unowned = open.iter().filter(|(partition, state)| !owners.contains_key(&(partition, state.producer.id)));
     let unowned: Vec<_> = unowned.map(|(partition, _)| partition.clone()).collect();
     let still_open = open_producers(admin, unowned).await.items;
@@ -141,6 +145,7 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
             None if is_complete && still_open.iter().any(is_same) => TransactionStatus::Hanging,
             None => TransactionStatus::Unknown,
         };
+
         Some(OpenTransaction {
             topic: Arc::clone(&partition.topic),
             partition: partition.partition.get(),
@@ -173,6 +178,7 @@ async fn open_producers(admin: &Admin, partitions: Vec<TopicPartition>) -> Listi
             Err(error) => failures.entry(error.to_string()).or_default().push(partition),
         }
     }
+
     let warnings = failures.into_iter().map(|(error, partitions)| match &partitions[..] {
         [partition] => format!("cannot read the producers of {partition}: {error}"),
         _ => format!("cannot read the producers of {} partitions: {error}", partitions.len()),

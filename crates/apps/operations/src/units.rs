@@ -24,19 +24,23 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     if text == "0" {
         return Ok(Duration::ZERO);
     }
+
     let mut rest = text;
     let mut total_ms = 0_u64;
     loop {
         let unit_start = rest.find(char::is_alphabetic).ok_or_else(invalid)?;
         let end = rest[unit_start..].find(|c: char| !c.is_alphabetic()).map_or(rest.len(), |end| unit_start + end);
+
         // Reject uppercase units, because `1M` could mean a month.
         let part = &rest[..end];
         if part.contains(char::is_uppercase) {
             return Err(invalid());
         }
+
         let part_ms = scale(part, &DURATION_UNITS_MS);
         total_ms = part_ms.and_then(|part_ms| total_ms.checked_add(part_ms)).ok_or_else(invalid)?;
         rest = &rest[end..];
+
         if rest.is_empty() {
             return Ok(Duration::from_millis(total_ms));
         }
@@ -68,12 +72,14 @@ pub fn format_duration(duration: Duration) -> String {
     let decimal = |value: f64, decimals: usize, unit: &str| {
         format!("{}{unit}", format!("{value:.decimals$}").trim_end_matches('0').trim_end_matches('.'))
     };
+
     let seconds = duration.as_secs();
     let ms = duration.as_secs_f64() * 1000.0;
     let two_units = |(major, major_name): (u64, &str), (minor, minor_name): (u64, &str)| match seconds % major / minor {
         0 => format!("{}{major_name}", seconds / major),
         rest => format!("{}{major_name}{rest}{minor_name}", seconds / major),
     };
+
     match seconds {
         _ if duration.is_zero() => "0s".to_owned(),
         0 if ms < 10.0 => decimal(ms, 2, "ms"),

@@ -33,12 +33,15 @@ fn check_majority(quorum: &Quorum, node: i32, in_maintenance: &[i32]) -> Result<
         let rejection = Rejection::new(Failure::Unsafe, format!("node {node} is the only voter"));
         return Err(rejection.hint("first start another node with --controller-port and --join").into());
     }
+
     let directory = voter.directory_id.ok_or_else(static_quorum)?;
     let mut behind = voters_behind(quorum, node);
+
     // They have been declared safe to stop.
     behind.extend(in_maintenance.iter().filter(|id| **id != node && find(&quorum.voters, **id).is_some()));
     behind.sort_unstable();
     behind.dedup();
+
     if (remaining - behind.len()) * 2 <= remaining {
         let rejection =
             Rejection::new(Failure::Unsafe, format!("the quorum would have no majority without node {node}"))
@@ -46,6 +49,7 @@ fn check_majority(quorum: &Quorum, node: i32, in_maintenance: &[i32]) -> Result<
                 .hint("bring them back first, or remove them first");
         return Err(rejection.into());
     }
+
     Ok(Some(directory))
 }
 
@@ -60,10 +64,12 @@ pub fn check_addition(quorum: &Quorum, node: i32) -> Result<Option<Uuid>, Error>
     if quorum.voters.iter().any(|it| it.directory_id.is_none()) {
         return Err(static_quorum().into());
     }
+
     let is_current = QuorumStatus::from(quorum).replicas.iter().any(|it| it.node == node && !it.is_behind());
     if is_current && let Some(directory) = find_observer(quorum, node).and_then(|it| it.directory_id) {
         return Ok(Some(directory));
     }
+
     let rejection = Rejection::new(Failure::NotFound, format!("node {node} is not following the metadata log"))
         .hint("start it with --controller-port and --join; `ottla cluster quorum` then shows it as an observer");
     Err(rejection.into())

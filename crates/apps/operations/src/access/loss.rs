@@ -104,6 +104,7 @@ impl AclChange {
                 losses.push(Loss { principal: principal.clone(), resource, operations });
             }
         }
+
         losses
     }
 
@@ -147,6 +148,7 @@ impl fmt::Display for Loss {
             WILDCARD_PRINCIPAL => "every other principal that is no super user",
             name => name,
         };
+
         let operations = Vec::from_iter(self.operations.iter().map(|operation| spelling(operation.name())));
         write!(f, "{subject} loses {} on {}", operations.join(", "), self.resource)
     }

@@ -45,6 +45,7 @@ impl ConfigChange {
                 changes.push(Self::new(resource, name, value, entries));
             }
         }
+
         Ok(changes)
     }
 

@@ -21,6 +21,7 @@ pub async fn read_entries(
         let mut brokers = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id);
         resources.extend(brokers.find(|id| !admin.avoided_brokers().any(|it| it == *id)).map(ConfigResource::Broker));
     }
+
     let mut described = admin.describe_configs(resources).await;
     let mut entries = described.remove(resource).transpose()?.unwrap_or_default();
     for entry in described.into_values().next().transpose()?.unwrap_or_default() {
@@ -28,15 +29,18 @@ pub async fn read_entries(
             entries.push(built_in_default(entry));
         }
     }
+
     // Request the missing keys by name, because the full list omits Ottla-specific topic configs that are not set.
     let missing: Vec<_> = keys.iter().filter(|key| !entries.iter().any(|it| it.name == **key)).cloned().collect();
     if matches!(resource, ConfigResource::Topic(_)) && !missing.is_empty() {
         let named = admin.describe_named_configs([resource.clone()], &missing).await;
         entries.extend(named.into_values().next().transpose()?.unwrap_or_default());
     }
+
     if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
         entries.extend(missing.into_iter().filter(|key| THROTTLES.contains(&key.as_str())).map(unset_throttle));
     }
+
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)
 }

@@ -66,5 +66,6 @@ pub fn without_tags(documentation: &str) -> String {
             _ => text.extend(["<", part]),
         }
     }
+
     text
 }

@@ -77,6 +77,7 @@ impl Plan<'_> {
         for user in users {
             let name = &user.name;
             self.declare(user, format!("the user \"{name}\""))?;
+
             let task = format!("set the password of \"{name}\"");
             let password = self.read_password(user).map_err(|error| self.failed(user.line, &task, error))?;
             let (credentials, password) = match (existing.iter().find(|it| it.name == *name), password) {
@@ -105,20 +106,24 @@ impl Plan<'_> {
                     (current.credentials.clone(), password)
                 }
             };
+
             let action = Action::SetPassword { user: ScramUser { name: name.clone(), credentials }, password };
             self.push(user.line, task, action);
         }
+
         if !unverified.is_empty() {
             let names = abbreviate(&unverified);
             self.warnings.push(format!(
                 "the passwords of {names} can be compared only over a SCRAM login; --reset-passwords sets them anyway"
             ));
         }
+
         for user in existing.into_iter().filter(|existing| users.iter().all(|user| user.name != existing.name)) {
             if scopes.contains(Kind::Users, &user.name) {
                 self.prune_user(user);
             }
         }
+
         Ok(())
     }
 
@@ -167,6 +172,7 @@ impl Plan<'_> {
             if entity.parts().next().is_none() {
                 return Err(self.invalid(quota.line, "a quota needs `user`, `client_id` or `ip`"));
             }
+
             self.declare(quota, format!("the quota of {entity}"))?;
             let mut values = Vec::new();
             for (name, limit) in &quota.limits {
@@ -174,6 +180,7 @@ impl Plan<'_> {
                 extra.set(entity.clone(), key.name(), None);
                 values.extend((current.get(&entity, key.name()) != Some(value)).then_some((key, Some(value))));
             }
+
             changes.push((quota.line, entity, values));
         }
         for (entity, values) in extra.iter() {
@@ -189,12 +196,14 @@ impl Plan<'_> {
         for (line, entity, values) in changes.into_iter().filter(|(.., values)| !values.is_empty()) {
             let task = format!("change the quotas of {entity}");
             admin.validate_quotas(&entity, &values).await.map_err(|error| self.failed(line, &task, error))?;
+
             for (key, value) in &values {
                 planned.set(entity.clone(), key.name(), *value);
                 let shown =
                     [current.get(&entity, key.name()), *value].map(|limit| limit.map(|number| number.to_string()));
                 self.show("quota", &entity.to_string(), Some(key.name()), shown);
             }
+
             self.push(line, task, Action::AlterQuotas { entity, values });
         }
 
@@ -280,6 +289,7 @@ impl Grant {
             (ResourceType::DelegationToken, self.delegation_token.as_deref()),
             (ResourceType::User, self.user.as_deref()),
         ];
+
         let resources = Vec::from_iter(resources.into_iter().filter_map(|(kind, name)| Some((kind, name?))));
         let [(resource_type, name)] = resources[..] else {
             return Err("an ACL needs exactly one of `topic`, `group`, `transactional_id` and `cluster`".to_owned());
@@ -287,6 +297,7 @@ impl Grant {
         if self.operations.is_empty() || name.is_empty() {
             return Err("an ACL needs the name of a resource, and at least one operation".to_owned());
         }
+
         let principal: Principal = parse_principal(&self.principal)?;
         let acl = |text: &String| {
             Ok(Acl {
@@ -309,6 +320,7 @@ fn check_new(acl: &Acl) -> Result<(), String> {
     if acl.operation != Operation::All && !acl.resource_type.operations().contains(&acl.operation) {
         return Err(format!("{} does not apply to {}", spelling(acl.operation.name()), describe_resource(acl)));
     }
+
     let is_all = acl.resource_name == WILDCARD && acl.pattern_type == PatternType::Literal;
     if acl.resource_name.ends_with('*') && !is_all {
         return Err("only the whole name can be *; for a prefix, write it without * and add `prefix: true`".to_owned());
@@ -316,6 +328,7 @@ fn check_new(acl: &Acl) -> Result<(), String> {
     if acl.principal.split_once(':').is_some_and(|(kind, _)| kind != "User" && kind.eq_ignore_ascii_case("user")) {
         return Err("the type of a principal is case-sensitive; write User:NAME".to_owned());
     }
+
     Ok(())
 }
 

@@ -93,6 +93,7 @@ impl Plan<'_> {
         for (name, value) in &values {
             let entry = entries.iter().find(|it| it.name == *name);
             let is_hidden = entry.map_or(resource == ConfigResource::Cluster, |it| it.is_sensitive);
+
             let shown = [current(name).map(|it| it.value.clone().unwrap_or_default()), value.clone()];
             let shown = shown.map(|value| value.map(|value| if is_hidden { HIDDEN.to_owned() } else { value }));
             if let ConfigResource::Topic(topic) = &resource {
@@ -134,9 +135,11 @@ impl Plan<'_> {
             let Action::AlterConfigs { resource, values, .. } = &step.action else { return None };
             values.iter().find(|(name, _)| can_lose_records_at_once(resource, name)).map(|(name, _)| (resource, name))
         });
+
         let (Some((ConfigResource::Cluster, default)), Some((topic, name))) = (changes.next(), changes.next()) else {
             return Ok(());
         };
+
         let message = format!("cannot change {default} of the cluster and {name} of {topic} in one run");
         Err(Error::new(Failure::Unsafe, message)
             .why("the state between the two changes could delete records")

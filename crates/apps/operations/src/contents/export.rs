@@ -111,9 +111,11 @@ async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Top
     let mut existing = admin.metadata().await?.topics;
     existing.retain(|topic| !is_reserved(topic));
     existing.sort_by(|a, b| a.name.cmp(&b.name));
+
     let moves = Move::list(admin).await?;
     let mut described =
         admin.describe_configs(existing.iter().map(|it| ConfigResource::Topic(it.name.to_string()))).await;
+
     let mut topics = Vec::new();
     for topic in &existing {
         let resource = ConfigResource::Topic(topic.name.to_string());
@@ -126,6 +128,7 @@ async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Top
             records: Vec::new(),
         });
     }
+
     Ok(section(topics))
 }
 
@@ -139,6 +142,7 @@ async fn grants(admin: &Admin) -> Result<Section<Grant>> {
         acls => acls?,
     };
     acls.sort_by_cached_key(|it| (it.principal.clone(), it.permission));
+
     let same_grant = acls.chunk_by(|one, other| Grant::of(one) == Grant::of(other));
     Ok(section(same_grant.map(|acls| Grant {
         operations: acls.iter().map(|it| spelling(it.operation.name())).collect(),
@@ -156,6 +160,7 @@ async fn quotas(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Quo
             ));
             continue;
         }
+
         quotas.push(Quota {
             user: name(&entity.user),
             client_id: name(&entity.client_id),
@@ -163,5 +168,6 @@ async fn quotas(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Quo
             limits: limits.iter().map(|(key, value)| (key.clone(), ConfigValue(value.to_string()).into())).collect(),
         });
     }
+
     Ok(section(quotas))
 }

@@ -52,12 +52,14 @@ pub(super) async fn export_schemas(
 
         if !subjects.contains_key(name) {
             schema.compatibility = own_level(registry, name).await?;
+
             let inherited = if is_in_default_context(name) { file.schema_compatibility.as_deref() } else { None };
             let level = schema.compatibility.as_ref().or(inherited).map_or(DEFAULT_LEVEL, String::as_str);
             let config = Config::effective(registry, name).await?;
             if config.level().as_deref() != Some(level) || !config.others.is_empty() {
                 incomplete.insert(name.clone());
             }
+
             subjects.insert(name, Subject::empty(level.to_owned()));
         }
 
@@ -88,6 +90,7 @@ fn labels(definitions: &Unregistered) -> BTreeMap<VersionKey, String> {
             labels.insert(target, label);
         }
     }
+
     labels
 }
 

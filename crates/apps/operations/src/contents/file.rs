@@ -181,6 +181,7 @@ impl ClusterFile {
     /// Parses YAML, of which JSON is a subset. The error names the line.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let text = text.trim_start_matches('\u{feff}');
+
         // The size is not limited, because a file may declare many records.
         let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false, budget: None };
         let mut file: Self = serde_saphyr::from_str_with_options(text, options)
@@ -191,6 +192,7 @@ impl ClusterFile {
                 field.value.keep_spelling(source);
             }
         }
+
         Ok(file)
     }
 

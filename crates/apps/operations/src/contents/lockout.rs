@@ -109,6 +109,7 @@ impl Plan<'_> {
 
 fn missing_permission(caller: &Caller, action: &Action<'_>) -> Option<&'static str> {
     use ResourceType::{Cluster, Topic};
+
     match action {
         Action::SetPassword { .. } | Action::DeleteUser(_) | Action::CreateAcls(_) | Action::DeleteAcls(_) => {
             caller.is_denied(Operation::Alter, Cluster, CLUSTER_NAME).then_some("ALTER on the cluster")

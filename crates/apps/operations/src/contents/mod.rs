@@ -79,12 +79,14 @@ impl Contents {
         for entry in list.split([',', '\n']).map(str::trim).filter(|entry| !entry.is_empty()) {
             let topics = self.file.topics.get_or_insert_default();
             let invalid = || format!("\"{entry}\" is not NAME[:PARTITIONS[:REPLICAS[:CLEANUP_POLICY]]]");
+
             // The comma in `compact,delete` does not start another topic.
             let policy = topics.last_mut().and_then(|topic| topic.value.configs.get_mut("cleanup.policy"));
             if let (Some(policy), "compact" | "delete") = (policy, entry) {
                 policy.value.0.extend([",", entry]);
                 continue;
             }
+
             let mut fields = entry.splitn(4, ':');
             let policy = |policy: &str| ("cleanup.policy".to_owned(), ConfigValue(policy.to_owned()).into());
             topics.push(Located::from(Topic {
@@ -95,6 +97,7 @@ impl Contents {
                 records: Vec::new(),
             }));
         }
+
         Ok(())
     }
 
@@ -129,9 +132,11 @@ impl Contents {
     ) -> Result<()> {
         let mut target = Target::new(&self.file, admin, registry, producer)?;
         let scopes = Scopes::default();
+
         // A new salt would fail the logins that open clients have begun.
         let plan = Box::pin(self.compare(&mut target, &scopes, &Passwords::Keep, ExistingTopics::Fill)).await?;
         Box::pin(plan.execute(&mut target, |_| {})).await?;
+
         for topic in self.file.topics.iter().flatten() {
             records::check_retention(topic, &target.admin).await?;
         }
@@ -183,14 +188,17 @@ impl Contents {
     ) -> Result<Plan<'_>> {
         let file = &self.file;
         scopes.check(file)?;
+
         let mut plan = Plan::new(&self.path, target.caller.clone());
         plan.add_schemas(file, target, scopes).await?;
         plan.add_cluster_configs(file, &target.admin, scopes).await?;
         plan.add_topics(file, target, scopes, existing).await?;
+
         // A reset has just deleted the records anyway.
         if existing == ExistingTopics::Compare {
             plan.check_retention_changes()?;
         }
+
         plan.add_users(file, &target.admin, scopes, passwords).await?;
         plan.add_quotas(file, &target.admin, scopes).await?;
         plan.add_acls(file, &target.admin, scopes).await?;

@@ -202,8 +202,10 @@ impl<'a> Plan<'a> {
                 let hint = "the earlier changes have been made; apply the file again to continue";
                 return Err(if index == 0 { error } else { Error { is_partial: true, ..error.hint(hint) } });
             }
+
             on_progress(index as u64 + 1);
         }
+
         Ok(())
     }
 
@@ -244,6 +246,7 @@ impl<'a> Plan<'a> {
             Action::CreateAcls(acls) => admin.create_acls(&acls).await?,
             Action::DeleteAcls(acls) => _ = admin.delete_acls(&Vec::from_iter(acls.iter().map(exactly))).await?,
         }
+
         Ok(())
     }
 

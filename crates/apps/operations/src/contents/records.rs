@@ -36,19 +36,24 @@ pub(super) async fn produce(topic: &Topic, producer: &Producer, encoders: &Encod
         let mut record = Record::new(&topic.name);
         record.key = declared.key.as_deref();
         record.value = declared.value.as_deref();
+
         let headers = declared.headers.iter();
         record.headers.extend(headers.map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }));
         record.timestamp = declared.timestamp.map(Timestamp::new);
+
         if let Some(partition) = declared.partition {
             record = record.partition(partition);
         }
         deliveries.push(producer.send(record).await.map_err(|error| failed(at, error.into()))?);
     }
+
     // Ends the linger time. The deliveries tell which record has failed.
     drop(producer.flush().await);
+
     for (at, delivery) in deliveries.into_iter().enumerate() {
         delivery.await.map_err(|error| failed(at, error.into()))?;
     }
+
     Ok(())
 }
 
@@ -99,6 +104,7 @@ pub(super) async fn check_retention(topic: &Topic, admin: &Admin) -> Result<()> 
         let entries = entries?;
         let value = |name: &str| entries.iter().find(|it| it.name == name)?.value.as_deref();
         let retention_ms = value("retention.ms").and_then(|it| it.parse().ok()).unwrap_or(-1);
+
         let age_ms = crate::now_ms().saturating_sub(oldest_ms);
         if (0..age_ms).contains(&retention_ms)
             && value("cleanup.policy").is_some_and(|policy| policy.contains("delete"))
@@ -111,6 +117,7 @@ pub(super) async fn check_retention(topic: &Topic, admin: &Admin) -> Result<()> 
             )));
         }
     }
+
     Ok(())
 }
 
@@ -130,16 +137,20 @@ pub(super) fn encode(
         let Some(json) = fields.get(part).copied().map(RawValue::get).filter(|json| *json != "null") else {
             return Ok(None);
         };
+
         let bytes = match encoders.get(&format!("{topic}-{part}")) {
             subject if is_bytes(json) && (is_consumed || subject.is_none()) => return Ok(None),
             Some(subject) => subject.encoder.encode(subject.id, json.as_bytes()).map_err(|why| mismatch(part, why))?,
             None => json.as_bytes().to_vec(),
         };
+
         fields.remove(part);
         Ok::<_, Error>(Some(bytes.into()))
     };
+
     let key = take("key")?;
     let value = take("value")?;
+
     let line = serde_json::to_vec(&fields).expect("all keys are strings");
     let mut record = json::parse(&line).map_err(|error| Error::invalid(error.to_string()))?;
     for (part, id_header, data) in [("key", KEY_HEADER, &mut record.key), ("value", VALUE_HEADER, &mut record.value)] {
@@ -153,6 +164,7 @@ pub(super) fn encode(
             record.headers.retain(|it| it.key != id_header);
         }
     }
+
     Ok(JsonRecord { key: key.or(record.key), value: value.or(record.value), ..record })
 }
 

@@ -57,11 +57,13 @@ impl Scopes {
                 Kind::Acls => ("acls", file.acls.is_some()),
                 Kind::Quotas => ("quotas", file.quotas.is_some()),
             };
+
             if !is_present {
                 let error = Error::invalid(format!("--prune needs a section `{section}` in the file"));
                 return Err(error.hint("to delete everything in the scope, add the section with no entries"));
             }
         }
+
         Ok(())
     }
 }

@@ -130,6 +130,7 @@ impl Subject {
             for &direction in directions {
                 let found =
                     new.compare(&old, Comparison { direction, policy: self.policy }, &mut Budget::for_comparisons());
+
                 // The registry decides about a schema that is too complex to compare here.
                 if let Some(first) = found.unwrap_or_default().first() {
                     let message = format!("it is not {} compatible with version {version}", self.level);

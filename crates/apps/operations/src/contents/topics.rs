@@ -55,26 +55,32 @@ impl<'a> Plan<'a> {
         let metadata = admin.metadata().await?;
         let existing = topics.iter().filter(|it| metadata.topic(&it.name).is_some());
         let mut configs = admin.describe_configs(existing.map(|it| ConfigResource::Topic(it.name.clone()))).await;
+
         for topic in topics {
             // The controller rejects names that differ only in these characters, because their metrics would collide.
             self.declare(topic, format!("the topic \"{}\"", topic.name.replace(['_', '.'], "[._]")))?;
+
             let resource = ConfigResource::Topic(topic.name.clone());
             let Some((current, entries)) = metadata.topic(&topic.name).zip(configs.remove(&resource)) else {
                 self.add_new_topic(topic, target).await?;
                 continue;
             };
+
             let entries = entries.map_err(|error| self.failed(topic.line, &format!("describe {resource}"), error))?;
             if mode == ExistingTopics::Compare {
                 self.check_replication_factor(topic, current, admin).await?;
             }
+
             let may_unset = |_: &str| scopes.contains(Kind::TopicConfigs, &topic.name);
             self.add_configs(admin, resource, &topic.configs, &entries, may_unset).await?;
             self.add_partitions(topic, current, mode, admin).await?;
+
             match mode {
                 ExistingTopics::Fill => self.add_records(topic),
                 ExistingTopics::Compare => self.add_missing_records(topic, current, target).await?,
             }
         }
+
         let declared = BTreeSet::from_iter(topics.iter().map(|it| it.name.as_str()));
         for topic in metadata.topics.iter().filter(|it| !is_reserved(it) && !declared.contains(&*it.name)) {
             if scopes.contains(Kind::Topics, &topic.name) {
@@ -83,6 +89,7 @@ impl<'a> Plan<'a> {
                 self.push(None, task, Action::DeleteTopic(topic.name.to_string()));
             }
         }
+
         Ok(())
     }
 
@@ -216,12 +223,15 @@ impl<'a> Plan<'a> {
         if is_declared(replication_factor(current, &[])) {
             return Ok(());
         }
+
         let count = replication_factor(current, &Move::list(admin).await?);
         if is_declared(count) {
             return Ok(());
         }
+
         let name = &topic.name;
         let error = self.conflict(topic.line, format!("the topic \"{name}\" has {}", plural(count, "replica")));
+
         let hint = if i16::try_from(count).is_ok_and(|count| count < declared) {
             format!("first run `ottla partition replicate --topic {name} --replication-factor {declared}`")
         } else {

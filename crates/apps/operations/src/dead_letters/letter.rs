@@ -82,10 +82,12 @@ impl DeadLetter {
         if header(&record, "group")? != group.as_bytes() {
             return None;
         }
+
         let source = || {
             let partition = TopicPartition::new(parse::<String>(&record, "topic")?, parse(&record, "partition")?);
             Some(Source { partition, offset: parse(&record, "offset").filter(|offset| *offset >= 0)? })
         };
+
         let topic_id = record.headers.iter().find(|it| it.key == TOPIC_ID_HEADER);
         Some(Self {
             partition: record.partition.partition.get(),
@@ -120,6 +122,7 @@ impl DeadLetter {
     /// `topic_id`.
     pub(super) fn resolve(&mut self, found: Option<Match>, topic_id: Option<TopicId>) {
         let has_copy = self.key.is_some() || self.value.is_some();
+
         // If the topic was re-created, another record may have the offset.
         let is_same_topic = self.source_topic_id.zip(topic_id).map(|(then, now)| then == now);
         let is_source = |candidate: &Match| match (is_same_topic, has_copy) {
@@ -128,10 +131,12 @@ impl DeadLetter {
             (Some(true), false) => true,
             (None, false) => candidate.record.timestamp.get() <= self.timestamp_ms.saturating_add(CLOCK_SKEW_MS),
         };
+
         let Some(Match { record, transaction }) = found.filter(is_source) else {
             self.status = if has_copy { Status::Copy } else { Status::Missing };
             return;
         };
+
         self.is_unverified = is_same_topic.is_none() && !has_copy;
         self.key = record.key;
         self.value = record.value;

@@ -85,11 +85,13 @@ impl DeadLetters {
             Some(topic) => topic,
             None => configured_topic(admin, &group).await?,
         };
+
         let handled = read_progress(admin, &group, &topic).await?;
         let start_of = |index| if all { None } else { handled.get(&index).copied() };
         let mut scan = Box::pin(start_scan(admin, &topic, start_of)).await?;
         let (items, warnings, ends) = Default::default();
         let mut letters = Self { group, topic, items, has_more: false, warnings, all, handled, ends };
+
         let mut size_bytes = 0;
         let mut next = None;
         while !scan.is_finished() && next.is_none() {
@@ -97,6 +99,7 @@ impl DeadLetters {
             let copy_bytes = found.size_bytes();
             let Some(mut letter) = DeadLetter::parse(found.record, &letters.group) else { continue };
             letter.is_handled = letters.handled.get(&letter.partition).is_some_and(|end| letter.offset < *end);
+
             if letter.is_handled && !all {
                 let record = letter.source.map(|source| (source, letter.source_topic_id));
                 resolver.seen.extend(record.map(|record| (record, Some(letter.timestamp_ms))));
@@ -107,11 +110,13 @@ impl DeadLetters {
                 letters.items.push(letter);
             }
         }
+
         for coverage in scan.coverage() {
             if let Some(error) = coverage.error {
                 let message = format!("cannot read {}-{}", letters.topic, coverage.partition);
                 return Err(Rejection::new(Failure::Unreachable, message).why(error.to_string()).into());
             }
+
             // The read may have ended among the handled dead letters before its start.
             let end = coverage.range.map_or(i64::MAX, |range| range.end);
             let start = match letters.handled.get(&coverage.partition) {
@@ -120,6 +125,7 @@ impl DeadLetters {
             };
             letters.ends.insert(coverage.partition, coverage.remaining.start.max(start));
         }
+
         letters.has_more = next.is_some();
         letters.ends.extend(next.map(|it| (it.partition, it.offset)));
         Ok(letters)
@@ -133,6 +139,7 @@ impl<'a> Resolver<'a> {
             let message = format!("\"{group}\" is a {} group", group_type.name());
             return Err(Rejection::new(Failure::Invalid, message).why("only share groups have dead letters").into());
         }
+
         let consumed = groups::offsets(admin, group, group_type).await?.share.into_keys().collect();
         Ok(Self {
             admin,
@@ -160,6 +167,7 @@ impl<'a> Resolver<'a> {
         } else {
             self.find(&source).await
         };
+
         let size_bytes = found.iter().flat_map(|(found, _)| found).map(Match::size_bytes).sum();
         let why = found.map(|(found, topic_id)| letter.resolve(found, topic_id)).err().map(|error| error.to_string());
         if why.is_some() || letter.status == Status::Unreadable {
@@ -167,6 +175,7 @@ impl<'a> Resolver<'a> {
             let why = why.unwrap_or_else(|| "a transaction is still open".into());
             warnings.insert(format!("cannot read the source records in {}: {why}", source.partition));
         }
+
         size_bytes
     }
 
@@ -212,6 +221,7 @@ async fn start_scan(admin: &Admin, topic: &str, start: impl Fn(i32) -> Option<i6
         }
         described => described?.partitions,
     };
+
     let range = |index| (index, start(index).map_or(0, |start| start.saturating_sub(DUPLICATE_OFFSETS))..i64::MAX);
     let query = Query {
         topic: topic.to_owned(),

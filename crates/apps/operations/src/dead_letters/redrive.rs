@@ -51,9 +51,11 @@ impl DeadLetters {
     /// Fails if a source record is unreadable, or if an earlier redrive may have been forgotten.
     pub async fn preview(&self, admin: &Admin) -> Result<Preview, Error> {
         self.check(admin).await?;
+
         let partitions = Vec::from_iter(BTreeSet::from_iter(self.items.iter().filter_map(destination).cloned()));
         let topics = Vec::from_iter(BTreeSet::from_iter(partitions.iter().map(|it| it.topic.to_string())));
         let mut summary = self.summarize(&topics);
+
         let mut warnings = Vec::new();
         if !partitions.is_empty() {
             let impact = Impact::consumers(admin, &partitions).await;
@@ -62,8 +64,10 @@ impl DeadLetters {
                 true => "Any other consumer of these topics receives the records again too.".to_owned(),
                 false => format!("Other groups receive the records again too: {}.", abbreviate(&others)),
             });
+
             warnings = impact.warnings;
         }
+
         let unverified = self.items.iter().filter(|it| it.is_unverified && it.status.is_sent()).count();
         warnings.extend((unverified > 0).then(|| {
             format!(
@@ -72,6 +76,7 @@ impl DeadLetters {
                 plural(unverified, "record")
             )
         }));
+
         let configs =
             admin.limited_to(DETAIL_TIMEOUT).describe_configs(topics.into_iter().map(ConfigResource::Topic)).await;
         for (topic, entries) in configs {
@@ -83,6 +88,7 @@ impl DeadLetters {
                 Err(error) => warnings.push(format!("cannot check whether {topic} is compacted: {error}")),
             }
         }
+
         Ok(Preview { summary, warnings })
     }
 
@@ -97,12 +103,15 @@ impl DeadLetters {
             let rejection = Rejection::new(Failure::Conflict, "another redrive has run meanwhile; nothing was sent");
             return Err(rejection.hint("run the redrive again").into());
         }
+
         // The topic's own limit decides whether a record is too large. A dead letter is handled only once its record
         // is as durable as the original.
         let settings = [("max.request.size", "33554432"), ("allow.auto.create.topics", "false"), ("acks", "all")];
         let producer = producer.set_all(settings).build()?;
+
         // Commit before anything is sent, to find out whether the progress can be recorded.
         self.commit(admin, 0).await?;
+
         let mut done = 0;
         let mut sent = 0;
         for letters in self.items.chunks(COMMIT_INTERVAL) {
@@ -115,9 +124,11 @@ impl DeadLetters {
                     .filter(|(it, result)| it.status.is_sent() && result.is_ok())
                     .count()
             };
+
             let succeeded = results.iter().take_while(|result| result.is_ok()).count();
             done += succeeded;
             sent += count_sent(0);
+
             let (message, why, repeated) = match (self.commit(admin, done).await, results.get(succeeded)) {
                 (Err(error), _) => return Err(unfinished(error, sent, count_sent(0))),
                 (Ok(()), Some(Err(error))) => {
@@ -128,10 +139,12 @@ impl DeadLetters {
                 }
                 (Ok(()), _) => continue,
             };
+
             let rejection =
                 Rejection::new(why.code().map_or(Failure::TimedOut, Failure::from), message).why(why.to_string());
             return Err(unfinished(Rejection { code: why.code(), ..rejection }.into(), sent, repeated));
         }
+
         Ok(Redriven { sent, skipped: done - sent })
     }
 
@@ -139,6 +152,7 @@ impl DeadLetters {
         if let Some(why) = self.warnings.first() {
             return Err(Rejection::new(Failure::Other, "cannot send the dead letters back").why(why).into());
         }
+
         // Committed offsets expire. A dead letter that is younger than their retention cannot have been handled by a
         // redrive whose offsets have expired.
         let unrecorded = self.items.iter().filter(|it| !self.all && !self.handled.contains_key(&it.partition));
@@ -149,6 +163,7 @@ impl DeadLetters {
                 .why("they are older than offsets.retention.minutes, after which a redrive is forgotten");
             return Err(rejection.hint("to send them anyway, include the handled dead letters with --all").into());
         }
+
         Ok(())
     }
 
@@ -158,12 +173,14 @@ impl DeadLetters {
             0 => "This sends no records.".to_owned(),
             sent => format!("This sends {} back to {}.", plural(sent, "record"), abbreviate(topics)),
         }];
+
         let notes = [
             (count(&|it| it.is_handled && it.status.is_sent()), "An earlier redrive has already handled"),
             (count(&|it| it.status == Status::Copy), "Only a copy without headers is left of"),
         ];
         let notes = notes.into_iter().filter(|(count, _)| *count > 0);
         summary.extend(notes.map(|(count, note)| format!("{note} {}.", plural(count, "record"))));
+
         for (status, why) in [
             (Status::Duplicate, "an earlier one names the same record"),
             (Status::Missing, "the source record is gone, and was not copied"),
@@ -173,6 +190,7 @@ impl DeadLetters {
             let skipped = count(&|it| it.status == status);
             summary.extend((skipped > 0).then(|| format!("It skips {}: {why}.", plural(skipped, "dead letter"))));
         }
+
         summary.extend(self.has_more.then(|| "More dead letters are left for the next redrive.".to_owned()));
         summary
     }
@@ -189,6 +207,7 @@ impl DeadLetters {
                 break;
             }
         }
+
         results
     }
 
@@ -200,6 +219,7 @@ impl DeadLetters {
                 deliveries.push(None);
                 continue;
             };
+
             let headers = letter.headers.iter().filter(|it| it.key != GROUP_HEADER);
             let record = Record {
                 partition: Some(to.partition),
@@ -208,6 +228,7 @@ impl DeadLetters {
                 headers: headers.map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect(),
                 ..Record::new(&to.topic)
             };
+
             match producer.send(record.header(GROUP_HEADER, &self.group)).await {
                 Ok(delivery) => deliveries.push(Some(delivery)),
                 Err(error) => {
@@ -216,10 +237,12 @@ impl DeadLetters {
                 }
             }
         }
+
         let mut results = Vec::new();
         for delivery in deliveries {
             results.push(if let Some(delivery) = delivery { delivery.await.map(drop) } else { Ok(()) });
         }
+
         results.extend(rejected);
         results
     }
@@ -228,6 +251,7 @@ impl DeadLetters {
     async fn commit(&self, admin: &Admin, count: usize) -> Result<(), Error> {
         let mut offsets: BTreeMap<_, _> = self.ends.clone();
         offsets.extend(self.items[count..].iter().rev().map(|it| (it.partition, it.offset)));
+
         let offsets =
             offsets.into_iter().map(|(index, it)| (TopicPartition::new(&*self.topic, index), Offset::new(it)));
         let id = progress_group(&self.group);
@@ -252,9 +276,11 @@ fn unfinished(mut error: Error, sent: usize, repeated: usize) -> Error {
             }
             _ => "",
         };
+
         let hint = format!("{first}run the redrive again; it has sent {sent}, and will repeat {repeated} of them");
         rejection.hint = Some(hint);
     }
+
     error
 }
 

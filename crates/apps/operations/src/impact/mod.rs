@@ -61,6 +61,7 @@ impl Impact {
         let topics = topics.iter().filter_map(|name| metadata.topic(name));
         let partitions = Vec::from_iter(topics.flat_map(|topic| topic.topic_partitions()));
         let plan = impact.plan(admin, &metadata, &partitions, Position::Latest).await;
+
         let sizes = read_sizes(admin, &partitions).await;
         impact.summarize("This deletes", &plan, plan.iter().map(|it| deleted_bytes(it, &sizes)));
         impact.summary.push(Undo::read(admin).await.describe());
@@ -102,6 +103,7 @@ impl Impact {
                 impact
                     .say(format!("{} is the state of {operation}. A change by hand bypasses its checks.", change.name));
             }
+
             if let Some(risk) = change.cost().risk()
                 && !is_counted(change)
             {
@@ -123,6 +125,7 @@ impl Impact {
         let policies = retention::changed_policies(admin, &metadata, resource, changes, &mut impact.warnings).await;
         let sizes = read_sizes(admin, &Vec::from_iter(policies.values().flatten().cloned())).await;
         let mut expired = Vec::new();
+
         let mut expired_bytes = Vec::new();
         let mut compacted = Vec::new();
         let mut at_risk = Vec::new();
@@ -131,16 +134,19 @@ impl Impact {
             if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
                 impact.warnings.push("retention.bytes is not counted where the size is unknown".to_owned());
             }
+
             if policy.starts_compacting {
                 compacted.extend(plan.iter().map(|it| it.kept_records));
             }
             expired_bytes.extend(plan.iter().map(|it| deleted_bytes(it, &sizes).max(policy.excess_bytes(it, &sizes))));
+
             for trim in plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)) {
                 // Compaction may remove any record that a group has not read yet.
                 at_risk.push(if policy.starts_compacting { whole_log(&trim) } else { trim.clone() });
                 expired.push(trim);
             }
         }
+
         let untiered = if let ConfigResource::Topic(name) = resource
             && changes.iter().any(|change| change.cost() == cost::TIERING)
         {
@@ -148,18 +154,22 @@ impl Impact {
         } else {
             None
         };
+
         if let Some(topic) = untiered {
             let plan = impact.plan_local_start(admin, &metadata, &Vec::from_iter(topic.topic_partitions())).await;
             impact.summarize("Turning tiering off deletes", &plan, [None].into_iter());
             at_risk.extend(plan);
         }
+
         if untiered.is_none() || !policies.is_empty() {
             impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
         }
+
         if !compacted.is_empty() {
             let records = plural(compacted.into_iter().fold(0, u64::saturating_add), "record");
             impact.summary.push(format!("Of up to {records}, compaction will keep only the last one of each key."));
         }
+
         impact.add_lagging_groups(admin, &at_risk).await;
         Ok(impact)
     }
@@ -205,12 +215,14 @@ impl Impact {
             |name: &&TopicPartition| metadata.partition(name).is_some_and(|partition| partition.leader.is_some());
         let located = locate(admin, &Vec::from_iter(partitions.iter().filter(is_online).cloned()), position).await;
         let why = located.values().find_map(|it| Some(it.as_ref().err()?.to_string()));
+
         let located = BTreeMap::from_iter(located.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))));
         let missing = Vec::from_iter(partitions.iter().filter(|it| !located.contains_key(it)));
         if !missing.is_empty() {
             let why = why.unwrap_or_else(|| "no leader".to_owned());
             self.warnings.push(format!("the counts omit {}: {why}", abbreviate(&missing)));
         }
+
         plan_trim(&located).expect("the start, the end and a time are within the log")
     }
 
@@ -229,6 +241,7 @@ impl Impact {
             trim.deleted_records -= trim.kept_records;
             trim.new_log_start_offset = trim.log_start_offset.saturating_add_unsigned(trim.deleted_records);
         }
+
         plan
     }
 
@@ -239,6 +252,7 @@ impl Impact {
         let kept = total(|it| it.kept_records);
         let size_bytes = crate::total(sizes);
         let size = size_bytes.map(|bytes| format!(" (about {})", format_bytes(bytes))).unwrap_or_default();
+
         let rest = if self.warnings.is_empty() { "" } else { ", not counting what could not be read" };
         self.summary.push(match (deleted, kept) {
             (0, _) => format!("{subject} no records{rest}."),
@@ -266,18 +280,21 @@ impl Impact {
             Err(error) => return self.warnings.push(format!("cannot list the groups: {error}")),
         };
         self.warnings.extend(listed.warnings.iter().map(|warning| format!("groups may be missing: {warning}")));
+
         let ids = Vec::from_iter(listed.items.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group));
         let described = admin.describe_groups(ids).await;
         let types = described.iter().filter_map(|(id, group)| Some((id.clone(), group.as_ref().ok()?.group_type)));
         let mut offsets = groups::offsets_of_each(admin, types.collect()).await;
         let mut trims = BTreeMap::from_iter(partitions.iter().map(|it| (it.clone(), None)));
         trims.extend(plan.iter().map(|it| (it.topic_partition(), Some(it))));
+
         for (id, group) in described {
             match group.and_then(|group| Ok((group, offsets.remove(&id).transpose()?.unwrap_or_default()))) {
                 Ok((group, offsets)) => self.groups.extend(affected(id, &group, &offsets, &trims)),
                 Err(error) => self.warnings.push(format!("cannot check group {id}: {error}")),
             }
         }
+
         self.groups.sort_by_key(|group| (group.member_count == 0, Reverse(group.unread_records)));
     }
 }
@@ -312,6 +329,7 @@ fn affected(
         let unread = |it: &Trim| Offset::new(it.new_log_start_offset).distance_from(*position).min(it.deleted_records);
         Some(trims.get(*partition)?.map_or(0, unread))
     });
+
     let unread_records = unread.reduce(u64::saturating_add)?;
     Some(AffectedGroup { group: id, member_count: group.members.len(), unread_records })
 }
@@ -323,11 +341,13 @@ async fn read_sizes(admin: &Admin, partitions: &[TopicPartition]) -> Sizes {
     let topics = BTreeSet::from_iter(partitions.iter().map(topic_of));
     let mut tiered = admin.describe_named_configs(Vec::from_iter(topics), &[TIERING.to_owned()]).await;
     tiered.retain(|_, configs| configs.as_ref().is_ok_and(|configs| is_tiered(configs)));
+
     if !tiered.is_empty() {
         // The disks have only a part of these partitions.
         sizes.retain(|partition, _| !tiered.contains_key(&topic_of(partition)));
         sizes.extend(tiered_sizes(admin).await.into_iter().map(|(partition, it)| (partition, it.total_bytes)));
     }
+
     sizes
 }
 

@@ -33,6 +33,7 @@ impl Policy {
             let entry = entry(name)?;
             change_of(entry, resource, changes).map_or(&entry.value, |change| &change.after).as_deref()
         });
+
         let policy = policy?;
         let was_compacted = entry(NAMES[0])?.value.as_ref()?.contains("compact");
         let limit = |value: Option<&str>| if policy.contains("delete") { parse_limit(value?) } else { Some(None) };
@@ -55,6 +56,7 @@ impl Policy {
         if self.excess_bytes(&trim, sizes).is_none() {
             return trim;
         }
+
         let offsets = trim.deleted_records.saturating_add(trim.kept_records);
         let deleted_records = offsets.saturating_sub(u64::from(self.max_bytes > Some(0))).max(trim.deleted_records);
         let new_log_start_offset = trim.log_start_offset.saturating_add_unsigned(deleted_records);
@@ -82,6 +84,7 @@ pub(super) async fn changed_policies(
             partitions.entry(ConfigResource::Topic(name.topic.to_string())).or_default().push(name);
         }
     }
+
     let topics = Vec::from_iter(partitions.keys().cloned());
     let mut policies = BTreeMap::<_, Vec<_>>::new();
     let mut unknown = Vec::new();
@@ -89,11 +92,13 @@ pub(super) async fn changed_policies(
         if entries.as_ref().is_ok_and(|entries| entries.iter().all(|it| change_of(it, resource, changes).is_none())) {
             continue;
         }
+
         match entries.ok().and_then(|entries| Policy::after(&entries, resource, changes)) {
             Some(policy) => policies.entry(policy).or_default().extend(partitions.remove(&topic).unwrap_or_default()),
             None => unknown.push(topic),
         }
     }
+
     warnings.extend((!unknown.is_empty()).then(|| format!("the new retention of {} is unknown", abbreviate(&unknown))));
     policies
 }
@@ -103,6 +108,7 @@ pub(super) fn deleted_bytes(trim: &Trim, sizes: &Sizes) -> Option<u64> {
     if trim.deleted_records == 0 {
         return Some(0);
     }
+
     let deleted = u128::from(trim.deleted_records);
     let size_bytes = u128::from(*sizes.get(&trim.topic_partition())?);
     (size_bytes * deleted / (deleted + u128::from(trim.kept_records))).try_into().ok()

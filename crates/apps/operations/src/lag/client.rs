@@ -52,6 +52,7 @@ impl LagClient {
     /// Fails if no broker lists its groups.
     pub async fn measure_all(&mut self) -> Result<Listing<GroupLag>> {
         self.probe().await;
+
         let Listing { items: listed, mut warnings } = groups::list(&self.admin).await?;
         let ids = listed.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group).collect();
         let mut items = Vec::new();
@@ -63,6 +64,7 @@ impl LagClient {
                 Err(error) => warnings.push(format!("cannot measure group {id}: {error}")),
             }
         }
+
         Ok(Listing { items, warnings })
     }
 
@@ -91,12 +93,14 @@ impl LagClient {
         let mut backoff = FIRST_BACKOFF;
         let mut results = Results::new();
         let mut bounds_requested_at = None;
+
         // The collector never retries, so measure again while a coordinator or a leader is moving.
         loop {
             let mut cluster = match self.admin.metadata().await {
                 Ok(metadata) => Snapshot { metadata, failures: BTreeMap::new(), bounds_requested_at },
                 Err(error) => return if results.is_empty() { Err(error) } else { Ok(results) },
             };
+
             let offsets_topic = cluster.metadata.topic(groups::OFFSETS_TOPIC);
             let is_offline = offsets_topic.is_some_and(|topic| topic.partitions.iter().any(|it| it.leader.is_none()));
             let admin = self.admin.limited_to(if is_offline { OFFLINE_LOOKUP_TIMEOUT } else { Duration::MAX });
@@ -107,15 +111,18 @@ impl LagClient {
                     results.insert(id, result);
                 }
             }
+
             let leader_deadline = *cluster.bounds_requested_at.get_or_insert_with(Instant::now) + self.detail_timeout();
             let is_awaited = |broker: NodeId| !self.admin.avoided_brokers().any(|it| it == broker);
             let is_coordinator_moving = results.iter().any(|(id, result)| {
                 result.as_ref().is_err_and(Error::is_retriable)
                     && coordinators[id].as_ref().is_ok_and(|coordinator| is_awaited(*coordinator))
             });
+
             let mut partitions = results.values().flatten().flat_map(|lag| &lag.partitions);
             let is_leader_moving =
                 partitions.any(|it| it.verdict == Verdict::Unknown && it.leader.node.is_none_or(is_awaited));
+
             let retry_at = Instant::now() + backoff;
             bounds_requested_at = if is_coordinator_moving && retry_at < started + self.api_timeout() {
                 // The leaders get their own time once all groups have been read.
@@ -125,6 +132,7 @@ impl LagClient {
             } else {
                 return Ok(results);
             };
+
             sleep(backoff).await;
             backoff = MAX_BACKOFF.min(backoff * 2);
         }
@@ -161,6 +169,7 @@ impl LagClient {
                 }
                 Progress::Done(measurement) => return measurement,
             }
+
             let (broker, result) = in_flight.next().await.expect("a waiting collection has a call in flight");
             let reply = result.map_err(|error| {
                 if error.code() == Some(ErrorCode::UnsupportedVersion) {
@@ -194,6 +203,7 @@ async fn send(admin: &Admin, call: Call, (long, short): (Duration, Duration)) ->
             | ApiKey::OffsetFetch
             | ApiKey::DescribeShareGroupOffsets
     );
+
     let result =
         timeout(if reads_group { long } else { short }, admin.call_versioned(Target::Broker(to), request)).await;
     (to, result.unwrap_or(Err(Error::TimedOut { operation: "describing groups", connection: None })))

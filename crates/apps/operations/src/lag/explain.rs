@@ -60,13 +60,16 @@ impl From<Advance> for Rates {
 pub fn explain(lag: &GroupLag) -> Explanation {
     let mut behind: Vec<_> = lag.partitions.iter().filter(|it| it.verdict != Verdict::CaughtUp).collect();
     behind.sort_by_key(|it| Reverse(it.severity()));
+
     let mut by_verdict = BTreeMap::<_, Vec<_>>::new();
     for partition in behind {
         by_verdict.entry(partition.conclusive_verdict()).or_default().push(partition);
     }
+
     let mut groups: Vec<_> = by_verdict.into_values().collect();
     let verdict = lag.conclusive_verdict();
     groups.sort_by_key(|it| Reverse((it[0].conclusive_verdict() == verdict, it[0].severity())));
+
     let findings = groups.iter().map(|partitions| finding(partitions)).collect();
     Explanation { group: lag.group.id.to_string(), verdict, findings }
 }
@@ -84,6 +87,7 @@ pub fn holder_name(lag: &GroupLag, holder: &Holder) -> String {
 fn finding(partitions: &[&PartitionLag]) -> Finding {
     let owners = partitions.iter().filter_map(|it| it.owner.as_ref());
     let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.host)).collect();
+
     let rates = partitions.iter().try_fold(Rates::default(), |total, partition| {
         let rates = Rates::from(partition.advance?);
         Some(Rates {
@@ -91,6 +95,7 @@ fn finding(partitions: &[&PartitionLag]) -> Finding {
             produced_per_second: total.produced_per_second + rates.produced_per_second,
         })
     });
+
     Finding {
         verdict: partitions[0].conclusive_verdict(),
         partitions: partitions.iter().map(|it| it.partition.to_string()).collect(),
@@ -106,6 +111,7 @@ fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
     if lag.trend != Some(Trend::Draining) {
         return None;
     }
+
     let rates = Rates::from(lag.advance?);
     let seconds = lag.records? as f64 / (rates.consumed_per_second - rates.produced_per_second);
     std::time::Duration::try_from_secs_f64(seconds).ok()?.as_millis().try_into().ok()

@@ -88,6 +88,7 @@ impl GroupHistory {
         if self.samples.back().is_some_and(|last| last.time_ms / RESOLUTION_MS == now_ms / RESOLUTION_MS) {
             return;
         }
+
         // Drop samples at or after `now_ms`, in case the clock was set back.
         self.samples.truncate(self.samples.partition_point(|it| it.time_ms < now_ms));
         self.samples.drain(..self.samples.partition_point(|it| it.time_ms < now_ms - RETENTION_MS));
@@ -103,6 +104,7 @@ impl GroupHistory {
                 if self.membership_changes.len() == MEMBERSHIP_CHANGES_MAX {
                     self.membership_changes.pop_front();
                 }
+
                 let member_id = id.clone();
                 let has_joined = members.contains(id);
                 self.membership_changes.push_back(MembershipChange {
@@ -113,6 +115,7 @@ impl GroupHistory {
                 });
             }
         }
+
         self.members = Some(members);
     }
 }

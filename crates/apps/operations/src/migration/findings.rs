@@ -61,17 +61,21 @@ pub(super) fn find(snapshot: &Snapshot, support: &dyn NodeSupport, properties: O
     if let Err(problem) = check_version(snapshot, support) {
         found.add_for_cluster("version", (Severity::Blocker, problem));
     }
+
     for problem in &snapshot.unread {
         found.add_for_cluster("incomplete", (Severity::Blocker, problem.clone()));
     }
+
     found.check_health(snapshot);
     for (id, configs) in snapshot.brokers.iter().filter(|(_, configs)| !is_ottla(configs)) {
         found.check_broker(&format!("broker {id}"), configs, support);
     }
+
     snapshot.topics.iter().for_each(|topic| found.check_topic(topic, support));
     if let Some(path) = properties {
         support.properties_file(path).into_iter().for_each(|it| found.add_for_cluster("properties_file", it));
     }
+
     let finding = |((severity, check, problem), subjects)| Finding {
         severity,
         check,
@@ -124,6 +128,7 @@ impl Findings {
             };
             objection.into_iter().for_each(|it| self.add("broker_configs", it, broker));
         }
+
         for listener in kerberos_listeners(configs) {
             let problem = format!(
                 "the listener {listener} accepts Kerberos (GSSAPI), which Ottla does not implement. Move its clients \
@@ -140,6 +145,7 @@ impl Findings {
                            encryption. Check a broker's file with --server-config";
             add("topics", Severity::Difference, problem);
         }
+
         let min_isr = value(configs, "min.insync.replicas").and_then(|it| it.parse().ok()).unwrap_or(1);
         if *replicas == 1 {
             add(
@@ -151,11 +157,13 @@ impl Findings {
             let problem = "no more replicas than min.insync.replicas, so acks=all writes wait while a broker restarts";
             add("availability", Severity::Difference, problem);
         }
+
         if name == "_schemas" {
             let problem = "Ottla's schema registry will serve this topic, read-only while another registry is running. \
                            Pass --no-registry to turn it off";
             add("topics", Severity::Difference, problem);
         }
+
         let overrides = configs.iter().filter(|it| it.source == ConfigSource::Topic);
         for objection in overrides.filter_map(|it| support.topic_config(&it.name, it.value.as_deref()?)) {
             self.add("topics", objection, name);

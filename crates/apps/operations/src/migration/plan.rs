@@ -58,6 +58,7 @@ impl Plan {
         let voters = BTreeSet::from_iter(quorum.iter().flat_map(|it| &it.voters).map(|it| it.id));
         let observers = quorum.iter().flat_map(|it| &it.observers).map(|it| it.id);
         let ids = BTreeSet::from_iter(snapshot.brokers.keys().chain(&voters).copied().chain(observers));
+
         let node = |id: NodeId| {
             let role = match snapshot.brokers.get(&id) {
                 Some(configs) if is_ottla(configs) => return None,
@@ -67,8 +68,10 @@ impl Plan {
             };
             Some(Node { id: id.get(), role, is_active_controller: quorum.is_some_and(|it| it.leader == id) })
         };
+
         let mut nodes = Vec::from_iter(ids.into_iter().filter_map(node));
         nodes.sort_by_key(|it| (it.is_active_controller, it.role, it.id));
+
         let has_dynamic_voters = snapshot.features.get("kraft.version").is_some_and(|level| *level > 0);
         let steps = nodes.iter().map(|node| node.step(has_dynamic_voters)).collect();
         Self { method: Method::Takeover, nodes, steps }
@@ -92,11 +95,13 @@ impl Node {
             Role::Combined => "broker and controller",
             Role::Controller => "controller",
         };
+
         let identity = match self.role {
             Role::Broker => "",
             Role::Combined | Role::Controller if has_dynamic_voters => " Its metadata directory identifies the voter.",
             Role::Combined | Role::Controller => " Keep its address in controller.quorum.voters.",
         };
+
         let active = if self.is_active_controller { ", now the active one" } else { "" };
         format!(
             "Node {} ({role}{active}): stop Kafka, run `ottla start --config server.properties`, and wait until the \

@@ -41,6 +41,7 @@ impl Snapshot {
             health::check(admin, forwarder),
         )
         .await;
+
         let health = health?;
         let mut snapshot =
             Self { features: features?, health: health.items, unread: health.warnings, ..Self::default() };
@@ -48,17 +49,20 @@ impl Snapshot {
             Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
             quorum => snapshot.quorum = snapshot.keep("the quorum", quorum.map(Some)),
         }
+
         let mut take = |resource| configs.remove(&resource).unwrap_or_else(|| Ok(Vec::new()));
         for broker in brokers {
             let configs = snapshot.keep("the configs of a broker", take(ConfigResource::Broker(broker.id)));
             snapshot.brokers.insert(broker.id, configs);
         }
+
         for topic in topics {
             let name = topic.name.to_string();
             let replicas = topic.partitions.iter().map(|it| it.replicas.len()).min().unwrap_or(0);
             let configs = snapshot.keep("the configs of a topic", take(ConfigResource::Topic(name.clone())));
             snapshot.topics.push(Topic { name, replicas, configs });
         }
+
         Ok(snapshot)
     }
 

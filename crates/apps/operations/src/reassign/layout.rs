@@ -42,6 +42,7 @@ impl Layout {
         if moving.is_empty() {
             return Ok(layout);
         }
+
         let message = format!("a move is already in progress for {}", abbreviate(&moving));
         let hint = "wait with `ottla partition status --wait`, or stop it with `ottla partition cancel`";
         Err(Rejection::new(Failure::Conflict, message).hint(hint).code(ErrorCode::ReassignmentInProgress).into())
@@ -100,6 +101,7 @@ impl Layout {
         for broker in fenced.into_iter().flatten() {
             self.inner.brokers.entry(broker.id.get()).or_default().rack = broker.rack;
         }
+
         for (id, dirs) in log_dirs.iter().flatten() {
             for dir in dirs.iter().flatten().filter(|it| it.is_online) {
                 self.inner.add_disk(id.get(), disk_of(dir), replicas_of(dir));
@@ -116,6 +118,7 @@ impl Layout {
         if replicas.is_empty() || (1..replicas.len()).any(|index| replicas[..index].contains(&replicas[index])) {
             return Err(PlanError::InvalidReplicas);
         }
+
         for &broker in replicas.iter().filter(|broker| self.status(**broker).condition.is_outage()) {
             let hosted = partitions.iter().filter(|placement| placement.replicas.contains(&broker)).count();
             if hosted == 0 && !self.inner.brokers.contains_key(&broker) {
@@ -125,6 +128,7 @@ impl Layout {
                 return Err(self.unavailable(broker));
             }
         }
+
         let changed = (0..partitions.len()).filter(|it| partitions[*it].replicas != replicas);
         Ok(self.plan_of(changed.map(|partition| (partition, replicas.to_vec(), None))))
     }
@@ -184,6 +188,7 @@ impl Layout {
         {
             return Err(self.unavailable(broker));
         }
+
         if let Some(placement) = self.inner.partitions.iter().find(|it| it.has_offline_replica) {
             return Err(PlanError::ReplicaOffline(name_of(placement)));
         }
@@ -208,6 +213,7 @@ impl Layout {
     fn plan_of(&self, changes: impl Iterator<Item = (usize, Vec<i32>, Option<String>)>) -> Plan {
         let live = self.inner.brokers.keys().filter(|id| self.status(**id).is_running());
         let mut loads = BTreeMap::from_iter(live.map(|id| (*id, BrokerLoad::default())));
+
         let mut targets = Vec::from_iter(self.inner.partitions.iter().map(|it| it.replicas.clone()));
         let mut moves = Vec::new();
         for (index, to, reason) in changes {
@@ -215,6 +221,7 @@ impl Layout {
             targets[index].clone_from(&to);
             moves.push(Move { topic, partition, from, to, size_bytes, reason, throttle_bytes_per_second: None });
         }
+
         for (placement, to) in self.inner.partitions.iter().zip(targets) {
             let size_bytes = placement.size_bytes.unwrap_or(0);
             for (index, broker) in placement.replicas.iter().enumerate() {
@@ -223,6 +230,7 @@ impl Layout {
                 load.leaders_before += usize::from(index == 0);
                 load.bytes_before = load.bytes_before.saturating_add(size_bytes);
             }
+
             for (index, broker) in to.iter().enumerate() {
                 let load = loads.entry(*broker).or_default();
                 load.replicas_after += 1;
@@ -230,6 +238,7 @@ impl Layout {
                 load.bytes_after = load.bytes_after.saturating_add(size_bytes);
             }
         }
+
         moves.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
         Plan { moves, brokers: loads.into_iter().map(|(broker, load)| BrokerLoad { broker, ..load }).collect() }
     }

@@ -31,6 +31,7 @@ impl Plan {
     pub async fn start(&self, admin: &Admin) -> Results<TopicPartition, ()> {
         let target = |it: &Move| (it.topic_partition(), Some(it.to.iter().copied().map(NodeId::new).collect()));
         let targets = Vec::from_iter(self.moves.iter().map(target));
+
         // Right after a move, a broker's metadata can still list both the old and the new replicas.
         if self.moves.iter().all(|it| it.from.len() == it.to.len()) {
             admin.alter_partition_reassignments_keeping_replication_factor(targets).await

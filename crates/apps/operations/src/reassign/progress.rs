@@ -44,12 +44,15 @@ impl Progress {
         let (running, metadata) = try_join(admin.list_partition_reassignments(), admin.metadata()).await?;
         let partitions: Vec<_> =
             moves.iter().map(Move::topic_partition).filter(|it| running.contains_key(it)).collect();
+
         let mut log_dirs = Results::new();
         if !partitions.is_empty() {
             // Ignore a failure to read the sizes. A move then adds to `copied_bytes` only once it has ended.
             log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
         }
+
         let mut progress = Self::new(moves, &running, &metadata, &log_dirs);
+
         // Read the rate of only one move, so that polling does not read the configs of every topic.
         let is_throttled = |it: &&Move| it.throttle_bytes_per_second.is_some();
         if let Some(planned) = moves.iter().filter(is_throttled).find(|it| running.contains_key(&it.topic_partition()))
@@ -58,6 +61,7 @@ impl Progress {
             progress.throttle_bytes_per_second =
                 rates.unwrap_or_default().pop().flatten().or(planned.throttle_bytes_per_second);
         }
+
         Ok(progress)
     }
 
@@ -74,9 +78,11 @@ impl Progress {
             let is_running = running.contains_key(&partition);
             let is_complete =
                 !is_running && metadata.partition(&partition).is_some_and(|now| ids(&now.replicas) == planned.to);
+
             progress.running += usize::from(is_running);
             progress.completed += usize::from(is_complete);
             progress.stopped += usize::from(!is_running && !is_complete);
+
             for broker in planned.added().map(NodeId::new) {
                 let dirs = log_dirs.get(&broker).into_iter().flatten().flatten();
                 let copied = dirs.filter_map(|dir| dir.replica_bytes.get(&partition).copied()).max().unwrap_or(0);
@@ -85,10 +91,12 @@ impl Progress {
                 progress.copied_bytes = progress.copied_bytes.saturating_add(copied);
                 progress.total_bytes = progress.total_bytes.saturating_add(size_bytes);
             }
+
             if is_running {
                 progress.waiting_for_brokers.extend(planned.blocking_brokers(metadata));
             }
         }
+
         progress.waiting_for_brokers.sort_unstable();
         progress.waiting_for_brokers.dedup();
         progress
@@ -147,6 +155,7 @@ impl Move {
                 reassignment.replicas.iter().filter(|node| !nodes.contains(node)).map(|node| node.get()).collect()
             };
             let from = without(&reassignment.adding);
+
             let to = without(&reassignment.removing);
             let partition = partition.get();
             let owner = balancer.filter(|status| status.is_moving(topic, partition));

@@ -87,11 +87,13 @@ impl Replicas {
                     let largest = replicas.sizes.entry(partition.clone()).or_default().entry(broker.get()).or_default();
                     *largest = *size_bytes.max(largest);
                 }
+
                 for (partition, rate) in &dir.written_bytes_per_second {
                     replicas.writes.insert(partition.clone(), (broker.get(), *rate));
                 }
             }
         }
+
         replicas
     }
 }

@@ -37,9 +37,11 @@ impl Chunk {
     pub(super) fn parse(offset: i64, data: &PartitionData, isolation: IsolationLevel) -> Result<Self, ReadError> {
         let mut chunk = Self::empty(offset);
         let Some(bytes) = data.records.as_ref().and_then(Records::in_memory) else { return Ok(chunk) };
+
         // A producer's batches are aborted from the first offset of a listed transaction to its next marker (KIP-98).
         let mut upcoming: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         upcoming.sort_by_key(|it| Reverse(it.first_offset));
+
         let mut aborting = BTreeSet::new();
         for batch in batches(bytes) {
             let batch = match batch {
@@ -48,18 +50,22 @@ impl Chunk {
                 Err(BatchError::Incomplete { .. }) => break,
                 Err(error) => return Err(ReadError::batch(chunk.offsets.end, error)),
             };
+
             let header = batch.header();
             let offsets = header.base_offset.get()..header.next_offset().get();
             chunk.offsets = chunk.offsets.start.min(offsets.start)..chunk.offsets.end.max(offsets.end);
             chunk.size_bytes += batch.bytes().len();
+
             while let Some(aborted) = upcoming.pop_if(|it| it.first_offset < offsets.end) {
                 aborting.insert(Some(aborted.producer_id));
             }
+
             let producer = header.producer_id.map(|id| id.get());
             if header.attributes.is_control() {
                 aborting.remove(&producer);
                 continue;
             }
+
             let transaction = header.attributes.is_transactional().then(|| match isolation {
                 IsolationLevel::ReadUncommitted => TransactionOutcome::Pending,
                 IsolationLevel::ReadCommitted if aborting.contains(&producer) => TransactionOutcome::Aborted,
@@ -67,6 +73,7 @@ impl Chunk {
             });
             chunk.batches.push(Batch { offsets, bytes: bytes.slice_ref(batch.bytes()), transaction });
         }
+
         Ok(chunk)
     }
 

@@ -84,6 +84,7 @@ impl Cursor {
     pub(super) fn select(&mut self, wanted: Range<i64>, bounds: LogBounds) {
         let is_committed = self.isolation == IsolationLevel::ReadCommitted;
         let end = wanted.end.min(if is_committed { bounds.last_stable_offset } else { bounds.high_watermark }.get());
+
         self.release();
         self.unread = wanted.start.max(bounds.log_start_offset.get()).min(end)..end;
         self.unstable_offsets = wanted.end.min(bounds.high_watermark.get()).abs_diff(end);
@@ -143,10 +144,12 @@ impl Cursor {
     /// Examines the next chunk. Cancel safe.
     pub(super) async fn advance(&mut self, admin: &Admin, matcher: &mut Matcher) -> Result<(), ReadError> {
         matcher.pacer.wait_to_read().await;
+
         let read = match self.order {
             Order::NewestFirst => self.reader.read_last(admin, self.unread.clone()).await,
             Order::OldestFirst => self.reader.read_at(admin, self.unread.start).await,
         };
+
         let mut chunk = match read {
             Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                 // Skip to the current log start offset, in case retention has deleted records since the scan started.
@@ -157,12 +160,14 @@ impl Cursor {
             read => read?,
         };
         matcher.pacer.count_read(chunk.size_bytes);
+
         if self.order == Order::NewestFirst {
             chunk.batches.reverse();
         }
         if self.isolation == IsolationLevel::ReadCommitted {
             chunk.batches.retain(|it| it.transaction != Some(TransactionOutcome::Aborted));
         }
+
         for batch in &chunk.batches {
             while let Some(slice) = self.next_slice(batch) {
                 self.examine(batch, slice, matcher).await?;
@@ -171,6 +176,7 @@ impl Cursor {
                 }
             }
         }
+
         self.pass(chunk.offsets);
         Ok(())
     }
@@ -186,9 +192,11 @@ impl Cursor {
 
     async fn examine(&mut self, batch: &Batch, slice: Range<i64>, matcher: &mut Matcher) -> Result<(), ReadError> {
         matcher.pacer.yield_if_due();
+
         let view = BatchView::parse(&batch.bytes).and_then(|view| view.check_crc().map(|()| view));
         let view = view.map_err(|error| ReadError::batch(slice.start, error))?;
         let body = view.decompressed(BATCH_BYTES_MAX).map_err(|error| ReadError::batch(slice.start, error))?;
+
         let mut records = Vec::new();
         for record in RecordIter::new(view.header(), &body) {
             matcher.pacer.count_record();
@@ -199,9 +207,11 @@ impl Cursor {
                 Err(error) => return Err(ReadError::batch(slice.start, error)),
             }
         }
+
         if self.order == Order::NewestFirst {
             records.reverse();
         }
+
         for record in &records {
             matcher.pacer.count_record();
             if matcher.matches(record).await {
@@ -211,6 +221,7 @@ impl Cursor {
                 }
             }
         }
+
         self.timestamp_ms = records.last().map(|it| it.timestamp.get()).or(self.timestamp_ms);
         self.pass(slice);
         matcher.share_thread().await;
@@ -227,6 +238,7 @@ impl Cursor {
         if record.header_count() > HEADERS_MAX {
             return Err(ReadError::batch(record.offset.get(), format!("a record has over {HEADERS_MAX} headers")));
         }
+
         let copy = Bytes::copy_from_slice;
         let record = ConsumerRecord {
             partition: self.reader.partition.clone(),
@@ -238,8 +250,10 @@ impl Cursor {
             leader_epoch: header.leader_epoch,
             broker: self.reader.leader.ok_or(ReadError::Offline)?,
         };
+
         self.timestamp_ms = Some(record.timestamp.get());
         self.pass(record.offset.get()..record.offset.next().get());
+
         let found = Match { record, transaction };
         self.matches_bytes += found.size_bytes();
         self.matches.push_back(found);

@@ -67,6 +67,7 @@ impl RecordDecoder {
         if fields.contains(&Field::Key) {
             decoded.key = self.decode_field(topic, record, Field::Key).await;
         }
+
         if fields.contains(&Field::Value) {
             decoded.value = self.decode_field(topic, record, Field::Value).await;
         }
@@ -80,19 +81,23 @@ impl RecordDecoder {
             let (json, unwrapped) = Box::pin(self.schemas.decode_as(name, message.as_deref(), data)).await?;
             return Ok(Some(Decoding { unwrapped, ..Decoding::new(name.subject.clone(), Syntax::Json, json) }));
         }
+
         if let (DataFormat::Auto, Some(internal)) = (format, InternalTopic::named(topic)) {
             let json = internal.decode(record, field).map_err(failure)?;
             return Ok(Some(Decoding::new("internal", Syntax::Json, json.to_string())));
         }
+
         let header = record.headers().filter(|it| it.key == field.header_key()).last().and_then(|it| it.value);
         let framed =
             if matches!(format, DataFormat::Auto | DataFormat::Schema) { Framed::parse(header, data) } else { None };
         let Some(framed) = framed else { return format.decode(data).map_err(failure) };
+
         // A small 64-bit integer starts like a schema id. Registries count their ids from 1.
         let integer = if header.is_none() { format.decode(data).ok().flatten() } else { None };
         if integer.is_some() && framed.key == SchemaKey::Id(0) {
             return Ok(integer);
         }
+
         match self.schemas.decode(topic, field, &framed).await {
             Ok((schema, (json, unwrapped))) => {
                 let label = format!("{}, {}", schema.name(), framed.key);

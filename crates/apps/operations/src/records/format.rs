@@ -118,6 +118,7 @@ impl DataFormat {
         fn number<T: FromStr, const N: usize>(text: &str, bytes: fn(T) -> [u8; N]) -> Option<Vec<u8>> {
             text.parse().ok().map(|number| bytes(number).to_vec())
         }
+
         let trimmed = || str::from_utf8(text).unwrap_or("\u{fffd}").trim();
         // A number that is too large parses as infinity, which only a spelled-out name may stand for.
         let is_finite = || trimmed().ends_with(|last: char| last.is_ascii_digit() || last == '.');
@@ -150,6 +151,7 @@ impl DataFormat {
         fn sized<const N: usize>(data: &[u8]) -> Result<[u8; N], String> {
             data.try_into().map_err(|_| format!("its length is {}, not {N} bytes", data.len()))
         }
+
         let utf8 = || str::from_utf8(data).map_err(|_| "it is not UTF-8".to_owned());
         let float = |is_finite, text| (if is_finite { Syntax::Json } else { Syntax::Text }, text);
         let (syntax, text) = match self {
@@ -193,6 +195,7 @@ impl FromStr for DataFormat {
             let (name, message) = schema.rsplit_once('#').map_or((schema, None), |(name, it)| (name, Some(it.into())));
             return Ok(Self::Subject { name: name.parse()?, message });
         }
+
         let found = NAMES.into_iter().find_map(|(name, format)| (name == text).then_some(format));
         found.ok_or_else(|| format!("expected {} or schema:SUBJECT", NAMES.map(|(name, _)| name).join(", ")))
     }
@@ -242,6 +245,7 @@ impl HeaderFormats {
         if key.is_empty() {
             return Err("a header must be KEY=VALUE, or KEY for a null value".to_owned());
         }
+
         let value = value.map(|value| self.of(key.as_bytes()).encode(value.as_bytes())).transpose();
         let value = value.map_err(|why| format!("invalid value of the header {key}: {why}"))?;
         Ok(ottla_client::Header { key: key.to_owned().into(), value: value.map(|it| it.into_owned().into()) })
@@ -297,6 +301,7 @@ impl Decoding {
         let Some(text) = as_text(data) else {
             return Self::new("binary", Syntax::Hex, hex(&data[..data.len().min(binary_bytes_max)]));
         };
+
         match text.trim_start().starts_with(['{', '[']).then(|| compact(text).ok()).flatten() {
             Some(json) => Self::new("JSON", Syntax::Json, json),
             None => Self::new("text", Syntax::Text, text.to_owned()),

@@ -51,6 +51,7 @@ impl InternalTopic {
                 decoded.map(|(id, value)| (object([("transactional_id", id.json())]), value.json()))
             }
         };
+
         let (key, value) = decoded.ok_or("this version of Ottla does not know the type of the record")?;
         Ok(if field == Field::Key { key } else { value })
     }
@@ -269,6 +270,7 @@ fn members(group: &m::GroupMetadataValue) -> Json {
             _ => bytes.json(),
         }
     }
+
     let member = |metadata: &m::group_metadata_value::MemberMetadata| {
         let Json::Object(mut fields) = metadata.json() else { return Json::Null };
         for (name, value) in &mut fields {
@@ -278,6 +280,7 @@ fn members(group: &m::GroupMetadataValue) -> Json {
                 _ => {}
             }
         }
+
         Json::Object(fields)
     };
     Json::Array(group.members.iter().map(member).collect())

@@ -53,6 +53,7 @@ pub fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
             "decoded_key and decoded_value are not produced, so the line needs key and value",
         ));
     }
+
     let headers = headers
         .into_iter()
         .map(|header| Header { key: header.key.0, value: header.value.map(|value| value.0) })
@@ -82,13 +83,16 @@ pub fn write_delivery(record: &ConsumerRecord, delivery_count: Option<u16>, deco
         decoded_value: None,
     };
     serde_json::to_writer(&mut *out, &line).expect("all keys are strings, and writing to memory cannot fail");
+
     // Reopen the object, and append the JSON as text. Parsing it would reorder its fields and round its numbers.
     out.pop();
+
     for field in Field::ALL {
         if let Some(decoding) = decoded.certain(field) {
             write!(out, ",\"decoded_{}\":{}", field.name(), decoding.to_json()).expect("writing to memory cannot fail");
         }
     }
+
     out.extend_from_slice(b"}\n");
 }
 
@@ -126,6 +130,7 @@ impl Serialize for Data {
         if let Ok(text) = str::from_utf8(&self.0) {
             return serializer.serialize_str(text);
         }
+
         let mut map = serializer.serialize_map(Some(1))?;
         map.serialize_entry(BASE64_FIELD, &format_args!("{}", Base64Display::new(&self.0, &BASE64_STANDARD)))?;
         map.end()
@@ -154,10 +159,12 @@ impl<'de> Visitor<'de> for DataVisitor {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Data, A::Error> {
         let invalid = || de::Error::invalid_type(de::Unexpected::Map, &self);
         map.next_key::<String>()?.filter(|key| key == BASE64_FIELD).ok_or_else(invalid)?;
+
         let encoded: String = map.next_value()?;
         if map.next_key::<de::IgnoredAny>()?.is_some() {
             return Err(invalid());
         }
+
         let mut bytes = vec![0; base64::decoded_len_estimate(encoded.len())];
         let decoded = BASE64_STANDARD.decode_slice(encoded, &mut bytes);
         bytes.truncate(decoded.map_err(|_| de::Error::custom("invalid base64"))?);

@@ -26,11 +26,13 @@ pub async fn next_record_offset(
     let mut lookup = Lookup::new(admin.clone());
     let (cursor, bounds) = Box::pin(lookup.open(partition)).await?;
     lookup.partitions.insert(partition.clone(), Ok((cursor, bounds)));
+
     for offset in from.max(bounds.log_start_offset.get())..bounds.high_watermark.get() {
         if lookup.get(partition, offset).await?.is_some_and(|it| it.transaction != Some(TransactionOutcome::Aborted)) {
             return Ok(Some(offset));
         }
     }
+
     Ok(None)
 }
 
@@ -54,22 +56,27 @@ impl Lookup {
         if self.cursors().map(|it| it.matches_bytes()).sum::<usize>() > BUFFERED_BYTES_MAX {
             self.cursors().for_each(Cursor::release);
         }
+
         let opened = match self.partitions.remove(partition) {
             Some(opened) => opened,
             None => Box::pin(self.open(partition)).await,
         };
+
         let opened = self.partitions.entry(partition.clone()).or_insert(opened);
         let (cursor, bounds) = opened.as_mut().map_err(|error| error.clone())?;
         if !(bounds.log_start_offset.get()..bounds.high_watermark.get()).contains(&offset) {
             return Ok(None);
         }
+
         if cursor.skip_to(offset) > offset {
             cursor.select(offset..i64::MAX, *bounds);
         }
+
         while cursor.skip_to(offset) == offset {
             if let Some(found) = cursor.pop() {
                 return Ok(Some(found));
             }
+
             match Box::pin(cursor.advance(&self.admin, &mut self.matcher)).await {
                 Ok(()) => {}
                 // A damaged batch does not affect the rest of the partition.
@@ -80,6 +87,7 @@ impl Lookup {
                 }
             }
         }
+
         Ok(None)
     }
 
@@ -92,6 +100,7 @@ impl Lookup {
         let unknown = || Error::from(ErrorCode::UnknownTopicOrPartition);
         let topic = admin.describe_topic(&partition.topic).await?;
         let leader = topic.partition(partition.partition).ok_or_else(unknown)?.leader.ok_or(ReadError::Offline)?;
+
         let bounds = bounds(&admin, slice::from_ref(partition)).await.remove(partition).ok_or_else(unknown)??;
         let reader = Reader::new(partition.clone(), Some(leader));
         let mut cursor = Cursor::new(reader, Order::OldestFirst, IsolationLevel::ReadUncommitted);

@@ -38,6 +38,7 @@ impl Matcher {
     pub(super) async fn matches(&mut self, record: &Record<'_>) -> bool {
         let decoded = self.decoder.decode(&self.topic, record, &self.fields).await;
         let is_match = self.filter.matches(record, &decoded, &self.decoder.formats().headers);
+
         // Check the time slice after each decode, not only per batch: even a few bytes can be slow to decode.
         if !matches!((decoded.key, decoded.value), (Ok(None), Ok(None))) {
             self.share_thread().await;

@@ -57,6 +57,7 @@ impl Reader {
             }
             chunk.append(self.read_at(admin, chunk.offsets.end).await?);
         }
+
         // If the window fell in a compaction gap, the fetched batches lie beyond it. Do not use them to size the next
         // window.
         let is_gap = chunk.batches.first().is_none_or(|it| it.offsets.start >= range.end);
@@ -80,17 +81,21 @@ impl Reader {
                         self.fetch_bytes = FETCH_BYTES_MAX.min(self.fetch_bytes * 2);
                         return Ok(chunk);
                     }
+
                     // Retry after an empty response: a new leader's high watermark may not have reached `offset` yet.
                     ReadError::batch(offset, "the leader returned no records")
                 }
                 Err(error) if error.is_retriable() => error.into(),
                 Err(error) => return Err(error.into()),
             };
+
             if retries == RETRIES_MAX {
                 return Err(error);
             }
+
             tokio::time::sleep(FIRST_BACKOFF * (1 << retries)).await;
             retries += 1;
+
             let topic = admin.describe_topic(&self.partition.topic).await?;
             self.leader = topic.partition(self.partition.partition).and_then(|it| it.leader);
         }
@@ -109,6 +114,7 @@ impl Reader {
             let response = admin.call_versioned(leader, request.clone()).await?;
             let mut response = FetchRequest::response(response).ok_or(ErrorCode::UnknownServerError)?;
             Error::check(response.error_code, None)?;
+
             match (response.responses.pop().and_then(|mut it| it.partitions.pop()), response.throttle_time_ms) {
                 (Some(data), _) => return Error::check(data.error_code, None).map(|()| data),
                 // A fetch that exceeds a quota gets an empty response (KIP-219).

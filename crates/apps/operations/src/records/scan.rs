@@ -87,20 +87,24 @@ impl Scan {
             Origin::Position { position, partition: Some(index) } => (*position, vec![PartitionId::new(*index)]),
             Origin::Ranges(ranges) => (Position::Latest, ranges.keys().copied().map(PartitionId::new).collect()),
         };
+
         let mut cursors = Vec::new();
         for partition in ids {
             let leader = topic.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?.leader;
             let reader = Reader::new(TopicPartition { topic: Arc::clone(&topic.name), partition }, leader);
             cursors.push(Cursor::new(reader, order, isolation));
         }
+
         let matcher = Matcher::new(Arc::clone(&topic.name), filter, RecordDecoder::new(formats, decoder));
         let queue = BinaryHeap::new();
         let is_whole_topic = matches!(origin, Origin::Position { partition: None, .. });
+
         // Only the first lookup avoids brokers, because they may recover while the scan runs.
         let probed = &admin;
         let admin = admin.avoiding(&Probe::default());
         let mut scan =
             Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, skipped_offsets: None };
+
         let wanted = |before: Coverage, located: Located| {
             let offset = located.offset(Some(located.bounds.high_watermark)).map_or(0, Offset::get);
             match (&origin, order) {
@@ -119,12 +123,14 @@ impl Scan {
     /// Fails if the client may not read the topic. Any other failure ends only its partition.
     pub async fn step(&mut self) -> Result<Step> {
         self.matcher.share_thread().await;
+
         let Some(&(_, index)) = self.queue.peek() else { return Ok(Step::Finished) };
         let found = self.cursors[index].pop();
         if found.is_none() {
             if self.cursors.iter().map(Cursor::matches_bytes).sum::<usize>() > BUFFERED_BYTES_MAX {
                 self.cursors.iter_mut().for_each(Cursor::release);
             }
+
             match Box::pin(self.cursors[index].advance(&self.admin, &mut self.matcher)).await {
                 Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
                     return Err(error);
@@ -132,6 +138,7 @@ impl Scan {
                 result => self.cursors[index].error = result.err(),
             }
         }
+
         self.queue.pop();
         self.queue.extend(self.cursors[index].priority().map(|priority| (priority, index)));
         Ok(found.map_or(Step::Progress, Step::Match))
@@ -151,16 +158,20 @@ impl Scan {
             let added = Vec::from_iter(added.map(|it| last.for_added_partition(it.id)));
             self.cursors.extend(added);
         }
+
         for Cursor { reader, .. } in &mut self.cursors {
             reader.leader = topic.partition(reader.partition.partition).and_then(|it| it.leader);
         }
+
         let mut skipped = 0;
         let wanted = |before: Coverage, located: Located| {
             skipped += before.remaining.end.abs_diff(before.remaining.start);
             before.range.map_or(located.bounds.high_watermark.get(), |range| range.end)..i64::MAX
         };
+
         let probed = self.admin.avoiding(&responsive::probe(&self.admin).await);
         self.select(&probed, Position::Latest, wanted).await;
+
         // The first call skips only records that predate the scan, so do not report them as omissions.
         self.skipped_offsets = Some(self.skipped_offsets.map_or(0, |before| before + skipped));
         Ok(())
@@ -215,6 +226,7 @@ impl Scan {
             .collect();
         let mut located = Box::pin(locate(&admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
         self.queue.clear();
+
         for (index, cursor) in self.cursors.iter_mut().enumerate() {
             match located.remove(&cursor.reader.partition) {
                 Some(Ok(located)) => {

@@ -96,6 +96,7 @@ impl Decoder {
             Some(schema) => schema,
             None => Box::pin(self.look_up(framed.key, (topic.to_owned(), field))).await?,
         };
+
         let json =
             framed.split(schema.format()).and_then(|(indexes, payload)| schema.decode_for_search(&indexes, payload));
         json.map(|json| (schema.format(), json)).map_err(|error| {
@@ -119,6 +120,7 @@ impl Decoder {
             let registry = self.registry.as_mut().map_err(|error| error.clone())?;
             self.subjects.push((name.clone(), registry.parse_version(name).await.map(|(_, schema)| schema)));
         }
+
         let schema = self.subjects[position].1.as_ref().map_err(Error::clone)?;
         schema.decode_for_search(&message_indexes(schema, message)?, data).map_err(|error| {
             Error::new(ErrorKind::Other, format!("it does not match the schema of \"{}\"", name.subject)).why(error)
@@ -131,11 +133,13 @@ impl Decoder {
         if let Some(error) = self.failures.as_ref().and_then(|failures| failures.rule_out(&origin, key)) {
             return Err(error);
         }
+
         let schema = self.fetch(key).await;
         let schema = schema.inspect_err(|it| self.failures.get_or_insert_with(Failures::new).add(origin, key, it))?;
         if self.schemas.len() >= CACHED_SCHEMAS_MAX {
             self.schemas.clear();
         }
+
         Ok(self.schemas.entry(key).or_insert(schema))
     }
 

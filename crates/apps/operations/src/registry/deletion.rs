@@ -31,15 +31,18 @@ impl Deletion {
             let all = registry.get::<Vec<i32>>(&format!("/subjects/{}/versions?deleted=true", escape(subject))).await;
             versions = if_found(all)?.unwrap_or_default();
         }
+
         versions.retain(|number| match version {
             None => true,
             Some(Version::Latest) => live.last() == Some(number),
             Some(Version::Number(selected)) => selected == number,
         });
+
         if versions.is_empty() {
             let missing = version.map_or_else(|| "versions".to_owned(), |version| format!("version {version}"));
             return Err(Error::new(ErrorKind::NotFound, format!("subject \"{subject}\" has no {missing}")));
         }
+
         let has_live_versions = versions.iter().any(|number| live.contains(number));
         Ok(Self { versions, name, has_live_versions, is_permanent })
     }
@@ -49,6 +52,7 @@ impl Deletion {
         // Send the version number, because `latest` may mean another version by the time of the request.
         let version = self.name.version.and(self.versions.first()).map(|number| format!("/versions/{number}"));
         let path = format!("/subjects/{}{}", escape(&self.name.subject), version.unwrap_or_default());
+
         // Soft-delete the live versions first, because the registry permanently deletes only soft-deleted versions.
         if self.has_live_versions {
             registry
@@ -56,11 +60,13 @@ impl Deletion {
                 .await
                 .map_err(|error| error.context(format!("cannot delete {self}")))?;
         }
+
         if self.is_permanent {
             let deleted = registry.delete::<IgnoredAny>(&format!("{path}?permanent=true")).await;
             deleted
                 .map_err(|error| error.context(format!("soft-deleted {self}, but the permanent deletion failed")))?;
         }
+
         Ok(())
     }
 }

@@ -20,6 +20,7 @@ pub fn read_schema_file(path: &Path, format: Option<Format>) -> Result<Definitio
             .why("its name does not end with .avsc, .proto or .json")
             .hint("add --format avro, --format protobuf or --format json")
     })?;
+
     let bytes = read_bounded(path).map_err(|error| Rejection::unreadable_file(path, &error))?;
     if bytes.len() > MAX_SCHEMA_BYTES {
         return Err(Rejection::new(
@@ -27,6 +28,7 @@ pub fn read_schema_file(path: &Path, format: Option<Format>) -> Result<Definitio
             format!("{} is larger than {MAX_SCHEMA_BYTES} bytes", path.display()),
         ));
     }
+
     let text = String::from_utf8(bytes)
         .map_err(|_| Rejection::new(Failure::Invalid, format!("{} is not UTF-8", path.display())))?;
     Ok(Definition { format, text, references: Vec::new() })

@@ -50,22 +50,27 @@ impl HttpClient {
                 Ok(response) => return Ok(response),
                 Err(failure) => failure,
             };
+
             match &failure {
                 HttpError::Tls(_) => kind = ErrorKind::Tls,
                 HttpError::TimedOut(_) => kind = ErrorKind::TimedOut,
                 HttpError::Invalid(_) | HttpError::Connect(_) | HttpError::ConnectTimedOut | HttpError::Exchange(_) => {
                 }
             }
+
             reasons.push(format!("{}: {failure}", self.urls[0]));
             if failure.may_be_executed() && *method == Method::DELETE {
                 return Err(Error::new(kind, "the deletion may or may not have happened").why(reasons.join("; ")));
             }
+
             self.urls.rotate_left(1);
         }
+
         if kind == ErrorKind::Tls {
             let error = Error::new(kind, "cannot establish TLS with the schema registry");
             return Err(error.why(reasons.join("; ")));
         }
+
         Err(Error::new(kind, "no schema registry is reachable").why(reasons.join("; ")))
     }
 
@@ -80,6 +85,7 @@ impl HttpClient {
         if let Some(authorization) = self.security.authorization(url).await? {
             request = request.header(header::AUTHORIZATION, authorization);
         }
+
         request.body(body.clone()).map_err(invalid_request)
     }
 
@@ -89,11 +95,13 @@ impl HttpClient {
         let path = request.uri().path();
         let started_at = Instant::now();
         tracing::debug!(%url, %method, path, "Sending a request to the schema registry");
+
         // The server may have closed the idle connection. If a request fails on it, retry on a new connection.
         let mut idle = self.idle.take();
         if *method == Method::DELETE {
             idle = None;
         }
+
         loop {
             let is_reused = idle.is_some();
             let remaining = limit.saturating_sub(started_at.elapsed());
@@ -101,6 +109,7 @@ impl HttpClient {
                 Some(client) => client,
                 None => http::client(&self.security.transport, remaining)?,
             };
+
             match http::send(&client, request.clone(), remaining).await {
                 Ok(response) => {
                     self.idle = Some(client);

@@ -129,6 +129,7 @@ impl Registry {
     /// Returns the id of the Kafka cluster that stores the schemas, or `None` if the server does not reveal it.
     pub async fn cluster_id(&mut self) -> Result<Option<String>> {
         use ErrorKind::{NotAuthorized, NotFound, UnexpectedResponse};
+
         match self.get::<serde_json::Value>("/v1/metadata/id").await {
             Ok(response) => Ok(response["scope"]["clusters"]["kafka-cluster"].as_str().map(str::to_owned)),
             Err(Error { kind: NotAuthorized | NotFound | UnexpectedResponse, .. }) => Ok(None),
@@ -156,6 +157,7 @@ impl Registry {
             SchemaKey::Id(id) => (format!("/schemas/ids/{id}"), Some(id)),
             SchemaKey::Guid(guid) => (format!("/schemas/guids/{guid}"), None),
         };
+
         let entry = self.get::<Entry>(&path).await;
         let entry = entry.map_err(|error| error.context(format!("cannot get the schema with {key}")))?;
         Ok(Entry { id: id.or(entry.id), ..entry })
@@ -167,6 +169,7 @@ impl Registry {
         struct Registered {
             id: i32,
         }
+
         let path = format!("/subjects/{}/versions{}", escape(subject), query(&[], normalize));
         let registered = self.post::<Registered>(&path, schema).await;
         Ok(registered.map_err(|error| error.context(format!("cannot register under subject \"{subject}\"")))?.id)
@@ -197,6 +200,7 @@ impl Registry {
             // that an invalid schema returns an error.
             self.post::<Verdict>(&format!("{path}{}", query(&[], normalize)), schema).await?;
         }
+
         Ok(verdict)
     }
 
@@ -236,6 +240,7 @@ impl Registry {
         if !response.status.is_success() {
             return Err(rejection(&response));
         }
+
         serde_json::from_slice(&response.body).map_err(|error| unexpected_response().why(error))
     }
 }
@@ -286,8 +291,10 @@ fn rejection(response: &Response) -> Error {
         error_code: u32,
         message: String,
     }
+
     let status = response.status;
     let body = serde_json::from_slice::<Body>(&response.body);
+
     // Recognize access errors by status alone, because a proxy in front of the registry may send any body.
     if let Some(error) = access_error(status) {
         return error.why(body.map_or_else(|_| format!("HTTP {status}"), |body| body.message));
@@ -296,6 +303,7 @@ fn rejection(response: &Response) -> Error {
         let why = format!("HTTP {status}: {}", excerpt(&String::from_utf8_lossy(&response.body)));
         return unexpected_response().why(why);
     };
+
     let kind = match (status.as_u16(), error_code) {
         // A plain 404 means an unknown route, as with a wrong path in the URL.
         (404, 404) => return unexpected_response().why(message),

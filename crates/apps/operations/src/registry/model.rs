@@ -115,9 +115,11 @@ impl FromStr for SubjectVersion {
             }
             Some(_) | None => (text, None),
         };
+
         if subject.is_empty() {
             return Err("the subject is empty".to_owned());
         }
+
         Ok(Self { subject: subject.to_owned(), version })
     }
 }

@@ -58,6 +58,7 @@ impl Registry {
     ) -> Result<Vec<(String, String)>> {
         let mut steps = fetch_steps(root, subject.unwrap_or_default());
         let mut texts = Vec::new();
+
         let mut names = HashSet::new();
         let mut size_bytes = 0;
         while let Some(step) = steps.pop() {
@@ -69,6 +70,7 @@ impl Registry {
                     continue;
                 }
             };
+
             // Include soft-deleted versions, because they are still needed to decode old records.
             let path = format!("/subjects/{}/versions/{version}?deleted=true", escape(&subject));
             let failed = |error: Error| error.context(format!("cannot get the reference \"{name}\""));
@@ -78,13 +80,16 @@ impl Registry {
             };
             size_bytes += definition.text.len();
             names.insert(name.clone());
+
             if names.len() > MAX_REFERENCES || size_bytes > MAX_REFERENCED_BYTES {
                 return Err(Error::new(ErrorKind::Other, "the schema's references exceed the count or size limit"));
             }
+
             let dependencies = fetch_steps(&definition, &subject);
             steps.push(Step::Finish { name, text: definition.text });
             steps.extend(dependencies);
         }
+
         Ok(texts)
     }
 }

@@ -46,6 +46,7 @@ impl Security {
     pub(super) fn new(urls: &[Url], location: Location, properties: &BTreeMap<String, String>) -> Result<Self> {
         let source = source(urls, location, properties)?;
         let kafka = if source == Source::Kafka { connector(properties)? } else { Connector::default() };
+
         let transport = if urls.iter().any(|url| url.is_https) {
             let mut tls = tls_properties(properties, location, &source);
             tls.insert("security.protocol".to_owned(), "SSL".to_owned());
@@ -79,6 +80,7 @@ fn source(urls: &[Url], location: Location, properties: &BTreeMap<String, String
         Some(user_info) if user_info.contains(':') => Ok(Source::UserInfo(Basic::new(user_info))),
         Some(_) | None => Err(Error::new(ErrorKind::Invalid, format!("{USER_INFO} must be USER:PASSWORD"))),
     };
+
     let mechanism = value("sasl.mechanism").or_else(|| value("sasl.mechanisms"));
     let uses_scram = mechanism.is_some_and(|name| name.trim().to_ascii_uppercase().starts_with("SCRAM"));
     match value(CREDENTIALS_SOURCE).map(|name| name.trim().to_ascii_uppercase()).as_deref() {
@@ -108,6 +110,7 @@ fn tls_properties(all: &BTreeMap<String, String>, location: Location, source: &S
     if !own.is_empty() {
         return own;
     }
+
     let is_entitled = location == Location::Brokers || *source == Source::Kafka;
     let prefixes: &[&str] = if is_entitled { &["ssl."] } else { &["ssl.truststore.", "ssl.ca."] };
     let mut shared = all.clone();

@@ -38,6 +38,7 @@ impl Url {
                 urls.push(url);
             }
         }
+
         urls.join(",")
     }
 
@@ -54,12 +55,14 @@ impl Url {
             Some("https") => (true, HTTPS_PORT),
             _ => return Err(invalid()),
         };
+
         let authority =
             uri.authority().filter(|it| uri.query().is_none() && !it.host().is_empty()).ok_or_else(invalid)?;
         let (credentials, host_and_port) = match authority.as_str().rsplit_once('@') {
             Some((user_info, rest)) => (Some(Basic::new(Vec::from_iter(percent_decode_str(user_info)))), rest),
             None => (None, authority.as_str()),
         };
+
         let has_port = host_and_port != authority.host();
         let port = if has_port { authority.port_u16().ok_or_else(invalid)? } else { default_port };
         let address = Address { host: authority.host().trim_matches(['[', ']']).into(), port };

@@ -61,6 +61,7 @@ impl Lists {
         if value.trim() == "*" {
             self.wildcards.insert((topic.into(), side));
         }
+
         let parse = |pair: &str| {
             let (partition, broker) = pair.trim().split_once(':')?;
             partition.parse().ok().zip(broker.parse().ok())
@@ -111,6 +112,7 @@ impl Lists {
                 .insert(planned.partition, BTreeSet::from_iter(brokers(side, planned)));
             changed.insert(key);
         }
+
         let mut changes = Changes::new();
         for key @ (topic, side) in changed.difference(&self.wildcards) {
             let list = self.pairs.get(key).into_iter().flatten();
@@ -120,6 +122,7 @@ impl Lists {
             let configs = changes.entry(ConfigResource::Topic(topic.to_string())).or_default();
             configs.push((side.list_config().to_owned(), value));
         }
+
         changes
     }
 

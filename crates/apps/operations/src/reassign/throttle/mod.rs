@@ -44,12 +44,14 @@ pub async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
     for planned in moves.iter().filter(|it| it.copies_data()) {
         by_topic.entry(&planned.topic).or_default().push(planned.partition.to_string());
     }
+
     let lists =
         Vec::from_iter(by_topic.into_iter().map(|(topic, it)| (ConfigResource::Topic(topic.into()), it.join(","))));
     for chunk in lists.chunks(CONCURRENT_CHANGES) {
         let edits = chunk.iter().map(|(topic, items)| admin.edit_config_list(topic, MOVING_PARTITIONS, items, true));
         join_all(edits).await.into_iter().collect::<Result<()>>()?;
     }
+
     Ok(())
 }
 
@@ -83,11 +85,13 @@ async fn remove(admin: &Admin, lists: &mut Lists, moves: &[&Move], others: &[Mov
     if moves.is_empty() {
         return Ok(0);
     }
+
     let mut brokers = live_brokers(admin, moves).await?;
     let other_lists = read_lists(admin, others.iter().map(|it| &*it.topic)).await?;
     for (_, broker) in others.iter().flat_map(|it| other_lists.throttled_brokers(it)) {
         brokers.remove(&broker);
     }
+
     apply(admin, rate_changes(brokers, None)).await?;
     apply(admin, lists.replace(moves, |_, _| Vec::new())).await?;
     Ok(moves.len())
@@ -100,6 +104,7 @@ pub(super) async fn read_rates(admin: &Admin, moves: &[Move]) -> Result<Vec<Opti
     let live = BTreeSet::from_iter(admin.brokers().await?.into_iter().map(|it| it.id));
     let brokers = BTreeSet::from_iter(throttled.iter().flatten().map(|(_, id)| NodeId::new(*id)));
     let brokers = Vec::from_iter(brokers.intersection(&live).copied().map(ConfigResource::Broker));
+
     let names = Side::BOTH.map(|side| side.rate_config().to_owned());
     let described = admin.describe_named_configs(brokers, &names).await;
     let rate = |(side, id): &(Side, i32)| {
@@ -124,6 +129,7 @@ async fn read_lists(admin: &Admin, topics: impl Iterator<Item = &str>) -> Result
             }
         }
     }
+
     Ok(lists)
 }
 

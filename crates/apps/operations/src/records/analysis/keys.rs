@@ -29,9 +29,11 @@ pub(super) fn rank<'a>(records: impl IntoIterator<Item = &'a Sampled>) -> Vec<Ta
             share: 0.0,
             byte_share: 0.0,
         });
+
         if record.offset > tally.example.offset {
             tally.example = *record;
         }
+
         let bytes = record.weight * record.size_bytes as f64;
         tally.partitions.insert(record.partition);
         tally.sampled_records += 1;
@@ -40,11 +42,13 @@ pub(super) fn rank<'a>(records: impl IntoIterator<Item = &'a Sampled>) -> Vec<Ta
         total_records += record.weight;
         total_bytes += bytes;
     }
+
     let mut tallies = Vec::from_iter(by_key.into_values());
     for tally in &mut tallies {
         tally.share /= total_records;
         tally.byte_share /= total_bytes.max(1.0);
     }
+
     let place = |it: &Tally| (it.example.partition, it.example.offset);
     tallies.sort_by(|a, b| b.share.total_cmp(&a.share).then(place(a).cmp(&place(b))));
     tallies

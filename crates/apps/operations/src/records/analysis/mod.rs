@@ -107,6 +107,7 @@ pub async fn analyze(
         start = Position::Earliest;
         population = Population::locate(admin, topic, start).await;
     }
+
     let Sample { mut records, is_complete, warnings } = population.sample(admin, sample_records).await?;
     let deadline = Instant::now() + KEYS_TIMEOUT;
     let mut reader = KeyReader { topic: &topic.name, lookup: Lookup::new(admin.clone()), decoder, deadline, warnings };
@@ -114,15 +115,19 @@ pub async fn analyze(
         Some(skew) if skew.is_hot => explain_skew(skew, &records, &mut reader).await,
         Some(_) | None => None,
     };
+
     let mut tallies = rank(&records);
     tallies.retain(|it| it.example.key_hash.is_some());
+
     let sampled_keys = tallies.len();
     tallies.retain(|it| it.sampled_records > 1);
     tallies.truncate(KEYS_MAX);
+
     let mut keys = Vec::new();
     for tally in &tallies {
         keys.extend(reader.describe(tally).await);
     }
+
     Ok(TopicAnalysis {
         topic: Arc::clone(&topic.name),
         since_ms: if let Position::Time(ms) = start { Some(ms) } else { None },
@@ -144,6 +149,7 @@ async fn explain_skew(skew: Skew, records: &[Sampled], reader: &mut KeyReader<'_
     let tallies = rank(records.iter().filter(|it| it.partition == skew.partition));
     let top = tallies.first()?;
     let excess_share = 1.0 - 1.0 / skew.ratio;
+
     // Compaction can leave one record per key, which says nothing about how often the key was written.
     let is_cause = top.sampled_records > 1 && top.share >= excess_share / 2.0;
     let cause = if is_cause { Some(reader.describe(top).await?) } else { None };
@@ -174,6 +180,7 @@ impl KeyReader<'_> {
             Ok(Err(why)) => why,
             Err(_) => "timed out".to_owned(),
         };
+
         let Sampled { partition, offset, .. } = tally.example;
         self.warnings.push(format!("cannot read the frequent key at offset {offset} of partition {partition}: {why}"));
         None
@@ -184,6 +191,7 @@ impl KeyReader<'_> {
         let found = self.lookup.get(&partition, tally.example.offset).await.map_err(|error| error.to_string())?;
         let record = found.ok_or("its record has been deleted")?.record;
         let decoded = self.decoder.decode(self.topic, &record, &[Field::Key]).await;
+
         let filter = match record.key.as_deref() {
             None => Some("key = null".to_owned()),
             Some([]) => Some("key = \"\"".to_owned()),

@@ -67,6 +67,7 @@ impl Population {
         let partitions = || topic.topic_partitions().zip(&topic.partitions);
         let online = Vec::from_iter(partitions().filter(|(_, it)| it.leader.is_some()).map(|(name, _)| name));
         let mut located = Box::pin(locate(&admin.limited_to(DETAIL_TIMEOUT), &online, from)).await;
+
         let mut sources = BTreeMap::new();
         for (partition, described) in partitions() {
             let source = match located.remove(&partition) {
@@ -81,6 +82,7 @@ impl Population {
             };
             sources.insert(described.id.get(), source);
         }
+
         Self(sources)
     }
 
@@ -101,6 +103,7 @@ impl Population {
         let mut matcher = Matcher::accepting_all();
         let mut sample = Sample { is_complete: true, ..Sample::default() };
         let mut failures = BTreeMap::new();
+
         // The total length of the strata that were read in each partition.
         let mut represented = BTreeMap::<i32, u64>::new();
         for (source, stratum) in self.strata(size) {
@@ -108,6 +111,7 @@ impl Population {
             if failures.contains_key(&index) {
                 continue;
             }
+
             match timeout_at(deadline, Box::pin(source.read(admin, &stratum, &mut matcher, &hasher))).await {
                 Ok(Ok(records)) => {
                     sample.is_complete &= records.iter().all(|it| it.weight <= 1.0);
@@ -121,11 +125,13 @@ impl Population {
                 Err(_) => break,
             }
         }
+
         for record in &mut sample.records {
             if let Ok(source) = &self.0[&record.partition] {
                 record.weight *= length(&source.offsets) as f64 / represented[&record.partition] as f64;
             }
         }
+
         sample.warnings = self.warnings(&represented, &failures);
         sample.is_complete &= sample.warnings.is_empty();
         Ok(sample)
@@ -137,6 +143,7 @@ impl Population {
         let offsets_per_record = (self.total_offsets() as f64 / f64::from(size.max(1))).max(1.0);
         #[expect(clippy::cast_possible_truncation, reason = "the conversion saturates")]
         let width = (offsets_per_record * STRATUM_RECORDS as f64) as i64;
+
         let mut strata = Vec::new();
         for source in self.0.values().flatten() {
             let mut end = source.offsets.end;
@@ -146,6 +153,7 @@ impl Population {
                 end = start;
             }
         }
+
         strata.sort_by_key(|(source, it)| (source.offsets.end.abs_diff(it.end), Reverse(length(&source.offsets))));
         strata
     }
@@ -159,13 +167,16 @@ impl Population {
                 (Ok(source), None) if offsets == length(&source.offsets) => continue,
                 (Ok(_), None) => format!("sampling stops after {} s", TIME_LIMIT.as_secs()),
             };
+
             let effect = if offsets == 0 { "leaves out" } else { "has only the newer records of" };
             affected.entry((effect, why)).or_default().push(*index);
         }
+
         let mut warnings = Vec::new();
         for ((effect, why), indexes) in affected {
             warnings.push(format!("the sample {effect} partition {}: {why}", abbreviate(&indexes)));
         }
+
         warnings
     }
 }
@@ -182,6 +193,7 @@ impl Source {
         let reader = Reader::new(self.partition.clone(), self.leader);
         let mut cursor = Cursor::new(reader, Order::OldestFirst, IsolationLevel::ReadUncommitted);
         cursor.select(stratum.clone(), self.bounds);
+
         let mut records = Vec::new();
         let mut read_bytes = 0;
         while cursor.priority().is_some() && records.len() < STRATUM_RECORDS && read_bytes < STRATUM_BYTES {
@@ -193,11 +205,13 @@ impl Source {
                 cursor.advance(admin, matcher).await?;
             }
         }
+
         // Compare offsets with offsets, because compaction and transaction markers leave some without a record.
         let covered = length(stratum) - length(&cursor.coverage().remaining);
         for record in &mut records {
             record.weight = length(stratum) as f64 / covered as f64;
         }
+
         Ok(records)
     }
 }

@@ -36,6 +36,7 @@ impl RecordSizes {
     /// Sorts `records` by size. Returns `None` if there are none.
     pub(super) fn of(records: &mut [Sampled]) -> Option<Self> {
         records.sort_by_key(|it| it.size_bytes);
+
         let records = &*records;
         let max_bytes = records.last()?.size_bytes;
         let total = weight_of(records);
@@ -49,6 +50,7 @@ impl RecordSizes {
             }
             max_bytes
         };
+
         let mut buckets = Vec::new();
         let mut range = 0..FIRST_BUCKET_BYTES;
         while range.start <= max_bytes {
@@ -58,6 +60,7 @@ impl RecordSizes {
             }
             range = range.end..range.end * BUCKET_GROWTH;
         }
+
         Some(Self { p50_bytes: percentile(0.5), p99_bytes: percentile(0.99), max_bytes, buckets })
     }
 }

@@ -100,10 +100,12 @@ impl Comparison {
         if json == "null" {
             return Some(self.is_null);
         }
+
         let is_boolean = |text: &[u8]| matches!(text, b"true" | b"false");
         if is_boolean(json.as_bytes()) && self.operator == Operator::Equal && !self.is_null {
             return is_boolean(self.text.needle()).then(|| json.as_bytes() == self.text.needle());
         }
+
         match (unquote(json), &self.number, self.operator) {
             (Some(text), _, Operator::Contains) => {
                 Some(self.test_text(text.as_bytes())? || self.test_text(json.as_bytes())?)
@@ -128,6 +130,7 @@ impl Comparison {
             Operator::Greater => Ordering::is_gt,
             Operator::GreaterOrEqual => Ordering::is_ge,
         };
+
         let order = match &self.number {
             Some(operand) => compare_numbers(str::from_utf8(data).ok()?, operand)?,
             None if self.moment.is_some() => self.compare_moments(data)?,
@@ -153,6 +156,7 @@ impl Comparison {
         if self.fragment.is_none() && memchr::memchr(b'\\', data).is_none() {
             return false;
         }
+
         let json = str::from_utf8(data).ok().and_then(|text| compact(text).ok());
         json.is_some_and(|json| {
             let json = fold(json.as_bytes(), self.case);

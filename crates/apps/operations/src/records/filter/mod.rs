@@ -72,6 +72,7 @@ impl Filter {
         let view = View { record, decoded, headers };
         self.unseen.retain(|column| !column.is_in(&view));
         self.has_tested = true;
+
         let result = evaluate(expression, &view);
         self.undecided_records += u64::from(result.is_none());
         result == Some(true)

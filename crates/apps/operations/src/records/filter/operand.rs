@@ -31,6 +31,7 @@ fn magnitude(text: &str) -> Option<(i64, String)> {
     if significant.is_empty() {
         return None;
     }
+
     let point = i64::try_from(significant.len()).ok()? - i64::try_from(fraction.len()).ok()?;
     Some((point.checked_add(exponent.parse().ok()?)?, significant.trim_end_matches('0').to_owned()))
 }
@@ -53,6 +54,7 @@ impl Moment {
         if text.strip_suffix('s').and_then(number).is_some() {
             return text.parse().ok().map(Self::Elapsed);
         }
+
         let pieces = Pieces::parse(text).ok()?;
         let time = pieces.time().or_else(|| (text.as_bytes().get(4) == Some(&b'-')).then(Time::midnight))?;
         let offset = SignedDuration::from_secs(pieces.to_numeric_offset().map_or(0, |it| it.seconds().into()));

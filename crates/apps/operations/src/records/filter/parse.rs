@@ -68,6 +68,7 @@ pub(super) fn filter(text: &str, case: Case) -> Result<Option<Expression>, Strin
         let unquoted = serde_json::from_str::<String>(text);
         return Ok((!text.is_empty()).then(|| Expression::search(unquoted.as_deref().unwrap_or(text), case)));
     }
+
     let mut parser = Parser { rest: text, case, terms: 0, parentheses: 0 };
     let expression = parser.or()?;
     match parser.word(char::is_whitespace) {
@@ -93,15 +94,18 @@ fn resembles_conditions(text: &str) -> bool {
         is_escaped = character == '\\' && !is_escaped;
         is_quote
     };
+
     let unquoted = Vec::from_iter(text.split(is_quote).step_by(2)).join("\"");
     let words = Vec::from_iter(unquoted.split(|it: char| it.is_whitespace() || "()".contains(it)));
     let has_keyword = words.iter().any(|word| AND.contains(word) || OR.contains(word));
+
     let start = unquoted.trim_start_matches(['(', ' ']);
     let (first, rest) = start.split_at(start.find(|it| ends_name(it) || it == ':').unwrap_or(start.len()));
     let has_root = ROOTS.contains(&first) && !rest.is_empty();
     let after_name = start.trim_start_matches(|it: char| it.is_alphanumeric() || "_-.$@[]\"".contains(it));
     let has_name = after_name != start;
     let operand = after_name.trim_start().strip_prefix(OPERATOR_CHARACTERS);
+
     // Base64 ends with equals signs, and a sentence may have an exclamation mark.
     let has_operator = has_name
         && operand.is_some_and(|it| !it.trim_start_matches('=').is_empty())
@@ -148,15 +152,18 @@ impl<'a> Parser<'a> {
         if self.keyword(&NOT) {
             return Ok(Expression::Not(self.term()?.into()));
         }
+
         if self.accept("(") {
             self.parentheses += 1;
             let inner = self.or()?;
             self.parentheses -= 1;
             return if self.accept(")") { Ok(inner) } else { Err("expected `and`, `or` or `)`".to_owned()) };
         }
+
         if let Some(text) = self.string()? {
             return Ok(Expression::search(&text, self.case));
         }
+
         let subject = self.subject()?;
         let is_negated = self.accept("!");
         let operator = OPERATORS.into_iter().find_map(|(symbol, operator)| self.accept(symbol).then_some(operator));
@@ -177,9 +184,11 @@ impl<'a> Parser<'a> {
                 },
             });
         }
+
         if self.rest.starts_with('[') && ROOTS.contains(&root) {
             return Err("write an array index after a dot, as in `value.items.0`".to_owned());
         }
+
         match Field::ALL.into_iter().find(|field| field.name() == root) {
             _ if path.len() > PATH_NAMES_MAX => Err(format!("a path can have at most {PATH_NAMES_MAX} names")),
             Some(field) if path.is_empty() => Ok(Subject::Field(field)),
@@ -193,6 +202,7 @@ impl<'a> Parser<'a> {
         if let Some(text) = self.string()? {
             return Ok(Comparison::text(operator, &text, self.case));
         }
+
         let is_end: fn(char) -> bool =
             if self.parentheses > 0 { |it| it.is_whitespace() || it == ')' } else { char::is_whitespace };
         match self.word(is_end) {
@@ -220,6 +230,7 @@ impl<'a> Parser<'a> {
         if !self.rest.trim_start().starts_with('"') {
             return Ok(None);
         }
+
         let mut strings = serde_json::Deserializer::from_str(self.rest).into_iter();
         let string =
             strings.next().transpose().map_err(|_| "a string lacks its closing quote, or has an invalid escape")?;

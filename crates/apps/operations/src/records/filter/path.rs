@@ -20,6 +20,7 @@ pub(super) fn select<'a>(data: &'a [u8], path: &[String]) -> Result<Option<&'a s
             Ok(None) | Err(_) => return Ok(None),
         }
     }
+
     Ok(Some(json))
 }
 
@@ -61,6 +62,7 @@ impl<'de> Visitor<'de> for Child<'_> {
             }
             index += 1;
         }
+
         Ok(found)
     }
 }

@@ -55,10 +55,12 @@ impl Subject {
             let decoding = view.decoded.of(field).as_ref().map(Option::as_ref).map_err(drop);
             test_whole(comparison, view.record.field(field), decoding)
         };
+
         let header = |key: &[u8], value: Option<&[u8]>| {
             let decoding = value.map_or(Ok(None), |value| view.headers.decode(key, value));
             test_whole(comparison, value, decoding.as_ref().map(Option::as_ref).map_err(drop))
         };
+
         match self {
             Self::Anywhere => {
                 let headers =
@@ -71,6 +73,7 @@ impl Subject {
                 if comparison.rules_out(data) {
                     return Some(false);
                 }
+
                 let shown = path::select(data, path).ok()?;
                 test_forms(comparison, shown, find_unwrapped(view, *field, path))
             }
@@ -90,6 +93,7 @@ impl Column {
             let decoding = headers.decode(self.header_key(), value).ok().flatten();
             return decoding.or_else(|| Some(Decoding::stored(value, usize::MAX)));
         };
+
         let json = self.find(field, &View { record, decoded, headers }).filter(|json| *json != "null")?;
         Some(match path::unquote(json) {
             Some(text) => Decoding::new("text", Syntax::Text, text.into_owned()),
@@ -139,6 +143,7 @@ pub(super) fn any(results: impl IntoIterator<Item = Option<bool>>) -> Option<boo
             None => outcome = None,
         }
     }
+
     outcome
 }
 
@@ -170,11 +175,13 @@ fn test_whole(comparison: &Comparison, stored: Option<&[u8]>, decoding: Result<O
         return Some(stored.is_none());
     }
     let Some(stored) = stored else { return Some(false) };
+
     let shown = decoding.ok().flatten();
     let is_shown_in_hex = || shown.map_or_else(|| as_text(stored).is_none(), |it| it.syntax == Syntax::Hex);
     if comparison.test_bytes(stored) && (comparison.is_byte_literal() || is_shown_in_hex()) {
         return Some(true);
     }
+
     match decoding {
         Ok(Some(Decoding { syntax: Syntax::Json, text, unwrapped, .. })) if text != "null" => {
             test_forms(comparison, Some(text), unwrapped.as_deref())
