@@ -92,10 +92,12 @@ async fn verify(args: &StoreArgs) -> anyhow::Result<()> {
     let progress = Progress::on_stderr("Verifying");
     let result = backup.verify(|so_far| progress.set_bytes(so_far.checked_bytes, so_far.total_bytes)).await;
     drop(progress);
+
     let result = result.map_err(RestoreError::from)?;
     for error in &result.errors {
         writeln!(stdout(), "Damaged: {error}")?;
     }
+
     if !result.errors.is_empty() {
         bail!(
             "found {}. Put them back. For those below ottla/, you can instead delete them and run ottla backup now, \
@@ -103,11 +105,13 @@ async fn verify(args: &StoreArgs) -> anyhow::Result<()> {
             plural(result.errors.len(), "missing or damaged object")
         );
     }
+
     let id = backup.cluster_id().to_owned();
     let restore = Restore::plan(backup, config, At::Latest).await?;
     if restore.check_complete().is_err() || restore.describe_lag().is_some() {
         bail!("all objects are intact, but the backup is incomplete; ottla restore --dry-run has the details");
     }
+
     let latest = restore.point.summary();
     let objects = plural(result.objects, "object");
     Ok(writeln!(
@@ -123,9 +127,11 @@ async fn verify(args: &StoreArgs) -> anyhow::Result<()> {
 async fn delete(args: &DeleteArgs) -> anyhow::Result<()> {
     let backup = args.store.backup(&args.store.node_config(None)?).await?;
     print_backups(&ottla_restore::list(vec![backup.clone()]).await?)?;
+
     if !args.yes {
         bail!("this deletes the backup and the cluster's tiered records for good; pass --yes to confirm");
     }
+
     writeln!(stderr(), "Checking that the cluster is gone, which takes up to 25 s.")?;
     ottla_restore::delete(&backup, args.force, sleep_ms).await?;
     Ok(writeln!(stdout(), "Deleted the backup of the cluster {}.", backup.cluster_id())?)
@@ -137,6 +143,7 @@ async fn reset(args: &StoreArgs, is_confirmed: bool) -> anyhow::Result<()> {
     if !is_confirmed {
         bail!("whatever only the backup has will then expire after ottla.backup.retention.ms; pass --yes to confirm");
     }
+
     backup.reset().await?;
     Ok(writeln!(stdout(), "The cluster uploads everything again. Until it expires, the old state is --point {last}.")?)
 }

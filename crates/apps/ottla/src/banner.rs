@@ -24,22 +24,26 @@ impl Banner {
         is_demo: bool,
     ) -> Self {
         let kafka = ottla_server::bootstrap_servers(nodes);
+
         // List every node's page, because the first one ends with `kill 1`.
         let web = Vec::from_iter(nodes.iter().filter_map(|node| urls::http(node))).join(", ");
         let web = (!web.is_empty() && console.bundle().is_some()).then_some(web);
         let suggestion = if is_demo { "group lag --watch" } else { "produce greetings hello --create" };
         let command = connection_flags(nodes, admin).map(|flags| format!("{} {suggestion} {flags}", program()));
+
         let addresses = [
             ("Kafka", (!kafka.is_empty()).then_some(kafka)),
             ("Registry", urls::registry(nodes)),
             ("Web", web),
             ("Data", Some(log_dirs.join(", "))),
         ];
+
         let files = admin.into_iter().flat_map(AdminAccess::rows).map(|(label, value)| (label, Some(value)));
         let mut text = render(addresses.into_iter().chain(files).chain([("Try", command)]));
         if nodes.len() > 1 && stdin().is_terminal() {
             text.extend(["  ", FAILOVER_HINT, ".\n\n"]);
         }
+
         Self(text)
     }
 
@@ -62,6 +66,7 @@ fn connection_flags(nodes: &[&Addresses], admin: Option<&AdminAccess>) -> Option
     if let Some(admin) = admin {
         return Some(admin.flag());
     }
+
     let listener = nodes.iter().find_map(|node| node.for_clients().next())?;
     let settings = if listener.protocol == SecurityProtocol::Plaintext { "" } else { " --config CLIENT_PROPERTIES" };
     Some(format!("-b {}{settings}", local_address(*listener.addresses.first()?)))

@@ -56,12 +56,15 @@ fn try_run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
         writeln!(stdout(), "{:#}", ottla_console::openapi())?;
         return Ok(ExitCode::SUCCESS);
     }
+
     ClientArgs::exit_on_signal().context("cannot handle signals")?;
+
     let runtime = tokio::runtime::Runtime::new().context("cannot start worker threads")?;
     let found = match runtime.block_on(args.client.connect()) {
         Ok(found) => found,
         Err(code) => return Ok(code),
     };
+
     let ottla_cli::Clients { admin, producer, bootstrap, registry, properties, flags } = found;
     let remote = Remote { clients: Clients { admin, producer, bootstrap, flags }, registry, properties };
     runtime.block_on(serve(args, remote)).map(|()| ExitCode::SUCCESS)
@@ -70,12 +73,14 @@ fn try_run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
 async fn serve(args: ConsoleArgs, remote: Remote) -> anyhow::Result<()> {
     // Unbuffered, so that a signal cannot lose lines of the audit log.
     tracing_subscriber::fmt().with_writer(stderr).with_ansi(false).log_internal_errors(false).init();
+
     let failed = || format!("cannot listen on {} (choose another address with --listen)", args.listen);
     let listener = TcpListener::bind(args.listen).await.with_context(failed)?;
     if !args.listen.ip().is_loopback() {
         tracing::warn!("Other machines can reach this console, which has no login and uses your credentials");
     }
     writeln!(stdout(), "http://{}", local_address(listener.local_addr()?))?;
+
     let settings = Settings { anonymous_access: args.anonymous_access, connect: args.connect.map(Ok) };
     let hosts = AllowedHosts::from_patterns(args.allowed_host, HOST_ADVICE);
     let bundle = args.web_dir.map_or(Bundle::BuiltIn, Bundle::Dir);

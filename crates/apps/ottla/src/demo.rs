@@ -15,6 +15,7 @@ impl Demo {
     pub(crate) fn start(nodes: &[&Addresses], admin: Option<AdminAccess>) -> Self {
         let bootstrap = ottla_server::bootstrap_servers(nodes);
         let registry = urls::registry(nodes);
+
         let brokers = nodes.iter().filter_map(|node| node.kafka()).count();
         let properties = admin.map(|admin| admin.properties).unwrap_or_default();
         Self(tokio::spawn(async move {

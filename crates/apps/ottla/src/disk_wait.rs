@@ -16,6 +16,7 @@ pub(crate) async fn for_log_dirs(config: &NodeConfig) {
     for log_dir in config.log_dirs.iter().chain([&config.metadata_log_dir]) {
         let file = Path::new(log_dir).join("meta.properties");
         let (done, mut is_done) = oneshot::channel::<()>();
+
         // If the thread cannot be spawned, the closure is dropped, which ends the wait too.
         let _ = thread::Builder::new().name("ottla-disk-wait".to_owned()).spawn(move || drop((fs::read(file), done)));
         while timeout(WARNING_INTERVAL, &mut is_done).await.is_err() {

@@ -32,6 +32,7 @@ impl ExplorerArgs {
 pub(crate) fn announce(console: &Console, addresses: &Addresses) {
     let (Some(bundle), Some(http)) = (console.bundle(), urls::http(addresses)) else { return };
     tracing::info!("Explorer available at {http}/explore");
+
     if !bundle.has_page() {
         tracing::info!(
             "This build does not include the web UI; build it with `cargo xtask start` (needs Node.js 20 or later)"

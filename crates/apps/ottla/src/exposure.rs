@@ -30,9 +30,11 @@ pub(crate) fn log(nodes: &[&Addresses], config: &NodeConfig) {
     let is_remote = |address: &&SocketAddr| !address.ip().is_loopback();
     let mut reachable: Vec<Endpoint<'_>> = nodes.iter().flat_map(|node| endpoints(node, config)).collect();
     reachable.retain(|endpoint| endpoint.addresses.iter().any(|address| is_remote(&address)));
+
     if reachable.is_empty() {
         tracing::info!("Accepting Kafka clients from this machine only; use --listen 0.0.0.0 to accept remote clients");
     }
+
     let advertised: Vec<String> = nodes.iter().flat_map(|node| node.for_clients()).map(advertised_address).collect();
     for risk in [Risk::NoAuthentication, Risk::NoAuthorizer, Risk::CleartextPasswords] {
         let affected = reachable.iter().filter(|endpoint| endpoint.has(risk, config));
@@ -54,12 +56,14 @@ fn endpoints<'a>(node: &'a Addresses, config: &'a NodeConfig) -> Vec<Endpoint<'a
         protocol: listener.protocol,
         property_names: vec![&listener.name],
     });
+
     let http = Endpoint {
         name: "HTTP",
         addresses: &node.http,
         protocol: node.http_protocol,
         property_names: config.security.http.mirrored_listener.as_deref().into_iter().chain(["http"]).collect(),
     };
+
     let mirrored = config.security.registry.mirrored_listener.as_deref();
     let registry = Endpoint {
         name: "registry",
@@ -84,6 +88,7 @@ impl Endpoint<'_> {
             |key: &str, item| properties.get(key).is_some_and(|list| list.split(',').any(|entry| entry.trim() == item));
         let authenticates =
             self.protocol.uses_sasl() || (self.protocol.uses_tls() && lists("ssl.client.auth", "required"));
+
         match risk {
             Risk::NoAuthentication => !authenticates,
             Risk::NoAuthorizer => authenticates && config.security.authorizer.is_none(),

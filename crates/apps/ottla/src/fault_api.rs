@@ -144,11 +144,13 @@ async fn get_rule(
     let Wait { hits, timeout_ms } = wait.map_err(|error| invalid(format!("expected ?hits=N&timeout_ms=N: {error}")))?;
     let timeout = Duration::from_millis(timeout_ms.unwrap_or(DEFAULT_WAIT_MS));
     drop(tokio::time::timeout(timeout, api.faults.wait_for_hits(id, hits)).await);
+
     let rule = api.faults.wait_for_hits(id, 0).await.ok_or_else(|| unknown_rule(id))?;
     if rule.hits < hits {
         let message = format!("rule {id} has {} of {hits} hits, and has selected {} requests", rule.hits, rule.matches);
         return Err(Failure(StatusCode::CONFLICT, message));
     }
+
     Ok(Json(rule))
 }
 
@@ -160,6 +162,7 @@ async fn remove_rule(State(api): Api, id: Result<Path<u64>, PathRejection>) -> R
 async fn perform(State(api): Api, action: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
     let action = Action::try_from(action?.0).map_err(invalid)?;
     api.check_node(action.node())?;
+
     report(match action {
         Action::Node(action) => api.call(Command::Node(action)).await,
         Action::Client(action) => {
@@ -172,6 +175,7 @@ async fn perform(State(api): Api, action: Result<Json<Value>, JsonRejection>) ->
             {
                 positions.disturb(group);
             }
+
             outcome
         }
     })

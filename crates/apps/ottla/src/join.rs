@@ -36,14 +36,17 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
              point the other nodes at a running node"
         );
     }
+
     ensure!(
         !node.is_controller || node.listeners.iter().any(|listener| listener.is_controller),
         "process.roles includes controller, but the node has no controller listener; add --controller-port, or set \
          process.roles=broker"
     );
+
     // A node without a metadata log has never been part of a cluster, even if an earlier run picked an id.
     let owner = log_dir_owner(node)?;
     let has_joined_before = owner.is_some() && has_metadata(node);
+
     // A node that has joined is the only voter once all others have been removed, and must still be able to restart.
     let is_marked = marker::is_set(node)?;
     let sole_voter = if is_marked { SoleVoter::IfRecorded } else { SoleVoter::Forbidden };
@@ -51,6 +54,7 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let nodes = &node.quorum.bootstrap;
     let saved = saved_controllers::read(node);
     let connectors = Connectors::new(&with_saved_overrides(node)?)?;
+
     let knows_controllers = has_joined_before && (node.is_controller || saved.is_some());
     let previous_owner = if knows_controllers { owner.as_ref() } else { None };
     let cluster = match previous_owner {
@@ -64,9 +68,11 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
                 if let Some(saved) = saved {
                     sources.put("controller.quorum.bootstrap.servers", saved, FLAG);
                 }
+
                 if !is_id_configured {
                     sources.put("node.id", owner.node_id.to_string(), FLAG);
                 }
+
                 let mut node = defaults::apply(sources, node)?;
                 node.has_unchecked_defaults = true;
                 node.quorum.sole_voter = sole_voter;
@@ -75,6 +81,7 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
         },
     };
     apply_cluster_settings(&cluster, owner.as_ref(), node, &mut sources)?;
+
     let node = resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node;
     // A node that was rejected at its first attempt may have fetched the metadata log, but has never registered.
     let is_new = !has_joined_before || (node.is_broker && !cluster.brokers.contains_key(&node.node_id.get()));
@@ -82,12 +89,15 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let mut node = defaults::apply(sources, &node)?;
     node.has_unchecked_defaults = !is_compared;
     node.is_id_provisional = !has_joined_before && !is_id_configured;
+
     // Only a broker lists brokers, and it describes the cluster only while the quorum has a leader.
     let has_other_leader = !cluster.brokers.is_empty();
     node.quorum.sole_voter = if has_other_leader { SoleVoter::Forbidden } else { sole_voter };
+
     if !has_joined_before && !is_marked {
         marker::set(&node)?;
     }
+
     tracing::info!(cluster_id = cluster.id, node_id = node.node_id.get(), "Joining cluster");
     Ok(node)
 }
@@ -97,6 +107,7 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
 pub(crate) fn restart_with_new_id(log_dirs: &[String]) -> anyhow::Error {
     tracing::info!("Another joining node registered this node id first; restarting with a new id");
     logging::flush();
+
     remove_provisional_id(log_dirs).map_or_else(anyhow::Error::from, |()| match std::env::current_exe() {
         Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).exec().into(),
         Err(error) => error.into(),
@@ -114,6 +125,7 @@ fn remove_provisional_id(log_dirs: &[String]) -> io::Result<()> {
             removed.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })?;
         }
     }
+
     Ok(())
 }
 
@@ -153,6 +165,7 @@ fn apply_cluster_settings(
             log_dir.display()
         );
     }
+
     let configured = &node.cluster_id;
     ensure!(
         configured.is_empty() || configured == id,
@@ -162,6 +175,7 @@ fn apply_cluster_settings(
         !cluster.is_remote || node.listeners.iter().any(is_reachable),
         "the cluster runs on other machines, but this node listens only on loopback; add --listen 0.0.0.0"
     );
+
     let node_id = node_id(cluster, owner, node, sources)?;
     ensure!(
         node.is_controller || !cluster.controller_ids.contains(&node_id),
@@ -173,6 +187,7 @@ fn apply_cluster_settings(
         node.is_broker || owner.is_some() || !cluster.brokers.contains_key(&node_id),
         "node {node_id} is a broker of cluster {id}; choose a different id with --set node.id=N"
     );
+
     let controllers: Vec<String> = cluster.controllers.iter().map(ToString::to_string).collect();
     sources.put("controller.quorum.bootstrap.servers", controllers.join(","), FLAG);
     sources.put("ottla.cluster.id", id.as_str(), FLAG);
@@ -194,14 +209,17 @@ fn node_id(
     if let Some(owner) = owner {
         return Ok(owner.node_id.get());
     }
+
     // Only a broker's registration fails if another joining node has chosen the same id.
     ensure!(node.is_broker, "a dedicated controller needs an id; add --set node.id=N");
+
     let Some(taken) = &cluster.node_ids else {
         bail!(
             "cannot choose a node id, because a controller does not report the ids of offline brokers; add --set \
              node.id=N, or point --join at a broker"
         );
     };
+
     (1..).find(|id| !taken.contains(id)).ok_or_else(|| anyhow!("every node id is taken"))
 }
 

@@ -83,14 +83,17 @@ fn main() -> ExitCode {
     if let Ok(NodeCommand::Start(args)) = NodeCommand::try_parse() {
         return start::run(&args);
     }
+
     let mut args = Vec::from_iter(std::env::args_os());
     backup::default_to_status(&mut args);
+
     let matches = program()
         .try_get_matches_from(&args)
         .unwrap_or_else(|error| ottla_cli::explain_habit(error, &program(), args.get(1..).unwrap_or_default()).exit());
     if let Some(command) = backup::store_command(&matches) {
         return backup::run(&command);
     }
+
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     match cli.command {
         Command::Start(args) => start::run(&args),

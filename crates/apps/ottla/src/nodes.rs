@@ -61,6 +61,7 @@ pub(crate) async fn run(
     if args.test {
         test_mode::hold_clients(&faults);
     }
+
     let mut cluster = tokio::select! {
         cluster = Cluster::launch(configs, faults, move |node| pages.routes()(node)) => cluster?,
         signal = signals.next() => {
@@ -68,11 +69,13 @@ pub(crate) async fn run(
             return Ok(ExitCode::SUCCESS);
         }
     };
+
     let (line_sender, mut lines) = mpsc::unbounded_channel();
     let is_interrupted = tokio::select! {
         ready = cluster.ready() => { ready?; false }
         _ = signals.next() => true,
     };
+
     if !is_interrupted {
         let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&cluster.addresses()))?;
         let (call_sender, mut calls) = mpsc::unbounded_channel();
@@ -83,7 +86,9 @@ pub(crate) async fn run(
             }
             None => read_lines(line_sender),
         }
+
         announce_ready(&cluster, console, args, admin.as_ref(), started_at)?;
+
         let _demo = args.demo.then(|| Demo::start(&cluster.addresses(), admin));
         let serve = async {
             loop {
@@ -103,11 +108,13 @@ pub(crate) async fn run(
                 }
             }
         };
+
         tokio::select! {
             signal = signals.next() => tracing::info!("Received {signal}; shutting down the cluster"),
             () = serve => {}
         }
     }
+
     // Held requests would delay the shutdown.
     cluster.faults().clear();
     tokio::select! {
@@ -139,11 +146,14 @@ async fn start_test<'a>(
         TestContents { declared, own: OwnAddresses::new(&nodes, config), members: TemporaryMembers::default() };
     contents.create(cluster).await?;
     cluster.faults().clear();
+
     let address = test_mode::fault_address(args, first, config);
     let listener = fault_api::bind(address).await?;
     let description = test_mode::describe(&nodes, admin, listener.local_addr()?);
+
     // This also ends a process whose parent had exited before it was watched.
     writeln!(stdout(), "{description}").context("cannot print the addresses")?;
+
     let api = FaultApi {
         faults: cluster.faults().clone(),
         nodes: cluster.configs().keys().copied().collect(),
@@ -168,8 +178,10 @@ fn announce_ready(
     if let (Some(path), Some((first, others))) = (&args.ready_file, addresses.split_first()) {
         first.write_with(others, path)?;
     }
+
     let kafka: Vec<String> = addresses.iter().filter_map(|it| it.kafka()).map(|it| it.to_string()).collect();
     let http: Vec<String> = addresses.iter().filter_map(|it| it.http.first()).map(ToString::to_string).collect();
+
     let registry: Vec<String> =
         addresses.iter().filter_map(|it| it.registry.first()).map(ToString::to_string).collect();
     tracing::info!(
@@ -181,17 +193,21 @@ fn announce_ready(
         "{}",
         if addresses.len() == 1 { "Node is ready".to_owned() } else { format!("{} nodes are ready", addresses.len()) }
     );
+
     if let (Some(first), Some(config)) = (addresses.first(), cluster.configs().values().next()) {
         exposure::log(&addresses, config);
         explorer::announce(console, first);
     }
+
     if !args.test && stdin().is_terminal() && !stderr().is_terminal() {
         tracing::info!("{FAILOVER_HINT}");
     }
+
     let log_dirs: Vec<_> = cluster.configs().values().flat_map(|config| config.log_dirs.clone()).collect();
     if !args.test {
         Banner::new(&addresses, &log_dirs, console, admin, args.demo).print();
     }
+
     Ok(())
 }
 
@@ -202,10 +218,12 @@ async fn execute_line(line: &str, cluster: &mut Cluster) {
             line.trim()
         );
     };
+
     match execute(action, cluster).await {
         Ok(done) => tracing::info!("{done}"),
         Err(error) => return tracing::warn!("{error}"),
     }
+
     if let NodeAction::StartNode { node: id } = action
         && let Some(became_ready) = cluster.node(id).map(RunningNode::became_ready)
     {
@@ -230,12 +248,14 @@ async fn execute_call(
             reset.map(|()| "The cluster is reset".to_owned()).map_err(|error| format!("{error:#}"))
         }
     };
+
     // Without a majority, a node cannot become ready until the test starts another.
     let has_majority = cluster.addresses().len() * 2 > cluster.configs().len();
     let starting = match command {
         Command::Node(NodeAction::StartNode { node }) if done.is_ok() && has_majority => Some(node),
         Command::Node(_) | Command::Reset { .. } => None,
     };
+
     let starting = starting.and_then(|id| Some((id, cluster.node(id)?.became_ready())));
     tokio::spawn(async move {
         let done = match starting {
@@ -255,6 +275,7 @@ async fn execute(action: NodeAction, cluster: &mut Cluster) -> Result<String, St
     if !cluster.configs().contains_key(&id) {
         return Err(format!("Node {id} does not exist"));
     }
+
     let done = match action {
         NodeAction::StartNode { .. } if cluster.node(id).is_some() => Ok("is already running"),
         NodeAction::StartNode { .. } => cluster.restart(id).await.map(|_| "is starting"),
@@ -267,6 +288,7 @@ async fn execute(action: NodeAction, cluster: &mut Cluster) -> Result<String, St
                 } else {
                     node.stop().await.map(|()| "shut down cleanly")
                 };
+
                 cluster.reserve_ports(&addresses);
                 stopped
             }

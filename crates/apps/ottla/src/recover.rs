@@ -136,6 +136,7 @@ fn print_plan(node: NodeId, plan: &Plan) -> io::Result<()> {
 fn print_next_steps(node: NodeId, plan: &Plan) -> io::Result<()> {
     let mut out = stdout().lock();
     writeln!(out, "Recovered the quorum. Do not run this command on another node. Next:")?;
+
     if plan.was_voter {
         writeln!(out, "1. Start node {node} now, with its usual arguments.")?;
     } else {
@@ -145,6 +146,7 @@ fn print_next_steps(node: NodeId, plan: &Plan) -> io::Result<()> {
              and its address."
         )?;
     }
+
     writeln!(out, "2. Start each lost node on an empty data directory, with its previous node.id and --join.")?;
     writeln!(out, "3. Follow `ottla cluster health` until it passes.")
 }

@@ -98,8 +98,10 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     {
         return Ok(writeln!(stdout(), "Nothing to restore: {reason}.")?);
     }
+
     if !args.dry_run {
         claim_log_dirs(&config)?;
+
         // With --init, each voter checks that itself.
         ensure!(
             args.init || config.quorum.voters.len() <= 1 || config.cluster_id.is_empty(),
@@ -108,28 +110,36 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
             config.cluster_id
         );
     }
+
     let backup = args.store.backup(&config).await?;
     if args.source_is_gone {
         writeln!(stderr(), "Checking that the source is gone, which takes up to 25 s.")?;
         check_source_is_gone(&backup, sleep_ms).await?;
     }
+
     let mut restore = Restore::plan(backup, config.clone(), args.at()).await?;
     if args.latest_offsets {
         restore.use_latest_offsets().await?;
     }
+
     print_plan(&restore, args.latest_offsets)?;
     check_retention(&mut restore, args.keep_expired).await?;
+
     if !args.accept_loss {
         restore.check_complete()?;
     }
+
     if args.dry_run {
         return Ok(());
     }
+
     defaults::write(&config, &restore.point.defaults())?;
+
     let brokers = args.brokers.map_or(restore.source.image().brokers.len(), usize::from);
     let options = RestoreOptions { brokers, is_source_gone: args.source_is_gone, accepts_loss: args.accept_loss };
     let total_bytes = restore.partitions.iter().map(|(_, plan)| plan.size_bytes).sum();
     let progress = Progress::on_stderr("Restoring");
+
     let mut done_bytes = 0;
     let mut aborted = 0;
     let restored = write_node(&restore, &config, options, |topic, plan, log| {
@@ -138,12 +148,15 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         progress.set_bytes(done_bytes, total_bytes);
         log.loss.iter().for_each(|loss| drop(print_loss(&topic.name, plan, loss)));
     });
+
     let cluster_id = restored.await?;
     drop(progress);
     writeln!(stdout(), "\nRestored as the cluster {cluster_id} in {}.", config.log_dirs.join(","))?;
+
     if aborted > 0 {
         writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
     }
+
     if restore.source.image().topics.by_name(TRANSACTION_TOPIC).is_some() {
         writeln!(
             stdout(),
@@ -151,6 +164,7 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
              may be committed in some of them and missing in others."
         )?;
     }
+
     Ok(print_next_steps(&restore, &config, options)?)
 }
 
@@ -162,10 +176,12 @@ fn print_next_steps(restore: &Restore, config: &NodeConfig, options: RestoreOpti
         writeln!(out, "These settings of the source are now cluster-wide configs, which override server.properties:")?;
         pinned.iter().try_for_each(|(name, value)| writeln!(out, "  {name}={value}"))?;
     }
+
     writeln!(out, "Start this node with the source's settings, including its store.")?;
     if restore.source.is_secured() {
         writeln!(out, "The source has ACLs or users, so the node starts only with an authorizer.")?;
     }
+
     if brokers > 1 {
         let ids = Vec::from_iter(restore.source.other_brokers(config.node_id, brokers).iter().map(i32::to_string));
         let ids = ids.join(", ");
@@ -178,6 +194,7 @@ fn print_next_steps(restore: &Restore, config: &NodeConfig, options: RestoreOpti
             )?;
         }
     }
+
     if !is_source_gone {
         writeln!(
             out,
@@ -185,6 +202,7 @@ fn print_next_steps(restore: &Restore, config: &NodeConfig, options: RestoreOpti
              ottla config set --cluster ottla.remote.storage.read.only=false"
         )?;
     }
+
     Ok(())
 }
 
@@ -214,22 +232,28 @@ fn print_plan(restore: &Restore, has_latest_offsets: bool) -> std::io::Result<()
     let mut out = stdout();
     let id = restore.backup.cluster_id();
     let point = restore.point.summary();
+
     match restore.complete_at {
         Some(at) => writeln!(out, "The backup of the cluster {id} is complete up to {}.", format_time(at.get()))?,
         None => writeln!(out, "The backup of the cluster {id} is incomplete.")?,
     }
+
     let time = format_time(point.latest.wall.get());
     writeln!(out, "This is restore point {}, which has records up to {time}.", point.entry)?;
+
     if let Some(lag) = restore.describe_lag() {
         let offsets =
             if has_latest_offsets { "" } else { ", and so are the groups' offsets, unless you pass --latest-offsets" };
         writeln!(out, "Warning: {lag}{offsets}.")?;
     }
+
     if let Some(damage) = &restore.damage {
         writeln!(out, "Lost: the later restore points: {damage}")?;
     }
+
     let width = restore.partitions.iter().map(|(topic, _)| topic.name.len()).fold("TOPIC".len(), usize::max);
     writeln!(out, "\n{:width$}  PARTITIONS  {:>14}  {:>10}  {:>10}", "TOPIC", "OFFSETS", "DOWNLOAD", "TIERED")?;
+
     for partitions in restore.partitions.chunk_by(|a, b| a.0.id == b.0.id) {
         let sum = |of: fn(&PartitionPlan) -> u64| partitions.iter().map(|(_, plan)| of(plan)).sum::<u64>();
         let offsets = sum(|plan| plan.offsets.end.get().abs_diff(plan.offsets.start.get()));
@@ -238,15 +262,19 @@ fn print_plan(restore: &Restore, has_latest_offsets: bool) -> std::io::Result<()
             format_bytes(sum(|plan| plan.lineage.from(plan.offsets.start).iter().map(|it| it.size_bytes()).sum()));
         let name = &partitions[0].0.name;
         let count = partitions.len();
+
         // An empty internal topic would look as if it were lost.
         if offsets == 0 && name.starts_with("__") {
             continue;
         }
+
         writeln!(out, "{name:width$}  {count:>10}  {offsets:>14}  {download:>10}  {tiered:>10}")?;
     }
+
     for (topic, plan) in &restore.partitions {
         plan.losses.iter().try_for_each(|loss| print_loss(&topic.name, plan, loss))?;
     }
+
     Ok(())
 }
 
@@ -259,8 +287,10 @@ fn print_loss(topic: &str, plan: &PartitionPlan, Loss { offsets, reason }: &Loss
         offsets.start,
         offsets.end.get() - 1
     )?;
+
     if plan.offsets.start < offsets.start && offsets.end < plan.offsets.end {
         write!(out, ". Consumers will wait there until you move them to offset {}", offsets.end)?;
     }
+
     writeln!(out)
 }

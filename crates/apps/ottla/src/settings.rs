@@ -29,12 +29,14 @@ fn configured(file: Option<&PathBuf>, settings: &[String]) -> Result<Sources, Ve
         sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))])?;
     }
     read_environment(&mut sources);
+
     for (position, setting) in (1..).zip(settings) {
         // Keep the text out of the error: it may be a password that was separated from its key.
         let malformed = || vec![format!("--set argument {position} has no '='; expected KEY=VALUE")];
         let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
         sources.put(key.trim(), value.trim(), Origin::Set);
     }
+
     Ok(sources)
 }
 
@@ -56,41 +58,50 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     } else if std::env::var_os(test_mode::CREATE_TOPICS).is_some() {
         tracing::warn!("Ignoring {}, which needs --test or OTTLA_TEST_MODE=true", test_mode::CREATE_TOPICS);
     }
+
     let mut sources = with_data(sources, data);
     if !args.join.is_empty() {
         // `join::complete_config` adds the remaining settings after it has queried the cluster.
         sources.take("controller.quorum.voters");
+
         if sources.get("process.roles").is_none() {
             let roles = if args.controller_port.is_some() { "broker,controller" } else { "broker" };
             sources.put("process.roles", roles, Origin::Flag("--join"));
         }
+
         // A controller started with --join becomes a voter, unless it is meant to be a spare.
         if sources.get("controller.quorum.auto.join.enable").is_none() {
             sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
         }
         sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
     }
+
     if args.no_registry {
         sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
     }
     sources.image_defaults();
+
     if args.test {
         test_mode::add_defaults(args, &mut sources);
     }
     if args.secure.is_enabled {
         secure::properties::enable(&mut sources)?;
     }
+
     check_zookeeper(&sources)?;
     check_controller_port(args, &sources)?;
     keep_joined_id(&mut sources)?;
+
     let settings = match args.controller_port {
         Some(_) => resolve(&without_quorum(&sources))?,
         None => resolve(&sources)?,
     };
+
     let ports = [args.port, args.http_port, args.registry_port, args.controller_port];
     if args.listen.is_none() && ports.iter().all(Option::is_none) {
         return Ok((sources, settings));
     }
+
     apply_listener_flags(args, settings.node, &mut sources);
     let settings = resolve(&sources)?;
     Ok((sources, settings))
@@ -129,6 +140,7 @@ fn check_zookeeper(sources: &Sources) -> Result<(), Vec<String>> {
     let value = |key| sources.get(key).map(|it| it.value.trim()).filter(|value| !value.is_empty());
     let has_quorum =
         value("controller.quorum.voters").or_else(|| value("controller.quorum.bootstrap.servers")).is_some();
+
     let id = value("node.id").or_else(|| value("broker.id"));
     match sources.get("zookeeper.connect").filter(|it| !it.value.is_empty() && !has_quorum && id != Some("1")) {
         None => Ok(()),
@@ -149,12 +161,14 @@ fn read_environment(sources: &mut Sources) {
     if !report.applied.is_empty() {
         tracing::info!(variables = report.applied.join(", "), "Applied environment variables");
     }
+
     if !report.ignored.is_empty() {
         tracing::info!(
             variables = report.ignored.join(", "),
             "Ignored environment variables that do not configure a broker"
         );
     }
+
     for warning in &report.warnings {
         tracing::warn!("{warning}");
     }
@@ -175,10 +189,12 @@ fn apply_listener_flags(args: &StartArgs, node: NodeConfig, sources: &mut Source
     if let (Some(host), false) = (&args.listen, node.is_broker) {
         listeners.iter_mut().for_each(|listener| listener.host.clone_from(host));
     }
+
     let mut for_clients: Vec<_> = listeners.iter_mut().filter(|listener| !listener.is_controller).collect();
     if let Some(host) = &args.listen {
         for_clients.iter_mut().for_each(|listener| listener.host.clone_from(host));
     }
+
     if let (Some(port), Some(listener)) = (args.port, for_clients.first_mut()) {
         // The advertised port follows the listener's port, unless the two already differ (for example, behind a proxy).
         if let Some((_, advertised)) =
@@ -186,28 +202,34 @@ fn apply_listener_flags(args: &StartArgs, node: NodeConfig, sources: &mut Source
         {
             *advertised = port;
         }
+
         listener.port = port;
     }
+
     if let Some(port) = args.controller_port {
         match listeners.iter_mut().find(|listener| listener.is_controller) {
             Some(listener) => listener.port = port,
             None => listeners.push(controller_listener(port, &listeners, sources)),
         }
     }
+
     let advertised: Vec<String> = listeners.iter().filter_map(advertised).collect();
     if args.port.is_some() && !advertised.is_empty() {
         sources.put("advertised.listeners", advertised.join(","), Origin::Flag("--port"));
     }
+
     if args.listen.is_some() || args.port.is_some() || args.controller_port.is_some() {
         let listeners: Vec<String> = listeners.iter().map(ToString::to_string).collect();
         sources.put("listeners", listeners.join(","), Origin::Flag("--listen, --port or --controller-port"));
     }
+
     if let Some((host, port)) = &node.registry.listener
         && (args.registry_port.is_some() || node.registry.is_listener_explicit)
     {
         let listener = host_with_port(args.listen.as_ref().unwrap_or(host), args.registry_port.unwrap_or(*port));
         sources.put("ottla.registry.listener", listener, Origin::Flag("--listen or --registry-port"));
     }
+
     let configured = node.http_listener.or_else(|| Some(("localhost".to_owned(), args.http_port?)));
     if let Some((host, port)) = configured {
         let listener = host_with_port(args.listen.as_ref().unwrap_or(&host), args.http_port.unwrap_or(port));

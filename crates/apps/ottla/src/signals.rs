@@ -75,9 +75,11 @@ impl Signals {
         if !io::stdin().is_terminal() && !io::stderr().is_terminal() {
             return std::future::pending().await;
         }
+
         while self.interrupted.is_none() {
             self.next().await;
         }
+
         tracing::info!("Press Ctrl-C again to exit immediately");
         while self.next().await != ShutdownSignal::Interrupt
             || self.interrupted.is_some_and(|first| first.elapsed() < INTERRUPT_DEBOUNCE)

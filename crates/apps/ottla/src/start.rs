@@ -41,6 +41,7 @@ pub(crate) fn run(args: &StartArgs) -> ExitCode {
         let _ = writeln!(stderr(), "ottla start: cannot start the logging thread: {error}");
         return ExitCode::FAILURE;
     }
+
     let code = run_logged(args, started_at);
     logging::flush();
     code
@@ -48,23 +49,28 @@ pub(crate) fn run(args: &StartArgs) -> ExitCode {
 
 fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
     platform::disable_forced_huge_pages();
+
     // Install the signal handlers first, so that a signal cannot leave the temporary directory behind.
     let (runtime, mut signals) = match init_runtime() {
         Ok(initialized) => initialized,
         Err(error) => return log_failure(&error),
     };
+
     let temporary = match args.is_temporary().then(TempDir::create).transpose() {
         Ok(dir) => dir,
         Err(error) => return log_failure(&error.into()),
     };
+
     let claim = if args.test { temporary.as_ref().map(Claim::new) } else { None };
     let claim = match claim.transpose() {
         Ok(claim) => claim,
         Err(error) => return log_failure(&anyhow::Error::new(error).context("cannot lock the temporary directory")),
     };
+
     if args.test {
         runtime.spawn(test_mode::exit_with(getppid()));
     }
+
     let data = claim.as_ref().map(|it| &it.data).or(temporary.as_ref().map(|it| &it.path)).or(args.data.as_ref());
     let planning = async {
         tokio::select! {
@@ -72,6 +78,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
             signal = signals.next() => Err(signal),
         }
     };
+
     let plan = match runtime.block_on(planning) {
         Ok(Ok(plan)) => plan,
         Err(signal) => {
@@ -86,22 +93,28 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
+
     for warning in &plan.settings.warnings {
         tracing::warn!("{warning}");
     }
     platform::raise_open_file_limit();
+
     if let Some(path) = &args.ready_file {
         // Remove any ready file from an earlier run, because it would signal readiness too early.
         let _ = std::fs::remove_file(path);
     }
+
     if let Some(count) = args.nodes.filter(|count| *count > 1).or(args.test.then_some(1)) {
         return run_cluster(&runtime, signals, args, &plan, count, started_at);
     }
+
     let node = &plan.settings.node;
     let log_dirs = [node.log_dirs.as_slice(), slice::from_ref(&node.metadata_log_dir)].concat();
     let result = runtime.block_on(run_node(signals, args, plan, started_at));
+
     // Do not wait for a host name lookup that Ctrl-C has interrupted.
     runtime.shutdown_background();
+
     match result {
         Ok(code) => code,
         Err(error) if matches!(error.downcast_ref(), Some(NodeError::IdTaken)) => {
@@ -125,11 +138,13 @@ async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<Stri
     let describe = |error: anyhow::Error| vec![format!("{error:#}")];
     let (mut sources, settings) = settings::read(args, data)?;
     disk_wait::for_log_dirs(&settings.node).await;
+
     let contents = args.test.then(|| test_mode::read_contents(args)).transpose().map_err(|error| vec![error])?;
     if !args.secure.is_enabled {
         secure::marker::check_absent(&settings.node).map_err(describe)?;
         return Ok(Plan { sources, settings, secure: None, contents });
     }
+
     let secure = Secure::prepare(args, &settings.node, &mut sources).await.map_err(describe)?;
     Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure), contents })
 }
@@ -148,6 +163,7 @@ fn run_cluster(
     } else {
         cluster_configs(&plan.sources, &plan.settings.node, count)
     };
+
     let configs = match configs {
         Ok(configs) => configs,
         Err(errors) => {
@@ -155,12 +171,14 @@ fn run_cluster(
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
+
     match runtime.block_on(nodes::run(signals, configs, args, plan.secure.as_ref(), plan.contents.as_ref(), started_at))
     {
         Ok(code) => code,
         Err(error) => {
             let hint = error.downcast_ref().and_then(port_in_use_hint);
             let code = log_failure(&error.context("Cluster failed"));
+
             if let Some(hint) = hint {
                 let detail = if count > 1 { ". With --nodes, the nodes use consecutive ports" } else { "" };
                 tracing::error!("{hint}{detail}");
@@ -202,6 +220,7 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     let console = args.explorer.console();
     let config = &plan.settings.node;
     let secure = plan.secure.as_ref();
+
     let mut node = tokio::select! {
         node = start_node(args, &plan, &console) => node?,
         signal = signals.next() => {
@@ -209,10 +228,12 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
             return Ok(ExitCode::SUCCESS);
         }
     };
+
     let early = tokio::select! {
         ready = node.ready() => { ready?; None }
         signal = signals.next() => Some(signal),
     };
+
     // Check readiness again, because the node may have started serving clients just as the signal arrived. In that case
     // it needs a graceful shutdown.
     if let Some(signal) = early
@@ -221,12 +242,14 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
         tracing::info!("Received {signal} before the node was ready; exiting");
         return Ok(ExitCode::SUCCESS);
     }
+
     let addresses = node.addresses();
     // Write the files before the log line, so that a script waiting for the line can rely on them.
     let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&[addresses]))?;
     if let Some(path) = &args.ready_file {
         addresses.write(path)?;
     }
+
     tracing::info!(
         kafka = addresses.kafka().map(display),
         http = addresses.http.first().map(display),
@@ -236,10 +259,12 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
         after_ms = started_at.elapsed().as_secs_f64() * 1000.0,
         "Node is ready"
     );
+
     exposure::log(&[addresses], config);
     join::hint::log(addresses, config, secure);
     explorer::announce(&console, addresses);
     Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo).print();
+
     let demo = args.demo.then(|| Demo::start(&[addresses], admin));
     let cause = match early {
         Some(signal) => format!("Received {signal}"),
@@ -248,8 +273,10 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
             signal = signals.next() => format!("Received {signal}"),
         },
     };
+
     drop(demo);
     tracing::info!("{cause}; shutting down");
+
     let slow_shutdown_notice = async {
         tokio::time::sleep(SLOW_SHUTDOWN_THRESHOLD).await;
         tracing::info!(
@@ -258,6 +285,7 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
         );
         std::future::pending::<()>().await;
     };
+
     tokio::select! {
         () = slow_shutdown_notice => unreachable!("this future never completes"),
         stopped = node.stop() => {
@@ -281,6 +309,7 @@ async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow:
         }
         return Ok(RunningNode::start(config, console.routes()).await?);
     }
+
     let completed = join::complete_config(plan.sources.clone(), config).await?;
     let config = NodeConfig { requires_cluster_listeners: true, ..completed };
     if let Some(secure) = &plan.secure {
@@ -288,6 +317,7 @@ async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow:
         // just been discovered.
         secure.renew_certificate(&config).await?;
     }
+
     let node = RunningNode::start(config.clone(), console.routes()).await?;
     join::saved_controllers::write(&config);
     Ok(node)

@@ -33,6 +33,7 @@ fn read_line(sender: &UnboundedSender<String>) -> bool {
             return true;
         }
     }
+
     let mut line = String::new();
     match input.lock().read_line(&mut line) {
         Ok(0) | Err(_) => false,

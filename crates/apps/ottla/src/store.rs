@@ -40,6 +40,7 @@ impl StoreArgs {
         if let Some(url) = &self.url {
             sources.put(REMOTE_STORAGE_URL, url, Origin::Flag("URL"));
         }
+
         sources.image_defaults();
         Ok(resolve(&sources).map_err(join)?.node)
     }
@@ -67,6 +68,7 @@ pub(crate) struct Reported(pub(crate) ExitCode);
 /// Runs the command `ottla <name>`, and prints its error with the next step.
 pub(crate) fn run(name: &str, command: impl Future<Output = anyhow::Result<()>>) -> ExitCode {
     platform::raise_open_file_limit();
+
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let Err(error) = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(command)) else {
         return ExitCode::SUCCESS;
@@ -74,6 +76,7 @@ pub(crate) fn run(name: &str, command: impl Future<Output = anyhow::Result<()>>)
     if let Some(Reported(code)) = error.downcast_ref() {
         return *code;
     }
+
     let next_step = error.downcast_ref().and_then(next_step).map(|step| format!(". {step}")).unwrap_or_default();
     let _ = writeln!(stderr(), "ottla {name}: {error}{next_step}");
     ExitCode::FAILURE
@@ -107,15 +110,18 @@ pub(crate) fn print_backups(listings: &[Listing]) -> std::io::Result<()> {
     };
     let time = |at: Option<Timestamp>| at.map_or_else(|| "-".to_owned(), |at| format_time(at.get()));
     row(["CLUSTER", "RESTORABLE FROM", "COMPLETE UP TO", "SIZE", "RESTORED FROM"])?;
+
     for Listing { backup, latest } in listings {
         let Some(latest) = latest else {
             row([backup.cluster_id(), "its catalog is damaged", "-", "-", "-"])?;
             continue;
         };
+
         let summary = latest.summary();
         let complete = time(summary.complete.map(|it| it.wall));
         let size = format_bytes(summary.size_bytes);
         row([backup.cluster_id(), &time(summary.oldest_at), &complete, &size, latest.source().unwrap_or("-")])?;
     }
+
     Ok(())
 }

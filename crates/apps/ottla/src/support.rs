@@ -24,6 +24,7 @@ impl NodeSupport for OwnNode {
         let value = value.or_else(|| is_secret.then_some("[hidden]"))?;
         let alone = Properties::from([(name.into(), value.into())]);
         let report = check_properties(&alone);
+
         // Only a whole configuration rejects a class that Ottla cannot load. Other properties may be invalid alone.
         let with_store = alone.into_iter().chain([(REMOTE_STORAGE_URL.into(), "/".into())]).collect();
         let unloadable = name.contains(".class").then(|| NodeConfig::from_properties(with_store).err()).flatten();

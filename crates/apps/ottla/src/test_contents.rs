@@ -45,6 +45,7 @@ impl TestContents<'_> {
                 recreated = Some((topic, client_id.to_owned()));
             }
         }
+
         Ok(recreated)
     }
 
@@ -71,39 +72,47 @@ impl TestContents<'_> {
                 cluster.restart(id).await?;
             }
         }
+
         tokio::time::timeout(READY_TIMEOUT, cluster.ready()).await.context("a node has not become ready")??;
         let positions = || cluster.faults().positions().expect("test mode tracks the positions");
         positions().on_reset();
+
         let skip_to = |topic, partition, offset| positions().skip_to(topic, partition, offset);
         let remove_rules = || drop(cluster.faults().clear());
         let removal =
             ottla_cli::remove_records(self.own.cluster(), &self.members, self.declared, &skip_to, remove_rules);
         Box::pin(removal).await.map_err(anyhow::Error::msg)?;
+
         if let Err(error) = self.apply(cluster).await {
             anyhow::bail!("{error}; if a test has changed a config, change it back or use a full reset");
         }
+
         if let Some((topic, client_id)) = self.track_topics(cluster).await? {
             anyhow::bail!(
                 "the topic {topic} was deleted and starts at offset 0 again, so the open consumer {client_id} may miss \
                  the next records; close the consumers of a topic before you delete it"
             );
         }
+
         if let Some(client_id) = positions().unaware_of_truncation() {
             anyhow::bail!(
                 "the consumer {client_id} has not fetched since a log was truncated, so it or its group may miss the \
                  next records; end the test only after it has recovered, or close it and use a full reset"
             );
         }
+
         Ok(())
     }
 
     /// Replaces the cluster with a new one on the same ports.
     pub(crate) async fn reset_fully(&self, cluster: &mut Cluster) -> anyhow::Result<()> {
         test_mode::hold_clients(cluster.faults());
+
         let result = match cluster.reset().await {
             Ok(()) => self.create(cluster).await,
             Err(error) => Err(error.into()),
         };
+
         cluster.faults().clear();
         result
     }

@@ -46,8 +46,10 @@ const RETENTION_TIMES: [&str; 3] = ["log.retention.hours", "log.retention.minute
 pub(crate) fn add_defaults(args: &StartArgs, sources: &mut Sources) {
     let nodes = args.nodes.unwrap_or(1).to_string();
     let listener = if args.secure.is_enabled { "SASL_SSL://localhost:0" } else { "PLAINTEXT://localhost:0" };
+
     // An advertised port would not be the free one.
     let listeners = sources.get("advertised.listeners").is_none().then_some(("listeners", listener));
+
     // A reset waits for two fetches of each follower.
     let fixed =
         listeners.into_iter().chain([("ottla.http.listener", "localhost:0"), ("replica.fetch.wait.max.ms", "100")]);
@@ -56,6 +58,7 @@ pub(crate) fn add_defaults(args: &StartArgs, sources: &mut Sources) {
             sources.put(key, value, Origin::Flag("--test"));
         }
     }
+
     // Test data often has fixed timestamps, which would expire some days after it was committed.
     if RETENTION_TIMES.iter().all(|key| sources.get(key).is_none()) {
         sources.put("log.retention.ms", "-1", Origin::Flag("--test"));
@@ -95,10 +98,12 @@ pub(crate) fn configs(
         sources.put("log.dirs", format!("{}/node1", first.metadata_log_dir), Origin::Flag("--test"));
         vec![resolve(&sources)?.node]
     };
+
     for config in &mut configs {
         config.security.http = configured.security.http.clone();
         config.security.registry = configured.security.registry.clone();
     }
+
     Ok(configs)
 }
 
@@ -117,8 +122,10 @@ impl OwnAddresses {
             let listener = inter_broker.or_else(|| node.for_clients().next())?;
             Some(local_address(*listener.addresses.first()?).to_string())
         };
+
         let mut properties = config.inter_broker_client_properties();
         properties.retain(|key, _| ["security.protocol", "sasl.mechanism", "sasl.jaas.config"].contains(&key.as_str()));
+
         Self {
             bootstrap: Vec::from_iter(nodes.iter().filter_map(address)).join(","),
             properties: Vec::from_iter(properties),
@@ -198,6 +205,7 @@ impl Claim {
                 drop(remove_abandoned(&entry.path()));
             }
         })?;
+
         Ok(Self { data: dir.path.join("data"), _lock: lock })
     }
 }
@@ -208,10 +216,13 @@ fn remove_abandoned(dir: &Path) -> io::Result<()> {
     if !entry.is_dir() || entry.uid() != geteuid().as_raw() {
         return Ok(());
     }
+
     // Look for the marker before locking. Until it exists, the owner may still be about to lock the directory.
     fs::metadata(dir.join(MARKER))?;
+
     let lock = File::open(dir)?;
     lock.try_lock()?;
+
     // The marker goes last, so that an interrupted removal is repeated.
     drop(fs::remove_dir_all(dir.join("data")));
     fs::remove_dir_all(dir)

@@ -43,9 +43,11 @@ pub(super) async fn adopt(
 ) -> anyhow::Result<bool> {
     let mut others = cluster.brokers.clone();
     others.remove(&node.node_id.get());
+
     if others.is_empty() {
         return Ok(false);
     }
+
     let described = if is_new {
         describe_defaults(connectors, &others).await?
     } else {
@@ -57,6 +59,7 @@ pub(super) async fn adopt(
             }
         }
     };
+
     let previous = read(node)?;
     let is_partial = !is_new && described.len() < others.len();
     let result = cluster_defaults::compare(&node.properties, &previous, &described, is_partial);
@@ -67,12 +70,15 @@ pub(super) async fn adopt(
             result.critical.join("; ")
         );
     }
+
     for difference in result.critical.iter().chain(&result.harmless) {
         tracing::warn!("{difference}; set the same value on all brokers");
     }
+
     if result.adopted != previous {
         write(node, &result.adopted).with_context(|| format!("cannot write {}", path(node).display()))?;
     }
+
     Ok(true)
 }
 
@@ -90,6 +96,7 @@ fn read(node: &NodeConfig) -> anyhow::Result<Properties> {
 pub(crate) fn write(node: &NodeConfig, adopted: &Properties) -> io::Result<()> {
     let temporary = path(node).with_extension("defaults.tmp");
     fs::create_dir_all(&node.metadata_log_dir)?;
+
     let mut file = File::create(&temporary)?;
     adopted.iter().try_for_each(|(name, value)| writeln!(file, "{name}={value}"))?;
     file.sync_all()?;

@@ -31,6 +31,7 @@ pub(crate) fn write(node: &NodeConfig) {
     } else {
         fs::write(&path, servers + "\n").and_then(|()| fs::File::open(&path)?.sync_all())
     };
+
     if let Err(error) = result {
         let path = path.display();
         tracing::warn!(%error, %path, "Cannot save the controller addresses; a restart may wait for a --join node");

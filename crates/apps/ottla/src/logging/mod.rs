@@ -47,6 +47,7 @@ pub(crate) fn init(format: LogFormat, levels: LogLevels) -> io::Result<()> {
         }
     })?;
     panic::set_hook(Box::new(log_panic));
+
     let is_terminal = io::stderr().is_terminal();
     let lines = fmt::layer()
         .with_writer(|| &QUEUE)
@@ -57,6 +58,7 @@ pub(crate) fn init(format: LogFormat, levels: LogLevels) -> io::Result<()> {
         LogFormat::Text => registry().with(lines).with(levels).init(),
         LogFormat::Json => registry().with(lines.json().flatten_event(true)).with(levels).init(),
     }
+
     Ok(())
 }
 
@@ -85,6 +87,7 @@ fn log_panic(info: &panic::PanicHookInfo<'_>) {
     let backtrace = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };
     QUEUE.push(format!("thread '{}' {info}\n{backtrace}", thread::current().name().unwrap_or("<unnamed>")).into());
     flush();
+
     // A node must not continue without one of its threads. `cargo install` does not get the workspace's profiles.
     if cfg!(all(panic = "unwind", not(debug_assertions))) {
         std::process::abort();

@@ -45,6 +45,7 @@ impl LogQueue {
             state.dropped += 1;
             (self.on_drop)();
         }
+
         state.size_bytes += line.len();
         state.lines.push_back(line);
         self.pushed.notify_one();
@@ -59,10 +60,12 @@ impl LogQueue {
             state.is_writing = true;
             state.pop().unwrap_or_default()
         };
+
         // The node keeps running if the log pipe is closed. The loss is only counted, since logging it would fail too.
         if sink.write_all(&line).is_err() {
             (self.on_drop)();
         }
+
         let dropped = {
             let mut state = self.state.lock();
             // Report only when the queue is empty; behind a backlog, the report itself could be dropped.
@@ -71,8 +74,10 @@ impl LogQueue {
         if dropped > 0 {
             report(dropped);
         }
+
         let mut state = self.state.lock();
         state.is_writing = false;
+
         if state.lines.is_empty() {
             self.drained.notify_all();
         }

@@ -239,17 +239,20 @@ impl Wait {
 fn print_candidates(candidates: &[Candidate]) -> io::Result<()> {
     let mut out = stderr().lock();
     writeln!(out, "{:22}  {:25}  {:>14}  {:>10}", "TOPIC-ID", "DELETED", "OFFSETS", "SIZE")?;
+
     for Candidate { id, state, contents } in candidates {
         let deleted = match state {
             State::Deleted(at_ms) => format_time(*at_ms),
             State::Unreported => "after its last backup".to_owned(),
             State::Live => "no (the current topic)".to_owned(),
         };
+
         let (offsets, size) = match contents {
             Some((offsets, size_bytes)) => (offsets.to_string(), format_bytes(*size_bytes)),
             None => ("uploading".to_owned(), "-".to_owned()),
         };
         writeln!(out, "{id}  {deleted:25}  {offsets:>14}  {size:>10}")?;
     }
+
     Ok(())
 }

@@ -47,6 +47,7 @@ impl Consumers<'_> {
     pub(super) async fn await_release(&self) -> anyhow::Result<()> {
         let started = Instant::now();
         let mut is_announced = false;
+
         let mut removal = Removal::Holders;
         let mut removal_at = started + REACTION_TIME;
         loop {
@@ -69,10 +70,12 @@ impl Consumers<'_> {
                 for (id, group) in &groups {
                     self.remove(removal, id, group).await?;
                 }
+
                 removal = match removal {
                     Removal::Holders => Removal::Others,
                     Removal::Others => Removal::Holders,
                 };
+
                 removal_at = Instant::now() + REMOVAL_INTERVAL;
                 tokio::time::sleep(REACTION_TIME).await;
             } else {

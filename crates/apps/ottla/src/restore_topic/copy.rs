@@ -70,6 +70,7 @@ async fn copy_records(plan: &TopicRestore, topic: &HiddenTopic<'_>) -> anyhow::R
         done_bytes.set(done_bytes.get() + bytes);
         progress.set_bytes(done_bytes.get(), total_bytes);
     };
+
     let copies = stream::iter(plan.partitions()).map(async |partition| {
         let copied = copy_partition(plan, partition, topic, &on_progress).await;
         copied.with_context(|| format!("cannot restore partition {}", partition.log.partition))
@@ -85,12 +86,14 @@ async fn copy_partition(
 ) -> anyhow::Result<Copied> {
     let partition = plan.log.partition;
     let committed = topic.end_offset(partition).await?;
+
     let mut leader = None;
     let mut end = Offset::ZERO;
     let mut send = async |chunks: Vec<Chunk>| {
         for chunk in chunks {
             let reaches_log_start = chunk.offsets.start < plan.offsets.start && plan.offsets.start <= chunk.offsets.end;
             end = chunk.offsets.end;
+
             if end > committed {
                 topic.append(partition, chunk, &mut leader).await?;
             }
@@ -98,14 +101,17 @@ async fn copy_partition(
                 topic.set_log_start(partition, plan.offsets.start).await?;
             }
         }
+
         anyhow::Ok(())
     };
+
     let mut chunker = source.chunker(plan);
     let mut batches = source.restore.backup.batches(plan);
     while let Some(bytes) = batches.try_next().await? {
         send(chunker.push(&bytes)?).await?;
         on_progress(bytes.len() as u64);
     }
+
     let aborted_transactions = chunker.open_transactions();
     send(chunker.finish(plan.offsets.end)).await?;
     Ok(Copied { partition, end, aborted_transactions })

@@ -51,14 +51,17 @@ impl<'a> Definition<'a> {
             overrides: plan.overrides().into_iter().chain(changes.iter().cloned()).collect(),
             effective: Configs::new(),
         };
+
         topic.overrides.insert(RESTORE_ID.to_owned(), admin.config().client.client_id.to_string());
         topic.validate(admin).await?;
+
         // A different default of this cluster must not delete records that the source has kept.
         for (key, value) in plan.cleanup_configs() {
             if topic.effective.get(key) != Some(&value) {
                 topic.overrides.entry(key.to_owned()).or_insert(value);
             }
         }
+
         topic.validate(admin).await?;
         Ok(topic)
     }
@@ -79,8 +82,10 @@ impl<'a> Definition<'a> {
             }
             effective.insert(entry.name, value);
         }
+
         overrides.extend(changes.iter().cloned());
         effective.extend(changes.iter().cloned());
+
         let replication_factor = partitions.first().map_or(0, |it| it.replicas.len()).try_into()?;
         Ok(Self {
             name,
@@ -116,6 +121,7 @@ impl<'a> Definition<'a> {
             configs: self.overrides.clone().into_iter().map(config).collect(),
             ..Default::default()
         };
+
         topic.unknown_tagged_fields.push(FIRST_EPOCH_TAG, self.first_leader_epoch.to_be_bytes().to_vec().into());
         CreateTopicsRequest { topics: vec![topic], timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() }
     }

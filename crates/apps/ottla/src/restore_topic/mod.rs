@@ -188,6 +188,7 @@ async fn check_brokers(admin: &Admin) -> anyhow::Result<()> {
         let Ok(response) = admin.call(Target::Broker(broker.id), ProblemsRequest.to_request()).await else {
             continue;
         };
+
         if ProblemsRequest::read(&response) == Err(ErrorCode::UnsupportedVersion) {
             bail!(
                 "broker {} does not run Ottla, so it cannot keep the records' offsets. Restore a drill instead, and \
@@ -196,6 +197,7 @@ async fn check_brokers(admin: &Admin) -> anyhow::Result<()> {
             );
         }
     }
+
     Ok(())
 }
 

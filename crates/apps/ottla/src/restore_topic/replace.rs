@@ -49,6 +49,7 @@ impl<'a> Existing<'a> {
              or use --as to keep both topics. If you have already restored this topic, do not repeat that",
             undo.describe()
         );
+
         Ok(())
     }
 
@@ -100,6 +101,7 @@ pub(super) async fn take_name(
         }
         tokio::time::sleep(RETRY_BACKOFF).await;
     }
+
     bail!("clients keep re-creating the topic {name}. Stop them, and run the command again")
 }
 

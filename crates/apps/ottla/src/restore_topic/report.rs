@@ -29,6 +29,7 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
         point.entry,
         restore.backup.cluster_id()
     )?;
+
     if let Some(deletion) = &plan.deletion {
         print_deletion(&mut out, plan, deletion)?;
     } else if let Some(at) = restore.complete_at {
@@ -38,14 +39,17 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
             format_time(at.get()),
             format_time(point.latest.wall.get())
         )?;
+
         if let Some(lag) = restore.describe_lag() {
             writeln!(out, "Warning: {lag}.")?;
         }
     }
+
     if let Some(damage) = &restore.damage {
         writeln!(out, "Lost: the later restore points: {damage}")?;
     }
     writeln!(out, "\nPARTITION  {:>14}  {:>14}  {:>10}", "START", "END", "SIZE")?;
+
     for partition in plan.partitions() {
         let size = format_bytes(size_bytes(partition));
         writeln!(
@@ -56,6 +60,7 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
             partition.offsets.end.get()
         )?;
     }
+
     for (topic, restored) in &restore.partitions {
         for Loss { offsets, reason } in &restored.losses {
             let last = offsets.end.get() - 1;
@@ -66,9 +71,11 @@ pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
             )?;
         }
     }
+
     for missing in plan.missing() {
         writeln!(out, "Missing: {missing}.")?;
     }
+
     writeln!(out, "\nTarget: the topic {name}.")
 }
 
@@ -96,14 +103,17 @@ fn print_deletion(out: &mut impl Write, plan: &TopicRestore, deletion: &Deletion
 pub(super) fn print_target(topic: &Definition<'_>, groups: &[(Group, GroupOffsets)]) -> io::Result<()> {
     let mut out = stdout().lock();
     writeln!(out, "  replication factor {}", topic.replication_factor)?;
+
     for (key, value) in topic.overrides.iter().filter(|(key, _)| *key != RESTORE_ID) {
         writeln!(out, "  {key}={value}")?;
     }
+
     for (group, offsets) in groups {
         let kind = if group.is_share { "share group" } else { "group" };
         let partitions = plural(offsets.len(), "partition");
         writeln!(out, "  the offsets of the {kind} {} in {partitions}", group.id.escape_debug())?;
     }
+
     writeln!(out)
 }
 
@@ -116,6 +126,7 @@ pub(super) fn print_skipped(
     let mut out = stderr().lock();
     writeln!(out, "Warning: skipped the offsets of the group {}: {error}", group.id.escape_debug())?;
     writeln!(out, "To set them, stop its members, and run:")?;
+
     let offsets = Vec::from_iter(offsets.iter().map(|(partition, it)| format!("{topic}-{partition}={}", it.offset)));
     let group = shell_word(&group.id).replace(char::is_control, "?");
     writeln!(out, "  ottla group seek {group} --offsets {}", offsets.join(","))
@@ -131,6 +142,7 @@ pub(super) fn note_compaction(topic: &Definition<'_>) -> io::Result<()> {
              ones, pass -c min.compaction.lag.ms=7d."
         )?;
     }
+
     Ok(())
 }
 
@@ -139,14 +151,17 @@ pub(super) async fn warn_of_retention(plan: &TopicRestore, topic: &Definition<'_
     if !topic.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("delete")) {
         return Ok(());
     }
+
     // A negative value means no limit.
     let limit = |key: &str| topic.effective.get(key).and_then(|value| value.trim().parse::<u64>().ok());
+
     let warn = |key: &str, reason: String| {
         writeln!(
             stderr(),
             "Warning: {reason}, so {key} may delete restored records at once. To keep them, pass -c {key}=-1."
         )
     };
+
     let now_ms = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis())?;
     if let Some(ms) = limit("retention.ms")
         && let Some(oldest) = plan.oldest_timestamp().await?
@@ -154,9 +169,11 @@ pub(super) async fn warn_of_retention(plan: &TopicRestore, topic: &Definition<'_
     {
         warn("retention.ms", format!("the oldest record is from {}", format_time(oldest.get())))?;
     }
+
     let largest = plan.partitions().map(size_bytes).max().unwrap_or(0);
     if limit("retention.bytes").is_some_and(|bytes| bytes < largest) {
         warn("retention.bytes", format!("a partition has {}", format_bytes(largest)))?;
     }
+
     Ok(())
 }

@@ -49,6 +49,7 @@ impl<'a> HiddenTopic<'a> {
                 Some(target) => target,
                 None => self.find_leader(partition).await?,
             };
+
             let response = self.admin.call(target, request.clone()).await?;
             let result = response.responses.first().and_then(|topic| topic.partition_responses.first());
             let result = result.ok_or(ErrorCode::UnknownServerError)?;
@@ -78,6 +79,7 @@ impl<'a> HiddenTopic<'a> {
             committed_metadata: Some(commit.metadata.clone()),
             ..Default::default()
         });
+
         let topic =
             OffsetCommitRequestTopic { topic_id: self.id, partitions: partitions.collect(), ..Default::default() };
         let request = OffsetCommitRequest { group_id: group.into(), topics: vec![topic], ..Default::default() };
@@ -118,6 +120,7 @@ impl<'a> HiddenTopic<'a> {
                 }
             }
         };
+
         // The publication is committed, so a slow broker is no failure.
         let _ = tokio::time::timeout(PROPAGATION_LIMIT, poll).await;
     }

@@ -25,11 +25,13 @@ const BACKDATING: Duration = Duration::from_secs(60 * 60);
 pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<String>) -> anyhow::Result<()> {
     // Drop names that no client could verify. For example, a machine's host name is not always a valid DNS name.
     names.retain(|name| server_name(name).is_ok());
+
     let path = dir.join(KEY_STORE);
     let now = SystemTime::now();
     if has_names(&path, &names) && expiry(dir).is_some_and(|expiry| expiry > now + RENEWAL_PERIOD) {
         return Ok(());
     }
+
     let names = Vec::from_iter(names);
     let issued = authority.issue(NODE_USER, &names, now - BACKDATING..now + LIFETIME)?;
     files::write(dir, KEY_STORE, &(issued.key_pem + &issued.certificate_pem))?;

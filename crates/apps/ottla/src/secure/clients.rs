@@ -28,6 +28,7 @@ impl AdminAccess {
         let bootstrap = ottla_server::bootstrap_servers(nodes);
         let properties = java_properties(dir, password, &bootstrap, urls::registry(nodes));
         files::write(dir, JAVA_SETTINGS, &(HEADER.to_owned() + &ottla_cli::format_properties(&properties)))?;
+
         let librdkafka_properties = librdkafka_properties(dir, password);
         files::write(dir, LIBRDKAFKA_SETTINGS, &librdkafka_settings(&librdkafka_properties, &bootstrap))?;
         tracing::info!(
@@ -37,6 +38,7 @@ impl AdminAccess {
             ca = %dir.join(AUTHORITY).display(),
             "Clients need TLS and a login; these files have the settings of the user {ADMIN_USER}"
         );
+
         Ok(Self { dir: dir.to_owned(), properties, librdkafka_properties, has_profile: false })
     }
 
@@ -48,6 +50,7 @@ impl AdminAccess {
             Some(_) | None => ottla_cli::save_profile(PROFILE, &self.properties),
         });
         self.has_profile = saved.is_ok();
+
         match saved {
             Ok(true) => tracing::info!("Saved the profile \"{PROFILE}\", which ottla's commands now use by default"),
             Ok(false) => tracing::info!("Saved the profile \"{PROFILE}\"; select it with --profile {PROFILE}"),
@@ -87,12 +90,14 @@ fn java_properties(dir: &Path, password: &str, bootstrap: &str, registry: Option
         ("sasl.jaas.config", format!("{module} required username=\"{ADMIN_USER}\" password=\"{password}\";")),
     ];
     found.extend(properties::trust_store(dir));
+
     let mut found: Vec<_> = found.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
     if let Some(url) = registry {
         found.push(("schema.registry.url".to_owned(), url));
         found.push(("basic.auth.credentials.source".to_owned(), "SASL_INHERIT".to_owned()));
         found.extend(properties::trust_store(dir).map(|(key, value)| (format!("schema.registry.{key}"), value)));
     }
+
     found
 }
 

@@ -34,6 +34,7 @@ impl Credentials {
             "{} contains {AUTHORITY} but not {CLUSTER_SECRETS}; restore that file, or pass an empty --secure-dir",
             dir.display()
         );
+
         let mut credentials = match (stored, bundle) {
             (None, None) => Self::generate(dir)?,
             (None, Some(bundle)) => {
@@ -49,9 +50,11 @@ impl Credentials {
                     bundle.display(),
                     dir.display()
                 );
+
                 stored
             }
         };
+
         credentials.admin_password = read_admin_password(dir)?;
         files::write(dir, CLUSTER_SECRETS, &credentials.to_bundle())?;
         files::write(dir, JOIN_BUNDLE, &credentials.to_bundle())?;
@@ -64,6 +67,7 @@ impl Credentials {
         if read_admin_password(dir)?.is_none() {
             files::write(dir, ADMIN_PASSWORD, &format!("{:032x}\n", random()?))?;
         }
+
         // A distinct name lets one trust store hold the authorities of several clusters.
         let authority = Authority::new(&format!("Ottla CA {:08x}", random()? >> 96))?;
         tracing::info!(dir = %dir.display(), "Creating a certificate authority and passwords");

@@ -28,10 +28,12 @@ pub(super) fn create_and_lock(dir: &Path) -> anyhow::Result<File> {
         let parent = dir.parent().unwrap_or(dir);
         // Create the parent separately, with the default permissions, because it is usually the data directory.
         fs::create_dir_all(parent)?;
+
         if !dir.is_dir() {
             DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
             File::open(parent)?.sync_all()?;
         }
+
         let handle = File::open(dir)?;
         handle.lock()?;
         Ok(handle)
@@ -55,6 +57,7 @@ pub(super) fn write(dir: &Path, name: &str, text: &str) -> anyhow::Result<()> {
     if fs::read(&path).is_ok_and(|current| current == text.as_bytes()) {
         return Ok(());
     }
+
     let replace = || -> io::Result<()> {
         // Remove any file left by a crash, because it would keep its old permissions. If the removal fails, so does the
         // next step.

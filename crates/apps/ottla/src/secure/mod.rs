@@ -86,10 +86,12 @@ impl Secure {
             );
             return Ok(None);
         };
+
         let mut admin = AdminAccess::write(&self.dir, password, nodes)?;
         if !self.is_temporary {
             admin.save_profile(self.credentials.authority.certificate_pem());
         }
+
         Ok(Some(admin))
     }
 
@@ -129,6 +131,7 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
     let has_credentials = bundle.is_some() || Credentials::exist(dir)?;
     let data = &node.metadata_log_dir;
     check_restored(node)?;
+
     let is_restored = is_newly_restored(node);
     // A generated password would not replace that of the restored admin.
     ensure!(
@@ -138,6 +141,7 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
         dir.join(files::ADMIN_PASSWORD).display(),
         files::AUTHORITY
     );
+
     if marker::find(node).is_some() {
         ensure!(
             has_credentials,
@@ -145,8 +149,10 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
              pass the previous --secure-dir",
             dir.display()
         );
+
         return Ok(());
     }
+
     // Existing data can be secured only if the node has no peers. Such a node can safely change the names and protocols
     // of its listeners, because it registers them again at every start.
     let may_have_peers = node.quorum.endpoints().next().is_some() || node.listeners.iter().any(|it| it.is_controller);
@@ -161,6 +167,7 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
          nodes, and add --join-bundle FILE",
         files::JOIN_BUNDLE
     );
+
     // The voters must share one certificate authority. If each created its own, none would trust the others.
     let has_other_voters = node.quorum.endpoints().count() > usize::from(node.is_controller);
     ensure!(
@@ -168,5 +175,6 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
         "--secure cannot create credentials for a quorum of several nodes; start the first node without other \
          controllers in its settings, and add the others with --join and --join-bundle"
     );
+
     Ok(())
 }

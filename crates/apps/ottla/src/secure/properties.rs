@@ -40,20 +40,24 @@ pub(crate) fn enable(sources: &mut Sources) -> Result<(), Vec<String>> {
     if !errors.is_empty() {
         return Err(errors);
     }
+
     for (key, value) in FIXED {
         sources.put(key, value, FLAG);
     }
+
     let is_broker = sources.get("process.roles").is_none_or(|roles| roles.value.contains("broker"));
     if is_broker && sources.get("listeners").is_none() {
         // The same addresses as without --secure.
         let host = if sources.get("advertised.listeners").is_some() { "" } else { "localhost" };
         sources.put("listeners", format!("SASL_SSL://{host}:9092"), FLAG);
     }
+
     let own = format!("User:{NODE_USER};User:{ADMIN_USER}");
     match sources.take("super.users").filter(|configured| !configured.value.is_empty()) {
         Some(configured) => sources.put("super.users", format!("{own};{}", configured.value), configured.origin),
         None => sources.put("super.users", own, FLAG),
     };
+
     Ok(())
 }
 
@@ -62,11 +66,13 @@ fn conflict(key: &str, value: &str) -> Option<String> {
     if let Some((_, fixed)) = FIXED.iter().find(|(name, _)| *name == key) {
         return (*fixed != value).then(|| format!("--secure sets this property to {fixed}"));
     }
+
     if matches!(key, "listeners" | "advertised.listeners") {
         let mut names = value.split(',').filter_map(|listener| Some(listener.split_once("://")?.0.trim()));
         let other = names.find(|name| !LISTENER_NAMES.iter().any(|known| known.eq_ignore_ascii_case(name)))?;
         return Some(format!("--secure allows only listeners named {}, not {other}", LISTENER_NAMES.join(" and ")));
     }
+
     // Strip only the prefixes of the listeners that `--secure` manages. The operator may still configure other
     // listeners, for example to use a public certificate on the HTTP port.
     let name = LISTENER_PREFIXES.iter().find_map(|prefix| key.strip_prefix(prefix)).unwrap_or(key);
@@ -93,6 +99,7 @@ pub(super) fn add_credentials(sources: &mut Sources, dir: &Path, credentials: &C
     for (key, value) in key_store(dir).into_iter().chain(trust_store(dir)) {
         sources.put(key, value, FLAG);
     }
+
     let password = &credentials.node_password;
     let jaas = format!(
         "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{NODE_USER}\" \
@@ -101,6 +108,7 @@ pub(super) fn add_credentials(sources: &mut Sources, dir: &Path, credentials: &C
     for prefix in LISTENER_PREFIXES {
         sources.put(&format!("{prefix}plain.sasl.jaas.config"), &jaas, FLAG);
     }
+
     // Always set `BOOTSTRAP_CREDENTIALS`, because a controller protects the last SCRAM user from deletion only while
     // this property is set. The value is empty if the node does not have the admin's password.
     let entries = credentials.admin_password.iter().flat_map(|password| {

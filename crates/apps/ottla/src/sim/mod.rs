@@ -191,6 +191,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
                 },
                 *jobs,
             )?;
+
             let is_covered = !coverage || seeds::print_coverage(&mut io::stdout(), ottla_sim::coverage_marks())?;
             Ok(has_passed && is_covered)
         }

@@ -23,11 +23,13 @@ fn read(path: &str) -> Result<Run> {
     let file = File::open(path).context("not a scenario name (see `ottla sim list`) or a readable file")?;
     let text = io::read_to_string(file.take(MAX_FILE_BYTES + 1))?;
     ensure!(text.len() as u64 <= MAX_FILE_BYTES, "the file exceeds the limit of 1 MiB");
+
     let json: serde_json::Value = serde_json::from_str(&text).context("the file is not JSON")?;
     // Parse the text again instead of converting `json`, so that errors include a line number.
     if json.get("scenario").or(json.get("spec")).is_some() {
         return serde_json::from_str(&text).context("invalid run file");
     }
+
     let spec = serde_json::from_str(&text).context("the file is neither a run nor a spec")?;
     Ok(Run { v: VERSION, spec: Some(spec), ..Run::default() })
 }
@@ -41,6 +43,7 @@ pub(super) fn list() -> Result<bool> {
             writeln!(out, "{:20} variants: {}", "", variants.join(", "))?;
         }
     }
+
     Ok(true)
 }
 
@@ -49,13 +52,16 @@ pub(super) fn play(run: Run, with_events: bool) -> Result<bool> {
     let last_us = run.t_us.max(run.commands.last().map(|command| command.at_us));
     let mut player = Player::new(run)?;
     player.play_scenario();
+
     if let Some(t_us) = last_us.filter(|t_us| *t_us > player.t_us()) {
         player.move_until_done(&Move { t_us, ..Move::default() });
     }
+
     let mut out = print_run(&player, with_events)?;
     if let Some(unfinished) = unfinished(&player) {
         writeln!(out, "{unfinished}")?;
     }
+
     Ok(failures(&player).is_empty())
 }
 
@@ -63,8 +69,10 @@ pub(super) fn replay(run: Run, with_events: bool) -> Result<bool> {
     let Run { t_us: Some(t_us), seq, digest: Some(saved), engine, .. } = run.clone() else {
         bail!("the run has no saved state (t_us and digest) to compare with; use `ottla sim run` to play it");
     };
+
     let mut player = Player::new(run)?;
     player.move_until_done(&Move { t_us, seq, ..Move::default() });
+
     let mut out = print_run(&player, with_events)?;
     let is_same = player.digest() == saved;
     if is_same {
@@ -76,6 +84,7 @@ pub(super) fn replay(run: Run, with_events: bool) -> Result<bool> {
             "The digest differs: expected {saved:?}, saved by version {engine:?}. This is version {ENGINE}."
         )?;
     }
+
     Ok(is_same)
 }
 
@@ -84,6 +93,7 @@ pub(super) fn replay(run: Run, with_events: bool) -> Result<bool> {
 pub(super) fn check(source: Option<&str>, variant: Option<&String>, seed: Option<u64>) -> Result<bool> {
     let sources = source.map_or_else(|| scenarios::all().map(|(slug, _)| slug).collect(), |source| vec![source]);
     let mut out = io::stdout().lock();
+
     let mut runs = 0;
     let mut failed = 0;
     for source in sources {
@@ -96,12 +106,14 @@ pub(super) fn check(source: Option<&str>, variant: Option<&String>, seed: Option
                 }
                 Err(error) => vec![error.msg],
             };
+
             writeln!(out, "{:6} {}", if failures.is_empty() { "ok" } else { "FAILED" }, printable(&name))?;
             failures.iter().try_for_each(|failure| writeln!(out, "       {}", printable(failure)))?;
             runs += 1;
             failed += u32::from(!failures.is_empty());
         }
     }
+
     writeln!(out, "{runs} checked, {failed} failed")?;
     Ok(failed == 0)
 }
@@ -141,6 +153,7 @@ fn print_run(player: &Player, with_events: bool) -> Result<Box<dyn Write>> {
         }
         out.flush()?;
     }
+
     let mut out: Box<dyn Write> = if with_events { Box::new(io::stderr()) } else { Box::new(io::stdout()) };
     summary_lines(player).iter().try_for_each(|line| writeln!(out, "{}", printable(line)))?;
     Ok(out)
@@ -156,10 +169,12 @@ fn summary_lines(player: &Player) -> Vec<String> {
         };
         lines.push(format!("{:>10}  {text}", seconds(entry.event.t_us)));
     }
+
     if let Some(ending) = &player.state().ending {
         lines.extend(ending.expect.iter().map(verdict_line));
         lines.extend(ending.results.iter().map(|result| format!("{}: {}", result.label, result.value)));
     }
+
     lines.push(format!("{} events in {}, digest {}", player.seq(), seconds(player.t_us()), player.digest()));
     lines
 }

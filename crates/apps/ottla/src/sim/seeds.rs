@@ -61,17 +61,21 @@ pub(super) fn run_seed(seed: u64, options: PlanOptions<'_>, events: bool, histor
     if !options.disasters {
         writeln!(io::stderr(), "seed {seed}: features: {}", options.features(seed))?;
     }
+
     let report = options.run(seed, events);
     let mut out = io::BufWriter::new(io::stdout().lock());
     for event in &report.events {
         writeln!(out, "{event}").context("writing the events")?;
     }
+
     if history {
         for operation in &report.history.operations {
             writeln!(out, "{operation}").context("writing the history")?;
         }
     }
+
     out.flush().context("writing to standard output")?;
+
     let mut err = io::stderr().lock();
     print_report(&mut err, seed, &report)?;
     writeln!(
@@ -82,6 +86,7 @@ pub(super) fn run_seed(seed: u64, options: PlanOptions<'_>, events: bool, histor
         report.elapsed_us / 1_000_000,
         report.anomalies.len()
     )?;
+
     Ok(report.anomalies.is_empty())
 }
 
@@ -94,10 +99,12 @@ fn print_report(out: &mut impl io::Write, seed: u64, report: &Report) -> Result<
 
 pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Option<usize>) -> Result<bool> {
     options.check()?;
+
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let jobs = jobs.unwrap_or(cores).max(1);
     let next = AtomicU64::new(from);
     let end = from.saturating_add(seeds);
+
     let [failed_seeds, operations, restores, crashes] = [const { AtomicU64::new(0) }; 4];
     let exemptions = Mutex::new(Exemptions::default());
     std::thread::scope(|scope| {
@@ -108,6 +115,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Optio
                     if seed >= end {
                         break;
                     }
+
                     let report = options.run(seed, false);
                     restores.fetch_add(u64::from(report.restores), Ordering::Relaxed);
                     operations.fetch_add(report.history.operations.len() as u64, Ordering::Relaxed);
@@ -116,6 +124,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Optio
                         .lock()
                         .unwrap_or_else(PoisonError::into_inner)
                         .merge(report.history.excuses.exemptions());
+
                     if !report.anomalies.is_empty() {
                         failed_seeds.fetch_add(1, Ordering::Relaxed);
                         let _ = print_report(&mut io::stderr().lock(), seed, &report);
@@ -124,6 +133,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Optio
             });
         }
     });
+
     let failed_seeds = failed_seeds.into_inner();
     writeln!(
         io::stdout(),
@@ -131,6 +141,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Optio
         options.describe_work(operations.into_inner(), restores.into_inner()),
         crashes.into_inner()
     )?;
+
     if failed_seeds > 0 {
         let replicas = options.replicas.map_or_else(String::new, |replicas| format!(" --replicas {replicas}"));
         let flags = [
@@ -140,12 +151,14 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Optio
             (options.self_healing, " --self-healing"),
             (options.disasters, " --disasters"),
         ];
+
         let mut flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();
         for feature in options.with {
             flags += &format!(" --with {feature:?}");
         }
         writeln!(io::stderr(), "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{flags} --events")?;
     }
+
     let exemptions = exemptions.into_inner().unwrap_or_else(PoisonError::into_inner);
     Ok(print_exemptions(&mut io::stdout(), &exemptions, seeds)? && failed_seeds == 0)
 }
@@ -161,6 +174,7 @@ pub(super) fn print_coverage<'a>(out: &mut impl io::Write, marks: impl Iterator<
             writeln!(out, "{} was reached {} times", mark.name(), mark.hits())?;
         }
     }
+
     Ok(has_reached_all)
 }
 
