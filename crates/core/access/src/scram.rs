@@ -39,6 +39,7 @@ impl ScramMechanism {
                 mac.chain_update(message).finalize().into_bytes().to_vec()
             }};
         }
+
         match self {
             Self::Sha256 => sign!(Sha256),
             Self::Sha512 => sign!(Sha512),

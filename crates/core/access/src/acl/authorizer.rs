@@ -85,6 +85,7 @@ impl Authorizer {
         if self.super_users.contains(action.principal) {
             return Decision::SuperUser;
         }
+
         let Action { resource_type, resource_name, .. } = *action;
         let mut allowing = None;
         for entries in acls.of_principal(action.principal.as_str()) {
@@ -95,6 +96,7 @@ impl Authorizer {
                 }
             }
         }
+
         match allowing {
             Some(acl) => Decision::ByAcl(acl),
             None if self.allows_if_no_acl_found && !acls.protects(resource_type, resource_name) => Decision::NoAclFound,
@@ -112,6 +114,7 @@ impl Authorizer {
         if for_all != Decision::NotAllowed {
             return for_all;
         }
+
         let own = || acls.of_principal(action.principal.as_str());
         let is_not_overridden = |acl: &&Acl| match acl.pattern_type {
             PatternType::Literal => {
@@ -123,6 +126,7 @@ impl Authorizer {
                 applicable(prefixes, action).all(|other| other.permission == Permission::Allow)
             }
         };
+
         let of_type = own().flat_map(|entries| entries.of_type(action.resource_type));
         let mut allowing = applicable(of_type, action).filter(|acl| acl.permission == Permission::Allow);
         allowing.find(is_not_overridden).map_or(Decision::NotAllowed, Decision::ByAcl)

@@ -54,6 +54,7 @@ impl GrantCache {
             self.slots.clear();
             self.slots.resize_with(SLOTS, || None);
         }
+
         let Action { principal, host, operation, resource_type, resource_name } = *action;
         let hash = FixedState::default().hash_one((principal, host, operation.code(), resource_name));
         #[expect(clippy::cast_possible_truncation, reason = "only the low bits are used")]
@@ -61,15 +62,18 @@ impl GrantCache {
         if slot.as_ref().is_some_and(|grant| grant.action() == *action) {
             return Ok(());
         }
+
         let decision = authorizer.decide(acls, action);
         if !decision.is_allowed() {
             return Err(decision);
         }
+
         if resource_name.len().max(principal.as_str().len()) <= MAX_NAME_BYTES {
             let principal = principal.clone();
             let resource_name = resource_name.into();
             *slot = Some(Grant { principal, host, operation, resource_type, resource_name });
         }
+
         Ok(())
     }
 }

@@ -27,6 +27,7 @@ impl HostPattern {
         if host == WILDCARD {
             return Self::Any;
         }
+
         let (address, prefix) = host.split_once('/').map_or((host, None), |(address, bits)| (address, Some(bits)));
         let Ok(address) = address.parse() else { return Self::Unmatchable };
         let all_bits = bits(address).1;

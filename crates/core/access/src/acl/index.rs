@@ -34,9 +34,11 @@ impl Acls {
     /// Adds an ACL, replacing any ACL with the same id.
     pub fn insert(&mut self, id: Uuid, acl: Acl) {
         self.remove(id);
+
         let acl = Arc::new(acl);
         let entry = Entry { id, acl: acl.clone(), host: HostPattern::parse(&acl.host) };
         let own = Arc::make_mut(self.by_principal.entry(acl.principal.as_str().into()).or_default());
+
         // Keep the entries sorted by id. If several ACLs match, a node then reports the same one whether it replayed
         // the log or loaded a snapshot.
         own.update(&acl, |entries| entries.insert(entries.partition_point(|other| other.id < id), entry));
@@ -50,9 +52,11 @@ impl Acls {
         let principal = acl.principal.as_str();
         let own = Arc::make_mut(self.by_principal.get_mut(principal).expect("`insert` adds an ACL to every index"));
         own.update(&acl, |entries| entries.retain(|entry| entry.id != id));
+
         if own.is_empty() {
             self.by_principal.remove(principal);
         }
+
         self.counts.update(&acl, |count| *count -= 1);
         Some(acl)
     }

@@ -83,6 +83,7 @@ impl ResourceType {
             Alter, AlterConfigs, ClusterAction, Create, CreateTokens, Delete, Describe, DescribeConfigs,
             DescribeTokens, IdempotentWrite, Read, TwoPhaseCommit, Write,
         };
+
         match self {
             Self::Topic => &[Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs],
             Self::Group => &[Read, Delete, Describe, DescribeConfigs, AlterConfigs],
@@ -128,6 +129,7 @@ impl Acl {
     #[must_use]
     pub fn covers(&self, operation: Operation) -> bool {
         use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
+
         let is_implied = matches!(
             (self.operation, operation),
             (Read | Write | Delete | Alter, Describe) | (AlterConfigs, DescribeConfigs)

@@ -18,6 +18,7 @@ impl<T: Default + PartialEq> Patterns<T> {
         let by_name = self.0.entry(kind).or_default();
         let value = by_name.entry(name.into()).or_default();
         change(value);
+
         if *value == T::default() {
             by_name.remove(name);
         }
@@ -62,6 +63,7 @@ impl<T> Patterns<T> {
                     upper = Bound::Excluded(&name[..candidate.len()]);
                     return Some(value);
                 }
+
                 // Continue the search at the common prefix of `name` and `candidate`. This skips no match, because
                 // every longer prefix of `name` sorts after `candidate`.
                 let common = candidate.chars().zip(name.chars()).take_while(|(one, other)| one == other);

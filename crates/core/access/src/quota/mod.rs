@@ -82,6 +82,7 @@ impl QuotaEntity {
                 return None;
             }
         }
+
         Some(entity)
     }
 
@@ -158,6 +159,7 @@ impl Quotas {
             .map(|(user, client_id)| QuotaEntity { user, client_id, ip: None });
         let (rate, entity) = entities.find_map(|entity| Some((self.get(&entity, key.name())?, entity)))?;
         let user = entity.user.map(|_| named(user));
+
         let client_id = entity.client_id.map(|_| named(client_id));
         Some(Limit { rate, bucket: (key, QuotaEntity { user, client_id, ip: None }) })
     }

@@ -30,6 +30,7 @@ impl TokenBucket {
             // time.
             used = used.min(rate * burst_seconds);
         }
+
         *self = Self { used: used + amount, rate, updated_at_micros: now_micros.max(self.updated_at_micros) };
         rate * burst_seconds - self.used
     }
@@ -75,6 +76,7 @@ impl Throttler {
         if let Some(bucket) = self.buckets.get_mut(&limit.bucket) {
             return bucket.take(amount, limit.rate, self.burst_seconds, now_micros);
         }
+
         if self.buckets.len() >= self.sweep_at {
             self.buckets.retain(|_, bucket| !bucket.is_full(now_micros));
             self.sweep_at = MIN_BUCKETS_TO_SWEEP.max(self.buckets.len() * 2);
