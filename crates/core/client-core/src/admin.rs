@@ -166,6 +166,7 @@ impl Admin {
         } else {
             self.pending.push_back(PendingRequest { token, target, request, since_us: now.mono_us });
         }
+
         self.step(now, Input::Tick);
     }
 
@@ -207,6 +208,7 @@ impl Admin {
         if self.network.clock.has_elapsed(request.since_us, self.network.config.request_timeout_ms) {
             return self.reject(request.token, ErrorCode::BrokerNotAvailable);
         }
+
         let peer = match request.target {
             Target::Any => self.network.any_broker(),
             // No connection to a fenced broker is tried, so none would fail and let the caller find its successor.
@@ -215,6 +217,7 @@ impl Admin {
             }
             Target::Broker(node) => self.network.connect(node).then_some(Peer::Broker(node)),
         };
+
         let Some(peer) = peer else { return self.pending.push_back(request) };
         let VersionedRequest { api, max_version, build } = request.request;
         self.network.send(Call::new(peer, api).at_most(max_version), request.token, |version| build(version));
@@ -231,6 +234,7 @@ impl Client for Admin {
         for request in mem::take(&mut self.pending) {
             self.dispatch(request);
         }
+
         while let Some((token, result)) = self.network.poll_completion() {
             self.events.push_back(AdminEvent { token, result });
         }

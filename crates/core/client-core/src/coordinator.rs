@@ -39,6 +39,7 @@ impl Coordinator {
         if self.was_connected && self.peer().is_some_and(|peer| !network.is_connected(peer)) {
             self.mark_unknown(network);
         }
+
         // While a request is in flight, repeat the lookup if the coordinator has not been confirmed for
         // `request.timeout.ms`. A JoinGroup can block for minutes, and only a FindCoordinator on another connection can
         // detect that the coordinator has died in the meantime.
@@ -49,6 +50,7 @@ impl Coordinator {
         if needs_lookup {
             self.look_up(network, key, context);
         }
+
         let (node, address) = self.known.as_ref()?;
         let peer = Peer::Coordinator(self.kind, *node);
         let is_ready = network.connect_at(peer, address);
@@ -65,9 +67,11 @@ impl Coordinator {
         self.is_requested = false;
         let found = response.and_then(parse_response).inspect_err(|_| self.back_off(network))?;
         self.confirmed_us = network.clock.now_us();
+
         if self.known.as_ref() == Some(&found) {
             return Ok(None);
         }
+
         self.mark_unknown(network);
         Ok(Some(self.known.insert(found).0))
     }
@@ -109,6 +113,7 @@ impl Coordinator {
         }
         let Some(peer) = network.any_broker() else { return };
         self.is_requested = true;
+
         let request = FindCoordinatorRequest { key_type: self.kind as i8, ..Default::default() };
         network.send(Call::new(peer, ApiKey::FindCoordinator), context, |version| match version {
             FIRST_BATCHED_VERSION.. => FindCoordinatorRequest { coordinator_keys: vec![key.into()], ..request },

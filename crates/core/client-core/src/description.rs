@@ -165,6 +165,7 @@ impl GroupDescription {
                 }))
             };
         }
+
         match response {
             ResponseBody::DescribeGroups(response) => {
                 read!(
@@ -206,12 +207,14 @@ impl GroupDescription {
         if self.state == "Dead" {
             return Err(ErrorCode::GroupIdNotFound);
         }
+
         self.members.sort_unstable_by(|a, b| a.id.cmp(&b.id));
         for member in &mut self.members {
             // Strip the leading slash. Coordinators return a host as Java prints it: `/127.0.0.1`.
             member.host = member.host.trim_start_matches('/').into();
             member.assignment.iter_mut().for_each(|partitions| partitions.sort_unstable());
         }
+
         Ok(self)
     }
 }
@@ -246,15 +249,18 @@ fn streams_member(member: streams_group_describe_response::Member, topology: &[S
     fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &String> {
         subtopology.source_topics.iter().chain(subtopology.repartition_source_topics.iter().map(|it| &it.name))
     }
+
     let names = |tasks: &[TaskIds]| {
         let ids = tasks.iter().flat_map(|task| task.partitions.iter().map(|index| (&task.subtopology_id, index)));
         BTreeSet::from_iter(ids).into_iter().map(|(subtopology, index)| format!("{subtopology}_{index}")).collect()
     };
+
     let tasks = &member.assignment;
     let topics = tasks.active_tasks.iter().flat_map(|active| {
         let subtopology = topology.iter().find(|it| it.subtopology_id == active.subtopology_id);
         subtopology.into_iter().flat_map(inputs).map(|topic| (topic.clone(), active.partitions.clone()))
     });
+
     let [active, standby, warmup] =
         [&tasks.active_tasks, &tasks.standby_tasks, &tasks.warmup_tasks].map(|it| names(it));
     MemberDescription {

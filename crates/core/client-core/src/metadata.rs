@@ -157,13 +157,17 @@ impl Metadata {
             Some((id, Broker { id, address: Address::from_wire(broker.host, broker.port)?, rack: broker.rack }))
         });
         let brokers: OrdMap<_, _> = brokers.collect();
+
         // Ignore a response with an empty broker list. It comes from a broker that is still starting.
         self.is_stale = brokers.is_empty();
+
         if self.is_stale {
             return false;
         }
+
         let mut has_changed = brokers != self.brokers;
         self.brokers = brokers;
+
         for update in &response.topics {
             if let Some(topic) = update.name.as_deref().and_then(|name| self.topics.get_mut(name)) {
                 let before = topic.clone();
@@ -171,6 +175,7 @@ impl Metadata {
                 has_changed |= *topic != before;
             }
         }
+
         has_changed
     }
 }
@@ -199,24 +204,28 @@ impl Topic {
         if self.status.insert(check(update.error_code)).is_err() {
             return;
         }
+
         // A re-created topic restarts its leader epochs at 0. Without topic ids, the client cannot distinguish a
         // re-created topic from a stale response, so in that case it always discards the cached epochs.
         if update.topic_id != self.id || update.topic_id.is_zero() {
             self.id = update.topic_id;
             self.partitions.clear();
         }
+
         for reported in &update.partitions {
             let new = Partition {
                 leader: NodeId::from_wire(reported.leader_id),
                 epoch: LeaderEpoch::from_wire(reported.leader_epoch),
             };
             let known = self.partitions.entry(PartitionId::new(reported.partition_index)).or_insert(new);
+
             // Ignore older leader epochs, so that a broker with stale metadata cannot reinstate a former leader
             // (KIP-320).
             if new.epoch.is_none() || new.epoch >= known.epoch {
                 *known = new;
             }
         }
+
         self.update_available();
     }
 }

@@ -65,6 +65,7 @@ pub fn list_offsets<'a>(
         };
         (partition, TopicId::ZERO, entry)
     });
+
     let topics = by_topic(entries, |name, _, partitions| ListOffsetsTopic { name, partitions, ..Default::default() });
     let isolation_level = isolation_level as i8;
     ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, isolation_level, topics, ..Default::default() }
@@ -91,6 +92,7 @@ pub fn fetch<'a>(
         let fetch_offset = offset.get();
         (name, TopicId::ZERO, FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() })
     });
+
     let topics = by_topic(entries, |topic, _, partitions| FetchTopic { topic, partitions, ..Default::default() });
     let isolation_level = isolation_level as i8;
     let mut request = FetchRequest {
@@ -101,6 +103,7 @@ pub fn fetch<'a>(
         topics,
         ..Default::default()
     };
+
     request.unknown_tagged_fields.push(INSPECTION_TAG, Bytes::new());
     VersionedRequest::at_most(LAST_FETCH_VERSION_WITH_NAMES, request)
 }
@@ -138,6 +141,7 @@ pub fn committed_offsets(
         let partitions = flatten(topics, |it| (it.partition_index, (it.error_code, it.committed_offset)));
         return [(first_id.into(), read(response.error_code, partitions))].into();
     }
+
     let groups = response.groups.into_iter().map(|group| {
         let topics = group.topics.into_iter().map(|it| (it.name, it.partitions));
         let partitions = flatten(topics, |it| (it.partition_index, (it.error_code, it.committed_offset)));

@@ -29,15 +29,18 @@ impl AbortedTransactions {
         while self.ahead.first().is_some_and(|(first_offset, _)| *first_offset <= header.last_offset()) {
             self.current.extend(self.ahead.pop_first().map(|(_, producer)| producer));
         }
+
         let producer = if header.attributes.is_transactional() { header.producer_id } else { None };
         if !header.attributes.is_control() {
             return producer.is_none_or(|producer| !self.current.contains(&producer));
         }
+
         if let Some(producer) = producer
             && first_key.and_then(ControlType::from_key) == Some(ControlType::Abort)
         {
             self.current.remove(&producer);
         }
+
         false
     }
 }

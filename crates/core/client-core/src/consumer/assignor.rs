@@ -50,6 +50,7 @@ impl Assignor {
                 plan.withhold_moving();
             }
         }
+
         plan.assignments
     }
 }
@@ -89,10 +90,12 @@ impl Plan<'_> {
                 _ => unassigned.push(partition),
             }
         }
+
         for partition in unassigned {
             let Some(member) = self.least_loaded(&partition.topic) else { continue };
             self.assignments[member].insert(partition);
         }
+
         // The loop terminates because each move lowers the sum of the squares of the members' partition counts.
         while let Some((partition, from, to)) = self.next_move() {
             self.assignments[from].remove(&partition);
@@ -106,6 +109,7 @@ impl Plan<'_> {
         let load = |member: usize| self.assignments[member].len();
         let mut donors: Vec<_> = (0..self.members.len()).rev().collect();
         donors.sort_by_key(|member| Reverse(load(*member)));
+
         donors.into_iter().find_map(|from| {
             self.assignments[from].iter().rev().find_map(|partition| {
                 let to = self.least_loaded(&partition.topic).filter(|to| load(*to) + 1 < load(from))?;

@@ -52,6 +52,7 @@ impl Consumer {
             Phase::Stable => self.send_heartbeat(coordinator),
             Phase::Unjoined | Phase::Assigning { .. } => {}
         }
+
         Ok(())
     }
 
@@ -73,8 +74,10 @@ impl Consumer {
             self.member.id = response.member_id;
             return Ok(());
         }
+
         result?;
         self.member.id = response.member_id;
+
         let is_leader = response.leader == self.member.id;
         // A follower has done all it can about a change by joining. The generation stays the same if the group has been
         // converted to the consumer protocol, where the coordinator tracks the partitions.
@@ -82,6 +85,7 @@ impl Consumer {
         if self.member.generation != Some(response.generation_id) || is_change_reported {
             self.member.partition_counts.clear();
         }
+
         self.enter_generation(response.generation_id);
         self.member.phase = if is_leader {
             let (member_ids, subscriptions) = self.read_members(response.members);
@@ -89,6 +93,7 @@ impl Consumer {
         } else {
             Phase::Syncing(Vec::new())
         };
+
         Ok(())
     }
 
@@ -98,6 +103,7 @@ impl Consumer {
             embedded::decode_assignment(response.assignment).map_err(|_| ErrorCode::InconsistentGroupProtocol)?;
         let subscribed = assignment.iter().filter(|it| self.subscription.contains(&it.topic));
         self.member.target = Some(subscribed.map(|partition| (partition.clone(), None)).collect());
+
         self.member.needs_describe = self.config.group_instance_id.is_some() && self.member.last_assignment.1.is_none();
         self.member.last_assignment = (assignment, self.member.generation);
         self.member.phase = Phase::Stable;
@@ -118,6 +124,7 @@ impl Consumer {
         let group = response.groups.pop().ok_or(INCOMPLETE_RESPONSE)?;
         check(group.error_code)?;
         self.member.needs_describe = false;
+
         if group.group_state == "Stable" {
             let assignments =
                 group.members.into_iter().filter_map(|it| embedded::decode_assignment(it.member_assignment).ok());
@@ -127,6 +134,7 @@ impl Consumer {
                 .partition_counts
                 .extend(self.subscription.iter().map(|topic| (Arc::clone(topic), count(topic))));
         }
+
         Ok(())
     }
 
@@ -136,6 +144,7 @@ impl Consumer {
             Err(ErrorCode::RebalanceInProgress) => self.member.needs_join = true,
             other => other?,
         }
+
         self.events.push_back(ConsumerEvent::HeartbeatAcked);
         Ok(())
     }
@@ -146,6 +155,7 @@ impl Consumer {
             if version < FIRST_BATCHED_LEAVE_VERSION {
                 return LeaveGroupRequest { member_id, ..request };
             }
+
             let group_instance_id = self.config.group_instance_id.clone();
             let member =
                 MemberIdentity { member_id, group_instance_id, reason: Some(reason.into()), ..Default::default() };
@@ -170,6 +180,7 @@ impl Consumer {
             protocols: vec![JoinGroupRequestProtocol { name: config.assignor.show(), metadata, ..Default::default() }],
             ..Default::default()
         };
+
         let timeout_ms =
             config.max_poll_interval_ms.saturating_add(JOIN_GRACE_MS).max(config.client.request_timeout_ms);
         self.send_membership_request(coordinator, timeout_ms, request);
@@ -181,6 +192,7 @@ impl Consumer {
         members.sort_by_cached_key(|member| {
             (member.group_instance_id.is_none(), member.group_instance_id.clone(), member.member_id.clone())
         });
+
         let read = members.into_iter().map(|member| {
             // A member with an undecodable subscription gets no partitions, but must not block the rest of the group.
             let subscription = embedded::decode_subscription(member.metadata, self.config.assignor)
@@ -197,21 +209,25 @@ impl Consumer {
         let Phase::Assigning { member_ids, subscriptions, skip_assignment: is_skipped } = &self.member.phase else {
             return Ok(());
         };
+
         let metadata = &self.network.metadata;
         let topics = subscriptions.iter().flat_map(|it| &it.topics);
         let counts =
             topics.map(|topic| metadata.status(topic).map(|_| (Arc::clone(topic), metadata.partition_count(topic))));
         let Some(counts) = counts.collect() else { return Ok(()) };
+
         let assignments = if *is_skipped { Vec::new() } else { self.config.assignor.assign(subscriptions, &counts) };
         let encoded = member_ids.iter().zip(&assignments).map(|(member_id, assignment)| {
             let assignment = embedded::encode_assignment(assignment).map_err(|_| ErrorCode::InvalidTopicException)?;
             Ok(SyncGroupRequestAssignment { member_id: member_id.clone(), assignment, ..Default::default() })
         });
         self.member.phase = Phase::Syncing(encoded.collect::<Result<_, ErrorCode>>()?);
+
         // A leader whose SyncGroup got no response joins the same generation again, and cannot know which of its
         // assignments the coordinator receives first.
         let earlier = mem::replace(&mut self.member.partition_counts, counts);
         self.member.needs_join |= !earlier.is_empty() && earlier != self.member.partition_counts;
+
         // The previous group leader may have had newer metadata with more partitions. Refresh the metadata, which
         // triggers another rebalance in that case.
         self.network.metadata.request_update();

@@ -42,12 +42,15 @@ impl Consumer {
             if commit.offset < Offset::ZERO {
                 return None;
             }
+
             let assigned = self.partitions.get(&commit.partition)?;
             let position = Position { offset: commit.offset, epoch: commit.leader_epoch };
             Some((&commit.partition, (commit.topic_id.unwrap_or(assigned.topic_id), position)))
         });
+
         let offsets: OrdMap<_, _> = offsets.collect::<Option<_>>()?;
         self.begin_step(now, Input::Tick);
+
         let commit = self.request_commit(offsets.into_iter().map(|(name, (id, at))| (name.clone(), id, at)).collect());
         self.end_step();
         Some(commit)
@@ -68,8 +71,10 @@ impl Consumer {
                 partition.committed = None;
             }
         }
+
         let reported = offsets.iter().map(|(name, _, position)| (name.clone(), position.offset)).collect();
         self.events.push_back(ConsumerEvent::CommitRequested { commit: id, offsets: reported });
+
         if !self.config.has_group() {
             self.report_commit(id, Err(ErrorCode::InvalidGroupId));
         } else if offsets.is_empty() {
@@ -90,6 +95,7 @@ impl Consumer {
                 retry_us: 0,
             });
         }
+
         id
     }
 
@@ -105,16 +111,19 @@ impl Consumer {
     pub(super) fn auto_commit_if_due(&mut self) {
         let clock = &self.network.clock;
         let interval_us = add_ms(0, self.config.auto_commit_interval_ms.max(1));
+
         // While there is nothing to commit, no step is scheduled for the auto-commit deadline, so it may have passed
         // long ago. Advance it by a whole number of intervals, so that commits keep their original schedule.
         let next_us = match clock.now_us().checked_sub(self.auto_commit_us) {
             Some(late_us) => clock.now_us().saturating_add(interval_us - late_us % interval_us),
             None => self.auto_commit_us,
         };
+
         if self.member.commits.is_empty() && self.needs_auto_commit() && self.network.clock.is_due(self.auto_commit_us)
         {
             self.commit_positions();
         }
+
         self.auto_commit_us = next_us;
     }
 
@@ -134,11 +143,14 @@ impl Consumer {
             _ if self.joins_group() => return,
             _ => NO_GENERATION,
         };
+
         let Some(commit) = self.member.commits.front_mut() else { return };
         if commit.is_in_flight || !self.network.clock.is_due(commit.retry_us) {
             return;
         }
+
         commit.is_in_flight = true;
+
         let entries = commit.offsets.iter().map(|(name, topic_id, position)| {
             let entry = OffsetCommitRequestPartition {
                 partition_index: name.index(),
@@ -148,8 +160,10 @@ impl Consumer {
             };
             (name, *topic_id, entry)
         });
+
         let topic =
             |name, topic_id, partitions| OffsetCommitRequestTopic { name, topic_id, partitions, ..Default::default() };
+
         let lacks_id = commit.offsets.iter().any(|(_, topic_id, _)| topic_id.is_zero());
         let call = Call::new(coordinator, ApiKey::OffsetCommit).by_name_if(lacks_id);
         self.network.send(call, Request::Commit(commit.id), |_| OffsetCommitRequest {
@@ -165,8 +179,10 @@ impl Consumer {
     pub(super) fn handle_commit_response(&mut self, id: CommitId, response: Response) {
         let Some(commit) = self.member.commits.front_mut().filter(|commit| commit.id == id) else { return };
         self.member.has_unanswered_commit |= response.is_err();
+
         let result = response.and_then(|body| check_response(&body, commit.offsets.len()));
         self.coordinator.observe(&mut self.network, result.err());
+
         let Err(error) = result else { return self.complete_commit(result) };
         // Do not retry for a deleted topic: that would block all later commits.
         let is_deleted = matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
@@ -177,6 +193,7 @@ impl Consumer {
         } else {
             self.complete_commit(result);
         }
+
         self.handle_membership_error(error);
     }
 
@@ -203,6 +220,7 @@ impl Consumer {
                 }
             }
         }
+
         [commit.id].into_iter().chain(commit.merged).for_each(|id| self.report_commit(id, result));
     }
 

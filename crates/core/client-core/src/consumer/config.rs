@@ -89,6 +89,7 @@ impl ConsumerConfig {
     pub fn validate(&self) -> Result<(), ConfigError> {
         self.check_ranges()?;
         require(self.has_group() || self.group_instance_id.is_none(), "group.instance.id requires a group.id.")?;
+
         require(
             !self.is_classic() || self.heartbeat_interval_ms < self.session_timeout_ms,
             "heartbeat.interval.ms must be less than session.timeout.ms.",

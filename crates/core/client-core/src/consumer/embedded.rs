@@ -23,6 +23,7 @@ pub(super) fn encode_subscription(
     let generation_id = subscription.generation.unwrap_or(-1);
     let topics = subscription.topics.iter().map(ToString::to_string).collect();
     let mut message = ConsumerProtocolSubscription { topics, generation_id, rack_id, ..Default::default() };
+
     let owned = nest(&subscription.owned, |topic, partitions| Owned { topic, partitions, ..Default::default() });
     match assignor {
         Assignor::Range | Assignor::RoundRobin => {}
@@ -33,6 +34,7 @@ pub(super) fn encode_subscription(
             message.user_data = Some(Bytes::copy_from_slice(&generation_id.to_be_bytes()));
         }
     }
+
     consumer::encode(&message, *ConsumerProtocolSubscription::VERSIONS.end())
 }
 
@@ -46,6 +48,7 @@ pub(super) fn decode_subscription(bytes: Bytes, assignor: Assignor) -> Result<Su
     } else {
         flatten(message.owned_partitions.into_iter().map(|it| (it.topic, it.partitions)))
     };
+
     let generation = [message.generation_id].into_iter().chain(user_data.i32()).find(|generation| *generation >= 0);
     Ok(Subscription { topics: message.topics.into_iter().map(Arc::from).collect(), owned, generation })
 }
@@ -77,6 +80,7 @@ fn encode_sticky(owned: &[Owned], generation: i32) -> Result<Bytes, EncodeError>
             Ok(())
         })
     })?;
+
     w.i32(generation);
     Ok(w.into_bytes())
 }

@@ -52,8 +52,10 @@ impl Consumer {
             demand.unpositioned.into_iter().for_each(|slot| self.reset(slot, None));
             demand = self.collect_demand(coordinator);
         }
+
         demand.buffered.retain(|_, fetches| fetches.len() > self.config.prefetch_depth as usize);
         self.is_fetch_delayed = demand.awaits_drain || !demand.buffered.is_empty();
+
         for ((peer, api), slots) in demand.due {
             let is_in_flight =
                 self.network.in_flight(peer).any(|it| matches!(it, Request::Query { call, .. } if call.api == api));
@@ -68,6 +70,7 @@ impl Consumer {
         if !self.config.enable_partition_eof {
             return;
         }
+
         for (name, partition) in self.partitions.iter_mut() {
             if let Some((position, end_offset)) = partition.position().zip(partition.end_offset)
                 && position.offset >= end_offset
@@ -105,10 +108,12 @@ impl Consumer {
                 Some(Need::Validation(node)) => (Some(node), ApiKey::OffsetForLeaderEpoch),
                 Some(Need::Records(node)) => (Some(node), ApiKey::Fetch),
             };
+
             let peer = node.map_or(coordinator, |node| network.connect(node).then_some(Peer::Broker(node)));
             let Some(peer) = peer else { continue };
             if partition.has_records() {
                 demand.buffered.entry(peer).or_default().extend(partition.buffered_fetches());
+
                 // Validating the position with OffsetForLeaderEpoch can move it, so delay that request until the
                 // buffered records are consumed.
                 if api != ApiKey::Fetch || partition.must_drain {
@@ -117,21 +122,25 @@ impl Consumer {
                     continue;
                 }
             }
+
             let is_idle = partition.request.is_none();
             let is_due = is_idle && network.clock.is_due(partition.retry_us);
             if is_due {
                 demand.due.entry((peer, api)).or_default().push(slot);
             }
+
             if partition.failures == 0 && (api != ApiKey::Fetch || (is_idle && !is_due)) {
                 demand.held_back.insert(peer);
             }
         }
+
         demand
     }
 
     #[allow(clippy::wildcard_enum_match_arm, reason = "only four APIs are used for partition queries")]
     fn send_query(&mut self, call: Call, slots: &[Slot]) {
         let number = self.next_request();
+
         // Wait at least 1 ms between requests, so that immediate empty responses cannot cause a busy loop.
         let retry_us = add_ms(self.network.clock.now_us(), 1);
         for slot in slots {
@@ -139,9 +148,11 @@ impl Consumer {
             partition.request = Some(number);
             partition.retry_us = retry_us;
         }
+
         let Self { network, config, partitions, member, sessions, .. } = self;
         let requested: Vec<_> = slots.iter().map(|slot| partitions.at(*slot)).collect();
         let lacks_id = requested.iter().any(|(_, it)| it.topic_id.is_zero());
+
         // A fetch can block at the broker and delays the requests behind it, so extend every timeout by the fetch wait.
         let call = call.with_timeout(config.client.request_timeout_ms.saturating_add(config.fetch_max_wait_ms));
         let request = Request::Query { number, call };
@@ -176,12 +187,14 @@ fn plan_fetch(requested: &[(&TopicPartition, &Partition)], session: Option<&mut 
             leader_epoch: partition.leader_epoch(),
         })
     });
+
     let Some(session) = session else { return FetchPlan::sessionless(entries.collect()) };
     // Within a session, a broker does not repeat an unchanged end offset, so start a new session if a partition's end
     // offset is unknown. This also covers a re-created topic, whose partitions start over without an end offset.
     if requested.iter().any(|(_, it)| it.end_offset.is_none()) {
         session.restart();
     }
+
     session.plan(entries.collect())
 }
 
@@ -232,6 +245,7 @@ fn update_from_metadata(
         }
         partition.restart(topic_id);
     }
+
     leader.inspect(|leader| partition.update_leader(*leader))
 }
 
@@ -242,6 +256,7 @@ fn read_replica(partition: &mut Partition, network: &mut Network<Request>) -> Op
     if partition.request.is_some() {
         return Some(node);
     }
+
     let is_unreachable = network.is_failing(Peer::Broker(node)) || !network.metadata.brokers.contains_key(&node);
     if !network.connect(node) && is_unreachable {
         partition.retry_us = network.retry_at(1);
@@ -249,5 +264,6 @@ fn read_replica(partition: &mut Partition, network: &mut Network<Request>) -> Op
     } else if add_ms(since_us, network.config.metadata_max_age_ms.max(READ_REPLICA_MS_MIN)) <= network.clock.now_us() {
         partition.read_replica = None;
     }
+
     partition.read_replica.map(|_| node)
 }

@@ -35,6 +35,7 @@ impl Consumer {
             let name = config.group_instance_id.as_ref().unwrap_or(&config.client.client_id);
             self.member.id = format!("{name}-{}", self.network.random.uuid());
         }
+
         let request = ConsumerGroupHeartbeatRequest {
             rack_id: config.client_rack.clone(),
             rebalance_timeout_ms: config.max_poll_interval_ms.cast_signed(),
@@ -62,11 +63,13 @@ impl Consumer {
             self.network.clock.schedule_after(response.heartbeat_interval_ms.max(0).cast_unsigned());
         self.enter_generation(response.member_epoch);
         self.events.push_back(ConsumerEvent::HeartbeatAcked);
+
         if let Some(assignment) = response.assignment {
             let topics = assignment.topic_partitions.iter();
             let assigned = topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index)));
             self.member.assigned = Some(by_topic_id(assigned));
         }
+
         Ok(())
     }
 
@@ -81,6 +84,7 @@ impl Consumer {
         if resolved.len() < assigned.len() {
             metadata.request_update();
         }
+
         if self.member.resolved.as_ref() != Some(&resolved) {
             let target = resolved.iter().flat_map(|(name, id, indexes)| {
                 indexes.iter().map(move |index| (TopicPartition::new(Arc::clone(name), *index), Some(*id)))

@@ -24,12 +24,14 @@ impl Consumer {
             }
             return;
         }
+
         let is_idle = self.member.request.is_none() && !matches!(self.member.phase, Phase::Unjoined);
         if !is_idle
             || !(mem::take(&mut self.member.needs_heartbeat) || self.network.clock.is_due(self.member.next_request_us))
         {
             return;
         }
+
         if !self.config.is_classic() {
             self.send_consumer_heartbeat(coordinator);
         } else if let Err(error) = self.send_classic_request(coordinator) {
@@ -41,10 +43,12 @@ impl Consumer {
         let number = self.next_request();
         let body = body.into();
         self.member.request = Some(number);
+
         if body.api_key() == ApiKey::JoinGroup {
             // Schedule a step, so that the coordinator is looked up again if the join outlasts `request.timeout.ms`.
             self.network.clock.schedule_after(self.config.client.request_timeout_ms);
         }
+
         self.network.send(
             Call::new(coordinator, body.api_key()).with_timeout(timeout_ms),
             Request::Membership(number),
@@ -63,6 +67,7 @@ impl Consumer {
         if self.member.request.take_if(|awaited| *awaited == number).is_none() {
             return;
         }
+
         let result = response.and_then(|body| match body {
             ResponseBody::JoinGroup(response) => self.handle_join_response(response),
             ResponseBody::SyncGroup(response) => self.handle_sync_response(response),
@@ -72,6 +77,7 @@ impl Consumer {
             _ => Err(INCOMPLETE_RESPONSE),
         });
         self.coordinator.observe(&mut self.network, result.err());
+
         match result {
             Ok(()) => self.member.failures = 0,
             Err(error) => self.handle_membership_failure(error),
@@ -101,6 +107,7 @@ impl Consumer {
             }
             _ => return false,
         }
+
         true
     }
 
@@ -128,16 +135,19 @@ impl Consumer {
         if matches!(self.member.phase, Phase::Unjoined) {
             return;
         }
+
         // A static member of a classic group sends no LeaveGroup, so its partitions stay reserved until its session
         // expires (KIP-345).
         let skips_leave = self.config.is_classic() && self.remains_in_group;
         if !skips_leave && !self.member.id.is_empty() {
             self.leave.get_or_insert(Leave::Unsent { member_id: self.member.id.clone(), reason });
         }
+
         // Drop the connection: a JoinGroup blocked at the coordinator would delay every request behind it.
         if self.config.is_classic() && !self.member.is_stable() && self.member.request.is_some() {
             self.coordinator.mark_unknown(&mut self.network);
         }
+
         self.end_membership(ErrorCode::UnknownMemberId);
         self.reset_classic_member_id();
     }
@@ -147,9 +157,11 @@ impl Consumer {
         if matches!(self.member.phase, Phase::Assigning { .. } | Phase::Syncing(_)) {
             self.member.phase = Phase::Joining;
         }
+
         if !self.handle_membership_error(error) {
             self.report_group_error(error);
         }
+
         self.member.failures = failures;
         self.member.needs_heartbeat = false;
         self.member.needs_describe &= error.is_retriable();

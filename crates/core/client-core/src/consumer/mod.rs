@@ -185,6 +185,7 @@ impl Consumer {
         if !self.joins_group() {
             return Some(GroupMetadata { group_id, member: None });
         }
+
         let member = GroupMember {
             member_id: self.member.id.clone(),
             generation: self.member.generation?,
@@ -246,6 +247,7 @@ impl Consumer {
                 Request::ListTopics => self.handle_topic_list(response),
             }
         }
+
         self.rejoin_if_partition_counts_changed();
         self.resolve_assignment();
         self.target_all_partitions();
@@ -259,12 +261,14 @@ impl Consumer {
             Some(since_us) => self.continue_closing(since_us),
             None => self.check_poll_timeout(),
         }
+
         self.expire_commits();
         let coordinator = self.connect_coordinator();
         if let Some(coordinator) = coordinator {
             self.send_commit(coordinator);
             self.maintain_membership(coordinator);
         }
+
         if self.closing_since_us.is_none() && !self.member.is_lost {
             // Send OffsetFetch only while the member is in the `Stable` phase. Otherwise the request could time out
             // behind a JoinGroup, and the timeout would close the connection.
@@ -273,6 +277,7 @@ impl Consumer {
             self.report_partition_ends();
             self.partitions.find_ready();
         }
+
         self.untrack_unused_topics();
         self.watch_topics();
         self.list_topics();

@@ -118,6 +118,7 @@ impl Partition {
             self.failures = 0;
             self.retry_us = 0;
             self.end_offset = None;
+
             // Each replica applies retention on its own, so the new leader may still have the position. A reset to its
             // log start offset would then go backward.
             self.state = self.rejected.take().map_or(self.state, FetchState::Fetching);
@@ -176,15 +177,18 @@ impl Partition {
             self.buffer.clear();
             return Err(CorruptBatch);
         };
+
         let count = max_records.min(records.len());
         for record in records.by_ref().take(count) {
             *position = Position { offset: record.offset.next(), epoch: record.leader_epoch };
             sink(record);
         }
+
         if fetch.is_exhausted() {
             *position = fetch.end;
             self.buffer.pop_front();
         }
+
         Ok(count)
     }
 }

@@ -108,12 +108,14 @@ impl Partitions {
                 Ok(drained) => count += drained,
                 Err(CorruptBatch) => corrupt.push(slot),
             }
+
             let next = partition.buffered_fetches().next();
             if next != Some(fetch) {
                 self.ready.pop();
                 self.ready.extend(next.map(|next| Reverse((next, slot))));
             }
         }
+
         (count, corrupt)
     }
 }

@@ -44,6 +44,7 @@ impl Consumer {
             0 => ApplicationState::Polling { wants_records: max_records > 0 },
             _ => ApplicationState::Processing { since_us: now.mono_us },
         };
+
         self.end_step();
         records
     }
@@ -60,18 +61,22 @@ impl Consumer {
         if starts_waiting || wants.rebalance || now.mono_us >= self.auto_commit_us {
             self.wait_for_records(now);
         }
+
         if !self.events.is_empty() || !self.wants_poll().records {
             return 0;
         }
+
         let fetch = self.partitions.next_fetch();
         let count = self.drain(max_records, sink);
         self.application = ApplicationState::Processing { since_us: now.mono_us };
+
         if count == 0 {
             self.wait_for_records(now);
         } else if !self.events.is_empty() || (self.is_fetch_delayed && fetch != self.partitions.next_fetch()) {
             // Retry a corrupt batch, or refill the buffer while the application processes the records.
             self.step(now, Input::Tick);
         }
+
         count
     }
 
@@ -91,6 +96,7 @@ impl Consumer {
                 self.application = ApplicationState::Processing { since_us: self.network.clock.now_us() };
             }
         }
+
         if let ApplicationState::Processing { since_us } = self.application
             && !matches!(self.member.phase, Phase::Unjoined)
             && self.network.clock.has_elapsed(since_us, self.config.max_poll_interval_ms)
@@ -107,6 +113,7 @@ impl Consumer {
             self.advance_rebalance(revocation);
             self.auto_commit_if_due();
         }
+
         self.partitions.find_ready();
     }
 
@@ -120,6 +127,7 @@ impl Consumer {
         if !self.wants_poll().records {
             return 0;
         }
+
         let (count, corrupt) = self.partitions.drain(max_records.min(self.config.max_poll_records as usize), sink);
         for slot in corrupt {
             self.handle_partition_error(slot, ApiKey::Fetch, ErrorCode::CorruptMessage);

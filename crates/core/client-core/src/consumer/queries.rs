@@ -40,12 +40,14 @@ pub(super) fn offset_fetch(
             |name, _, partition_indexes| OffsetFetchRequestTopic { name, partition_indexes, ..Default::default() };
         return OffsetFetchRequest { group_id, topics: Some(by_topic(entries, topic)), ..request };
     }
+
     let topic = |name, topic_id, partition_indexes| OffsetFetchRequestTopics {
         name,
         topic_id,
         partition_indexes,
         ..Default::default()
     };
+
     let mut group = OffsetFetchRequestGroup { group_id, topics: Some(by_topic(entries, topic)), ..Default::default() };
     if !config.is_classic()
         && let Some(epoch) = member.generation
@@ -53,6 +55,7 @@ pub(super) fn offset_fetch(
         group.member_id = Some(member.id.clone());
         group.member_epoch = epoch;
     }
+
     OffsetFetchRequest { groups: vec![group], ..request }
 }
 
@@ -61,6 +64,7 @@ pub(super) fn list_offsets(requested: &Requested<'_>, config: &ConsumerConfig) -
         let FetchState::Resetting(spec, _) = partition.state else { return None };
         Some((*name, partition.leader_epoch(), spec))
     });
+
     let timeout_ms = config.client.request_timeout_ms.cast_signed();
     ListOffsetsRequest { timeout_ms, ..requests::list_offsets(entries, config.isolation_level) }
 }
@@ -75,6 +79,7 @@ pub(super) fn offset_for_leader_epoch(requested: &Requested<'_>) -> OffsetForLea
         };
         Some((*name, partition.topic_id, entry))
     });
+
     let topics =
         by_topic(entries, |topic, _, partitions| OffsetForLeaderTopic { topic, partitions, ..Default::default() });
     OffsetForLeaderEpochRequest { replica_id: CONSUMER_REPLICA_ID, topics, ..Default::default() }
@@ -91,6 +96,7 @@ pub(super) fn fetch(plan: &FetchPlan, config: &ConsumerConfig) -> FetchRequest {
         };
         (&listed.name, listed.topic_id, entry)
     });
+
     let forgotten = plan.forgotten.iter().map(|it| (&it.name, it.topic_id, it.name.index()));
     FetchRequest {
         max_wait_ms: config.fetch_max_wait_ms.cast_signed(),

@@ -28,15 +28,18 @@ impl Consumer {
                 self.member.target = Some(target);
                 return;
             }
+
             self.partitions.add(target.into_iter().map(|(name, id)| (name, Partition::new(id.unwrap_or_default()))));
             self.events.push_back(ConsumerEvent::Assigned { partitions: self.partitions.names().cloned().collect() });
         }
+
         if self.member.awaits_join() && (!self.config.is_eager() || self.commit_and_revoke(&Target::new(), revocation))
         {
             // Only a stable member rejoins immediately. A member that was removed from the group keeps its backoff.
             if self.member.is_stable() {
                 self.member.next_request_us = 0;
             }
+
             self.member.phase = Phase::Joining;
             self.member.request = None;
             self.member.needs_join = false;
@@ -50,8 +53,10 @@ impl Consumer {
         if is_timed_out {
             self.fail_commits(ErrorCode::RequestTimedOut);
         }
+
         self.close_sessions();
         self.drop_lost_partitions();
+
         if self.commit_and_revoke(&Target::new(), Revocation::Immediate) && self.member.commits.is_empty() {
             self.leave_group("the consumer is closing");
             if is_timed_out || self.leave.is_none() {
@@ -84,16 +89,19 @@ impl Consumer {
                 return false;
             }
         }
+
         if !partitions.is_empty() && !self.member.is_revoking {
             self.auto_commit();
         }
         self.member.is_revoking = !partitions.is_empty() && !self.member.commits.is_empty();
+
         if !partitions.is_empty() && !self.member.is_revoking {
             self.partitions.remove(|name| partitions.binary_search(name).is_ok());
             self.member.announced.clear();
             self.events.push_back(ConsumerEvent::Revoked { partitions, is_lost: false });
             self.announce_change();
         }
+
         !self.member.is_revoking
     }
 
@@ -102,6 +110,7 @@ impl Consumer {
         if !self.joins_group() {
             return;
         }
+
         if self.config.is_classic() || matches!(self.member.phase, Phase::Unjoined) {
             self.member.needs_join = true;
         } else {

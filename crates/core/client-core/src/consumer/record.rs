@@ -103,6 +103,7 @@ impl CompletedFetch {
                 None => break,
             }
         }
+
         Ok(fetched)
     }
 
@@ -128,8 +129,10 @@ impl CompletedFetch {
     /// Returns `None` if the batch is corrupt.
     fn append(&mut self, batch: &BatchView<'_>, aborted: &mut AbortedTransactions, buffer: &Bytes) -> Option<()> {
         batch.check_crc().ok()?;
+
         let header = batch.header();
         let end_offset = end_offset(header)?;
+
         let is_visible = if header.attributes.is_control() {
             let body = batch.decompressed(DECOMPRESSED_BYTES_MAX).ok()?;
             let marker = RecordIter::new(header, &body).next().transpose().ok()?;
@@ -137,12 +140,14 @@ impl CompletedFetch {
         } else {
             aborted.admit(header, None)
         };
+
         if end_offset > self.end.offset {
             self.end = Position { offset: end_offset, epoch: header.leader_epoch };
             if is_visible && header.record_count > 0 {
                 self.batches.push_back(buffer.slice_ref(batch.bytes()));
             }
         }
+
         Some(())
     }
 }
@@ -160,6 +165,7 @@ pub(crate) fn decode_batch(
         Cow::Borrowed(body) => bytes.slice_ref(body),
         Cow::Owned(body) => body.into(),
     };
+
     let unread = from..end_offset(header)?;
     let share = |field: &[u8]| body.slice_ref(field);
     let mut records = Vec::with_capacity(usize::try_from(header.record_count).ok()?.min(body.len() / RECORD_BYTES_MIN));
@@ -178,6 +184,7 @@ pub(crate) fn decode_batch(
             });
         }
     }
+
     Some(records)
 }
 

@@ -23,20 +23,24 @@ impl Consumer {
         } else {
             Err(INCOMPLETE_RESPONSE)
         };
+
         let mut results = match response {
             Ok(body) => PartitionResults::new(body, self.config.isolation_level, omitted),
             Err(error) => PartitionResults::uniform(Err(*error)),
         };
+
         let has_records = results.has_records();
         for slot in 0..self.partitions.len() {
             let (name, partition) = self.partitions.at_mut(slot);
             if partition.request.take_if(|awaited| *awaited == number).is_none() {
                 continue;
             }
+
             // Skip the 1 ms delay between requests if the response contained records.
             if has_records {
                 partition.retry_us = 0;
             }
+
             let result = results.take(name, partition.topic_id);
             if let Err(error) = result.and_then(|it| self.handle_partition_response(slot, number, call.peer, it)) {
                 let partition = self.partitions.at_mut(slot).1;
@@ -70,17 +74,20 @@ impl Consumer {
             }
             return;
         }
+
         let name = name.clone();
         partition.request = None;
         partition.failures = partition.failures.saturating_add(1);
         partition.retry_us = self.network.retry_at(partition.failures);
         self.network.metadata.request_update();
+
         if api == ApiKey::OffsetFetch {
             self.coordinator.observe(&mut self.network, Some(error));
             if self.handle_membership_error(error) {
                 return;
             }
         }
+
         if error == ErrorCode::CorruptMessage || !(error.is_retriable() || error == ErrorCode::OffsetOutOfRange) {
             self.events.push_back(ConsumerEvent::Error { partition: Some(name), error });
         }
@@ -90,6 +97,7 @@ impl Consumer {
     pub(super) fn reset(&mut self, slot: Slot, reason: Option<PositionReason>) {
         let (name, partition) = self.partitions.at_mut(slot);
         let position = partition.position();
+
         partition.transition_to(match self.config.auto_offset_reset {
             AutoOffsetReset::Earliest => {
                 FetchState::Resetting(OffsetSpec::Earliest, reason.unwrap_or(PositionReason::Earliest))
@@ -110,6 +118,7 @@ impl Consumer {
     fn advance_session(&mut self, peer: Peer, response: &Response) -> Result<PartitionResponse, ErrorCode> {
         let session = self.sessions.entry(peer).or_default();
         let was_incremental = session.is_incremental();
+
         let outcome = match response {
             Ok(ResponseBody::Fetch(response)) => check(response.error_code).map(|()| response.session_id),
             Ok(_) => Err(INCOMPLETE_RESPONSE),
@@ -119,6 +128,7 @@ impl Consumer {
             Ok(session_id) if self.config.enable_fetch_sessions => session.advance(session_id),
             _ => session.restart(),
         }
+
         match outcome {
             Ok(_) if was_incremental => Ok(PartitionResponse::Unchanged),
             // A throttled response to a full fetch contains no partitions.
@@ -139,6 +149,7 @@ impl Consumer {
         match (result, partition.state, peer) {
             (PartitionResponse::Committed { position, topic_id }, ..) => {
                 partition.committed = position.map(|it| it.offset).or(partition.committed);
+
                 // Only a response with a topic id shows that the topic still exists. Resuming without one could commit
                 // a deleted topic's position to its successor.
                 match (partition.saved_state(topic_id), position) {
@@ -187,6 +198,7 @@ impl Consumer {
             // invalidates the in-flight request.
             (PartitionResponse::Listed(_) | PartitionResponse::Records { .. }, ..) => {}
         }
+
         Ok(())
     }
 }

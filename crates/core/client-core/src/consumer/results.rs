@@ -83,6 +83,7 @@ impl<'a> PartitionResults<'a> {
             }
             _ => {}
         }
+
         results.listed.sort_by_key(|(key, _)| *key);
         results
     }
@@ -126,6 +127,7 @@ impl<'a> PartitionResults<'a> {
             self.omitted = Err(error);
             return;
         }
+
         let committed = |topic_id, offset, epoch| PartitionResponse::Committed {
             position: Position::from_wire(offset, epoch),
             topic_id,
@@ -136,6 +138,7 @@ impl<'a> PartitionResults<'a> {
                 (partition.partition_index, partition.error_code, result)
             });
         }
+
         for topic in &response.topics {
             self.add(TopicId::ZERO, &topic.name, &topic.partitions, |partition| {
                 let result = committed(TopicId::ZERO, partition.committed_offset, partition.committed_leader_epoch);
@@ -152,6 +155,7 @@ fn fetched(data: &PartitionData, isolation_level: IsolationLevel) -> PartitionRe
     {
         return PartitionResponse::PreferredReadReplica(replica);
     }
+
     let aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let end_offset = Offset::from_wire(match isolation_level {
         IsolationLevel::ReadUncommitted => data.high_watermark,

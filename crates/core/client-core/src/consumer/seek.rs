@@ -24,6 +24,7 @@ impl Consumer {
         if targets.iter().any(|(name, to)| is_negative(to) || !self.is_assigned(name)) {
             return false;
         }
+
         for (name, to) in targets {
             let Some(slot) = self.partitions.slot_of(name) else { continue };
             let spec = match *to {
@@ -37,6 +38,7 @@ impl Consumer {
             };
             self.partitions.at_mut(slot).1.transition_to(FetchState::Resetting(spec, PositionReason::Seek));
         }
+
         self.step(now, Input::Tick);
         true
     }
@@ -85,6 +87,7 @@ impl Consumer {
         if !partitions.iter().all(|name| self.is_assigned(name)) {
             return false;
         }
+
         let mut has_records = false;
         for name in partitions {
             if let Some(partition) = self.partitions.get_mut(name) {
@@ -92,11 +95,13 @@ impl Consumer {
                 has_records |= partition.has_records();
             }
         }
+
         // A step is expensive, because it visits every partition. Pausing partitions without buffered records needs no
         // step: its only effect is that the next fetch omits them.
         if has_records || !is_paused {
             self.step(now, Input::Tick);
         }
+
         true
     }
 }

@@ -59,6 +59,7 @@ impl FetchSession {
         let previous = core::mem::replace(&mut self.entries, wanted);
         let previous = if self.is_incremental() { previous } else { Vec::new() };
         let mut previous = previous.into_iter().peekable();
+
         let mut listed = Vec::new();
         let mut forgotten = Vec::new();
         for entry in &self.entries {
@@ -67,6 +68,7 @@ impl FetchSession {
                 listed.push(entry.clone());
             }
         }
+
         forgotten.extend(previous);
         FetchPlan { session_id: self.id, session_epoch: self.epoch, listed, forgotten }
     }

@@ -45,6 +45,7 @@ impl Consumer {
         if matches!(self.selection, Selection::Partitions) {
             return false;
         }
+
         self.select(Selection::Topics);
         self.set_topics(now.mono_us, topics.into_iter().map(|topic| topic.as_ref().into()).collect());
         self.step(now, Input::Tick);
@@ -57,6 +58,7 @@ impl Consumer {
         if matches!(self.selection, Selection::Partitions) {
             return false;
         }
+
         self.select(Selection::Pattern(Pattern { matches: Arc::new(matches), list_us: Some(0) }));
         self.step(now, Input::Tick);
         true
@@ -71,9 +73,11 @@ impl Consumer {
         if matches!(self.selection, Selection::Topics | Selection::Pattern(_)) {
             return false;
         }
+
         let partitions: OrdSet<_> = partitions.into_iter().collect();
         self.begin_step(now, Input::Tick);
         self.select(Selection::Partitions);
+
         self.set_topics(now.mono_us, partitions.iter().map(|it| Arc::clone(&it.topic)).collect());
         self.auto_commit();
         self.partitions.remove(|name| !partitions.contains(name));
@@ -92,6 +96,7 @@ impl Consumer {
         if self.config.has_group() || matches!(self.selection, Selection::Partitions) {
             return;
         }
+
         let known = &self.member.partition_counts;
         // Never lower a partition count, so that a transient topic error does not discard the positions.
         let count = |topic| self.network.metadata.partition_count(topic).max(known.get(topic).copied().unwrap_or(0));
@@ -122,6 +127,7 @@ impl Consumer {
         if matches!(self.member.phase, Phase::Assigning { .. }) {
             return;
         }
+
         let Self { network, subscription, member, partitions, .. } = self;
         network.metadata.retain(|topic| {
             subscription.contains(topic) || member.partition_counts.contains_key(topic) || partitions.has_topic(topic)
@@ -151,8 +157,10 @@ impl Consumer {
                 return;
             }
         };
+
         let interval_ms = self.config.client.metadata_max_age_ms.max(self.config.client.retry_backoff_ms);
         pattern.list_us = Some(self.network.clock.schedule_after(interval_ms));
+
         let names = listed.into_iter().filter(|it| !it.is_internal).filter_map(|it| it.name);
         let topics: OrdSet<Arc<str>> = names.filter(|name| (pattern.matches)(name)).map(Arc::from).collect();
         self.set_topics(self.network.clock.now_us(), topics);

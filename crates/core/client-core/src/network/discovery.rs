@@ -36,6 +36,7 @@ impl<T> Network<T> {
             let chosen_us = self.peers.get(peer).and_then(|state| state.chosen_us);
             Some((!connection.can_send(&mut self.clock), connection.in_flight.len(), chosen_us, *peer))
         });
+
         match connected.min() {
             Some((false, .., peer)) => {
                 self.peers.entry(peer).or_default().chosen_us = Some(self.clock.now_us());
@@ -46,6 +47,7 @@ impl<T> Network<T> {
             Some((true, .., peer)) if !self.is_failing(peer) => {}
             _ => self.connect_one(peers),
         }
+
         None
     }
 
@@ -57,18 +59,22 @@ impl<T> Network<T> {
 
     pub(super) fn refresh_metadata(&mut self) {
         self.close_bootstrap();
+
         let is_needed = self.metadata.needs_update()
             || self.clock.has_elapsed(self.refresh.requested_us, self.config.metadata_max_age_ms);
+
         // The backoff separates repeated questions. As in Kafka's client, the first one about a topic does not wait.
         let is_new = self.metadata.has_new_topic && self.refresh.is_answered;
         if !is_needed || !(is_new || self.clock.is_due(self.refresh.not_before_us)) {
             return;
         }
         let Some(peer) = self.any_broker() else { return };
+
         // If this broker is unresponsive, try another one long before the request times out.
         self.refresh.not_before_us = self.clock.schedule_after(UNRESPONSIVE_MS);
         self.metadata.has_new_topic = false;
         self.refresh.is_answered = false;
+
         let topics = self.metadata.topics_to_request();
         let may_create = self.config.allow_auto_create_topics;
         self.send_for(Call::new(peer, ApiKey::Metadata), Purpose::Metadata, |version| MetadataRequest {
@@ -82,11 +88,13 @@ impl<T> Network<T> {
         if requested_us < self.refresh.requested_us {
             return;
         }
+
         let was_needed = self.metadata.needs_update();
         let has_changed = self.metadata.apply(response);
         let unchanged = if was_needed && !has_changed { self.refresh.unchanged.saturating_add(1) } else { 0 };
         let not_before_us = add_ms(self.clock.now_us(), self.retry_backoff_ms(unchanged));
         self.refresh = Refresh { requested_us, not_before_us, is_answered: true, unchanged };
+
         if unchanged >= UNCHANGED_RESPONSES_MAX {
             let brokers = self.metadata.brokers.keys().copied().map(Peer::Broker);
             // Skip failing brokers. Each failed connection triggers a metadata update, whose response leads back here,
@@ -105,6 +113,7 @@ impl<T> Network<T> {
         let rank = |peer: &Peer| (self.state(*peer).reconnect_us, matches!(peer, Peer::Bootstrap(_)));
         let best = peers.iter().map(rank).min();
         peers.retain(|peer| Some(rank(peer)) == best);
+
         if let Some(peer) = self.random.pick(&peers)
             && let Some(address) = self.address_of(peer)
         {
@@ -116,6 +125,7 @@ impl<T> Network<T> {
     fn close_bootstrap(&mut self) {
         let mut bootstrap = self.connections.range(Peer::Bootstrap(0)..);
         let Some((&idle, _)) = bootstrap.find(|(_, it)| it.in_flight.is_empty()) else { return };
+
         let mut brokers = self.metadata.brokers.keys().filter_map(|node| self.connections.get(&Peer::Broker(*node)));
         if brokers.any(|it| it.versions.is_some() && !it.is_unresponsive(&mut self.clock)) {
             self.disconnect(idle);

@@ -153,6 +153,7 @@ impl<T> Network<T> {
             }
             Input::Tick => {}
         }
+
         while let Some((&peer, _)) = self.connections.iter().find(|(_, it)| it.has_timed_out(&mut self.clock)) {
             self.fail(peer, ErrorCode::RequestTimedOut);
             // Also drop the non-coordinator connection to this node, so that coordinator discovery does not use the
@@ -193,12 +194,15 @@ impl<T> Network<T> {
         if self.is_ready(peer) {
             return self.can_send(peer);
         }
+
         let address = self.address_of(peer);
         let is_unresponsive = self.connections.get(&peer).is_some_and(|it| it.is_unresponsive(&mut self.clock));
+
         // Refresh the metadata, because the broker may be down and its partitions may have new leaders.
         if address.is_none() || is_unresponsive || self.is_failing(peer) {
             self.metadata.request_update();
         }
+
         address.is_some_and(|address| self.connect_at(peer, &address))
     }
 
@@ -212,6 +216,7 @@ impl<T> Network<T> {
             self.send_api_versions(peer, i16::MAX);
             self.clock.schedule_after(UNRESPONSIVE_MS);
         }
+
         self.can_send(peer)
     }
 
@@ -282,7 +287,9 @@ impl<T> Network<T> {
             self.fail_request(purpose, ErrorCode::NetworkException);
             return false;
         };
+
         self.correlation_id = self.correlation_id.checked_add(1).unwrap_or(0);
+
         let correlation_id = self.correlation_id;
         let max_version = self.config.max_versions.get(&api).map_or(max_version, |cap| max_version.min(*cap));
         let encoded = connection.version(api, max_version).and_then(|version| {
@@ -292,10 +299,12 @@ impl<T> Network<T> {
                 encode_request(&RequestHeader { api_key: api, version, correlation_id, client_id }, &body).ok()?;
             Some((version, Frame::new(frame)?, body))
         });
+
         let Some((version, frame, body)) = encoded else {
             self.fail_request(purpose, ErrorCode::UnsupportedVersion);
             return false;
         };
+
         self.effects.push_back(Effect::Send { connection: connection.id, frame });
         if has_response(&body) {
             let sent_us = self.clock.now_us();
@@ -306,12 +315,14 @@ impl<T> Network<T> {
             let deadline_us = self.clock.schedule_after(timeout_ms).max(behind_us);
             connection.in_flight.push_back(InFlight { correlation_id, api, version, sent_us, deadline_us, purpose });
         }
+
         true
     }
 
     fn send_api_versions(&mut self, peer: Peer, max_version: i16) {
         let timeout_ms = self.config.request_timeout_ms.min(self.config.connection_setup_timeout_ms);
         let call = Call { max_version, ..Call::new(peer, ApiKey::ApiVersions).with_timeout(timeout_ms) };
+
         let body = |_| ApiVersionsRequest {
             client_software_name: "ottla".into(),
             client_software_version: env!("CARGO_PKG_VERSION").into(),
@@ -327,10 +338,12 @@ impl<T> Network<T> {
         let Some(request) = self.connections.get_mut(&peer).and_then(|it| it.take_in_flight(&frame, now_us)) else {
             return self.fail(peer, ErrorCode::NetworkException);
         };
+
         let response = decode_response(request.api, request.version, frame).map(|(_, body)| body);
         if let (Ok(body), Some(connection)) = (&response, self.connections.get_mut(&peer)) {
             connection.throttle(body.throttle_time_ms(), now_us);
         }
+
         match (request.purpose, response) {
             (Purpose::Versions, Ok(ResponseBody::ApiVersions(response))) if response.error_code == 0 => {
                 self.peers.entry(peer).or_default().failures = 0;
@@ -385,6 +398,7 @@ impl<T> Network<T> {
         let ClientConfig { reconnect_backoff_ms, reconnect_backoff_max_ms, .. } = self.config;
         let state = self.peers.entry(peer).or_default();
         state.failures = state.failures.saturating_add(1);
+
         let backoff_ms = self.random.backoff_ms(reconnect_backoff_ms, reconnect_backoff_max_ms, state.failures);
         state.reconnect_us = self.clock.schedule_after(backoff_ms);
         self.metadata.request_update();

@@ -58,6 +58,7 @@ impl Producer {
     /// [`Client::next_deadline`]: crate::Client::next_deadline
     pub fn append(&mut self, now: Now, record: &Record<'_>) -> Result<Appended, AppendError> {
         self.network.clock.advance(now.mono_us);
+
         let result = match self.admit(now, record, None) {
             Ok(admission) => {
                 let appended = self.place(record, admission);
@@ -66,17 +67,21 @@ impl Producer {
             Err(error @ ProduceError::BufferExhausted) => Err(AppendError::WouldBlock(error)),
             Err(error) => Err(AppendError::Failed(error)),
         };
+
         let is_exhausted = result == Err(AppendError::WouldBlock(ProduceError::BufferExhausted));
         if is_exhausted && !self.is_exhausted {
             self.network.clock.request_step(0);
         }
+
         // Only an accepted record clears `is_exhausted`. Otherwise two blocked callers could make the producer spin:
         // after every step, a caller that waits for metadata would clear the flag, and a caller that waits for memory
         // would set it again and request another step.
         self.is_exhausted = is_exhausted || (self.is_exhausted && result.is_err());
+
         if let Err(AppendError::Failed(error)) = result {
             self.give_up(error);
         }
+
         result
     }
 
@@ -100,6 +105,7 @@ impl Producer {
     /// Checks whether the producer can accept a record. The caller must [`charge`](Self::charge) an accepted record.
     pub(super) fn admit(&self, now: Now, record: &Record<'_>, token: Option<u64>) -> Result<Admission, ProduceError> {
         self.check_accepting()?;
+
         let memory_bytes = record.max_size_bytes();
         if memory_bytes + HEADER_BYTES as u64 > u64::from(self.config.max_request_size.min(self.config.buffer_memory)) {
             return Err(ProduceError::RecordTooLarge);
@@ -107,6 +113,7 @@ impl Producer {
         if self.memory_bytes + memory_bytes > u64::from(self.config.buffer_memory) {
             return Err(ProduceError::BufferExhausted);
         }
+
         let timestamp = record.timestamp.unwrap_or(now.wall);
         Ok(Admission { number: self.record_count + 1, token, timestamp, memory_bytes })
     }
@@ -153,8 +160,10 @@ impl Producer {
         if !self.network.metadata.needs_update() {
             self.network.clock.request_step(0);
         }
+
         self.track(&topic.into());
         self.network.metadata.request_update();
+
         match self.network.metadata.status(topic) {
             Some(Err(error)) if !error.is_retriable() => AppendError::Failed(ProduceError::Request(error)),
             _ => AppendError::WouldBlock(ProduceError::MetadataTimeout),
@@ -179,6 +188,7 @@ impl Producer {
             queue.batches = in_flight;
             discarded.append(&mut idle);
         }
+
         for batch in discarded {
             self.fail_batch(batch, error);
         }
@@ -191,17 +201,20 @@ impl Producer {
         let Self { network, config, .. } = self;
         let topic = self.queues.topic_mut(record.topic)?;
         topic.used_us = Some(network.clock.now_us());
+
         let queue = topic.get_or_insert(partition);
         if !queue.has_room_for(admission.memory_bytes, config) {
             close_full_batch(queue, network, config);
             self.batch_count += 1;
             open_batch(queue, BatchId(self.batch_count), admission, network, config);
         }
+
         let batch = queue.batches.back_mut().expect("the last batch has room, or one was just added");
         let appended =
             Appended { batch: batch.id, index: batch.record_count, partition, timestamp: admission.timestamp };
         batch.push(record, admission);
         queue.last_size_bytes = batch.size_bytes;
+
         if let Some(token) = admission.token {
             let partition = queue.partition.clone();
             let partition_count = network.metadata.partition_count(record.topic);
@@ -211,9 +224,11 @@ impl Producer {
                 ProducerEvent::Batched { token, batch, partition, record_count, size_bytes },
             ]);
         }
+
         if !queue.has_room_for(1, config) {
             close_full_batch(queue, network, config);
         }
+
         Some(appended)
     }
 
@@ -222,6 +237,7 @@ impl Producer {
         if let Some(named) = record.partition {
             return topic.has_partition(named).then_some((named, PartitionedBy::Explicit));
         }
+
         let queues = self.queues.topic_mut(record.topic)?;
         let last = &mut queues.last_partition;
         let queue = last.and_then(|last| queues.queues.get_mut(&last));
@@ -233,6 +249,7 @@ impl Producer {
         {
             close_full_batch(queue, &mut self.network, &self.config);
         }
+
         Some((chosen, by))
     }
 }
@@ -247,6 +264,7 @@ fn open_batch(
     let expected_bytes = queue.last_size_bytes.min(PREALLOCATED_BYTES_MAX).next_power_of_two();
     let first_bytes = HEADER_BYTES + usize::try_from(first.memory_bytes).unwrap_or_default();
     let capacity_bytes = expected_bytes.min(config.batch_size as usize).max(first_bytes);
+
     queue.batch_count += 1;
     queue.batches.push_back(Batch::new(id, queue.batch_count, first.number, network.clock.now_us(), capacity_bytes));
     network.clock.request_step(config.delivery_timeout_ms);

@@ -63,6 +63,7 @@ impl Batch {
     pub(super) fn new(id: BatchId, number: u64, first_record: u64, opened_us: u64, capacity_bytes: usize) -> Self {
         let mut builder = BatchBuilder::new();
         builder.reserve(capacity_bytes);
+
         Self {
             id,
             number,

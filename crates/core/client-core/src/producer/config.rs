@@ -89,12 +89,14 @@ impl ProducerConfig {
             self.transactional_id.is_none() || self.is_idempotent(),
             "transactional.id needs enable.idempotence=true.",
         )?;
+
         if self.is_idempotent() { self.check_idempotence() } else { Ok(()) }
     }
 
     fn check_idempotence(&self) -> Result<(), ConfigError> {
         require(self.acks == Acks::All, "enable.idempotence=true needs acks=all.")?;
         require(self.retries > 0, "enable.idempotence=true needs retries above 0.")?;
+
         require(
             self.max_in_flight <= IDEMPOTENT_IN_FLIGHT_MAX,
             "enable.idempotence=true needs max.in.flight.requests.per.connection of at most 5.",

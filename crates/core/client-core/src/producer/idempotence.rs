@@ -51,11 +51,13 @@ impl Idempotence {
             check(response.error_code)
                 .map(|()| (ProducerId::new(response.producer_id), ProducerEpoch::new(response.producer_epoch)))
         });
+
         let failures = self.failures.saturating_add(1);
         *self = match result {
             Ok(identity) => Self { identity: Some(identity), ..Self::default() },
             Err(_) => Self { failures, retry_us: network.retry_at(failures), ..Self::default() },
         };
+
         result.map(drop)
     }
 
@@ -81,6 +83,7 @@ impl Sequences {
         if self.identity != Some(identity) {
             *self = Self { identity: Some(identity), ..Self::default() };
         }
+
         let base_sequence = Some(self.next);
         self.next = self.next.advance_wrapping(record_count.cast_signed());
         ProducerBatch { id: identity.0, epoch: identity.1, base_sequence }

@@ -263,23 +263,28 @@ impl Client for Producer {
                 Request::Transaction(request) => self.handle_transaction_response(request, response),
             }
         }
+
         self.note_missing_topics();
         self.batch_waiting_records();
         self.expire_batches();
+
         if self.transactions.is_some() {
             self.advance_transaction();
         } else if self.config.is_idempotent() {
             self.idempotence.request_if_missing(&mut self.network, Request::InitProducerId);
         }
+
         self.send_batches();
         if self.flush_to.is_some_and(|last| self.has_completed(last)) {
             self.flush_to = None;
             self.events.push_back(ProducerEvent::Flushed);
         }
+
         let is_in_transaction = self.transaction_state().is_some_and(TransactionState::is_open);
         if self.is_closing && self.oldest_record().is_none() && !is_in_transaction {
             self.network.close();
         }
+
         self.untrack_idle_topics();
         self.network.end_step();
     }

@@ -127,6 +127,7 @@ impl Queue {
             let is_protected = !config.is_idempotent() || self.sequences.is_established(identity, topic_id);
             index == 0 || (is_behind_first_attempts && is_in_window && is_protected)
         };
+
         let lacks_identity = config.is_idempotent() && identity.is_none() && batch.producer.is_none();
         (can_send && !lacks_identity).then_some(index)
     }

@@ -47,6 +47,7 @@ impl Producer {
             if ready.is_empty() {
                 return;
             }
+
             for (leader, batches) in ready {
                 self.send_request(leader, &fit_into_request(batches, self.config.max_request_size));
             }
@@ -61,6 +62,7 @@ impl Producer {
             let count = queue.batches.iter().take_while(is_expired).count();
             expired.extend(queue.batches.drain(..count).map(|batch| (batch, queue.last_error)));
         }
+
         for (batch, last_error) in expired {
             self.fail_batch(batch, ProduceError::Expired { last_error });
         }
@@ -69,10 +71,12 @@ impl Producer {
     pub(super) fn handle_producer_id(&mut self, response: Response) {
         let result = self.idempotence.handle_response(&mut self.network, response);
         let Some(error) = result.err().filter(|error| !error.is_retriable()) else { return };
+
         let mut unsent = Vec::new();
         for queue in self.queues.active_mut() {
             unsent.extend(queue.batches.split_off(queue.batches.partition_point(|batch| batch.attempts > 0)));
         }
+
         for batch in unsent {
             self.fail_batch(batch, ProduceError::Request(error));
         }
@@ -88,6 +92,7 @@ impl Producer {
         {
             transactions.require_new_epoch();
         }
+
         let results = Results::new(response);
         for (partition, topic_id, id) in batches {
             match results.as_ref().map_err(|error| *error).and_then(|results| results.of(&partition, topic_id)) {
@@ -111,6 +116,7 @@ impl Producer {
         let is_urgent =
             self.is_closing || self.is_exhausted || self.transaction_state() == Some(TransactionState::Committing);
         let Self { network, config, .. } = self;
+
         let mut ready: OrdMap<_, Vec<_>> = OrdMap::new();
         let mut lingering: OrdMap<_, Vec<_>> = OrdMap::new();
         for queue in self.queues.active_mut() {
@@ -120,9 +126,11 @@ impl Producer {
                 queue.last_error = error.or(Some(ErrorCode::LeaderNotAvailable));
                 continue;
             };
+
             if is_busy(network, leader.node, config) || !network.connect(leader.node) {
                 continue;
             }
+
             let identity =
                 self.transactions.as_ref().map_or(self.idempotence.identity, |it| it.identity_for(partition));
             let Some(index) = queue.next(leader.node, leader.topic_id, identity, config) else { continue };
@@ -137,12 +145,14 @@ impl Producer {
                 None if self.combines_batches => (SendReason::Linger, &mut lingering),
                 None => continue,
             };
+
             let id = batch.id;
             let topic_id = leader.topic_id;
             let size_bytes = batch.size_bytes as u64;
             let batch = ReadyBatch { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
             list.entry(leader.node).or_default().push(batch);
         }
+
         // Add the lingering batches only if some batch's `linger.ms` has elapsed. Adding them whenever a batch fills up
         // would leave most batches underfilled at high throughput.
         for (leader, batches) in &mut ready {
@@ -150,6 +160,7 @@ impl Producer {
                 batches.extend(lingering.remove(leader).unwrap_or_default());
             }
         }
+
         ready
     }
 
@@ -162,6 +173,7 @@ impl Producer {
                 PartitionProduceData { index: batch.partition.index(), records, ..Default::default() },
             )
         });
+
         let topic =
             |name, topic_id, partition_data| TopicProduceData { name, topic_id, partition_data, ..Default::default() };
         let body = ProduceRequest {
@@ -171,6 +183,7 @@ impl Producer {
             timeout_ms: self.config.client.request_timeout_ms.cast_signed(),
             ..Default::default()
         };
+
         let lacks_id = batches.iter().any(|it| it.topic_id.is_zero());
         let call = Call::new(Peer::Broker(leader), ApiKey::Produce).by_name_if(lacks_id);
         let call = self.transactions.as_mut().map_or(call, |transactions| transactions.prepare_write(call));
@@ -186,10 +199,12 @@ impl Producer {
             .queues
             .get_mut(&ready.partition)
             .expect("a ready batch comes from a queue, and queues are never removed");
+
         let batch = &mut queue.batches[ready.index];
         if batch.producer.is_none() {
             batch.producer = identity.map(|it| queue.sequences.assign(it, batch.record_count));
         }
+
         batch.closed_by = Some(ready.reason);
         batch.attempts += 1;
         batch.in_flight_to = Some(leader);
@@ -201,15 +216,18 @@ impl Producer {
             attempt: batch.attempts,
             reason: ready.reason,
         });
+
         batch.encode(&self.config)
     }
 
     fn acknowledge(&mut self, partition: &TopicPartition, topic_id: TopicId, id: BatchId, stored: &Stored) {
         let Some(queue) = self.queues.get_mut(partition) else { return };
         let Some((_, batch)) = queue.remove(id) else { return };
+
         queue.last_error = None;
         queue.sequences.acknowledge(batch.producer, topic_id);
         self.memory_bytes -= batch.memory_bytes;
+
         let from = batch.in_flight_to.expect("a batch stays in flight until its request completes");
         let batch = batch.info(partition, self.network.clock.now_us());
         let Stored { base_offset, log_append_time } = *stored;
@@ -221,23 +239,28 @@ impl Producer {
         if error.is_invalid_metadata() || error == ErrorCode::RequestTimedOut {
             self.network.metadata.request_update();
         }
+
         let Some(queue) = self.queues.get_mut(partition) else { return };
         let Some((index, mut batch)) = queue.remove(id) else { return };
+
         let is_gap = matches!(error, ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId);
         // A sequence gap is caused by an earlier error. Keep the earlier error, because it is more informative.
         if !is_gap || queue.last_error.is_none() {
             queue.last_error = Some(error);
         }
         batch.may_be_stored |= !is_gap && error != ErrorCode::NotEnoughReplicas;
+
         let needs_new_sequence = is_gap && !batch.is_pipelined;
         // New sequence numbers need a new producer id or epoch, which the producer cannot get during a transaction.
         let is_stuck = needs_new_sequence && (batch.may_be_stored || self.transactions.is_some());
         if !(error.is_retriable() || is_gap) || is_stuck || batch.attempts > self.config.retries {
             return self.fail_batch(batch, ProduceError::Request(error));
         }
+
         if needs_new_sequence {
             self.idempotence.retire(batch.producer.take());
         }
+
         batch.in_flight_to = None;
         batch.retry_us = self.network.retry_at(batch.attempts);
         self.events
@@ -249,6 +272,7 @@ impl Producer {
         self.idempotence.retire(batch.producer);
         self.memory_bytes -= batch.memory_bytes;
         self.events.push_back(ProducerEvent::Failed { tokens: batch.tokens, batch: Some(batch.id), error });
+
         if let Some(transactions) = &mut self.transactions {
             if batch.producer.is_some() {
                 transactions.require_new_epoch();
@@ -267,6 +291,7 @@ pub(super) fn is_busy(network: &Network<Request>, broker: NodeId, config: &Produ
 /// The result is sorted by partition.
 fn fit_into_request(mut batches: Vec<ReadyBatch>, max_bytes: u32) -> Vec<ReadyBatch> {
     batches.sort_unstable_by_key(|batch| batch.id);
+
     let mut size_bytes = 0;
     let fitting = batches.iter().take_while(|batch| {
         size_bytes += batch.size_bytes;
@@ -286,6 +311,7 @@ impl<'a> Results<'a> {
         let ResponseBody::Produce(response) = response.as_ref().map_err(|error| *error)? else {
             return Err(INCOMPLETE_RESPONSE);
         };
+
         let entries = response.responses.iter().flat_map(|topic| {
             topic.partition_responses.iter().map(|it| ((topic.topic_id, it.index, topic.name.as_str()), it))
         });

@@ -26,9 +26,11 @@ impl Producer {
         self.check_accepting()?;
         let [key_bytes, value_bytes] = [&record.key, &record.value].map(|field| field.as_ref().map(Bytes::len));
         self.events.push_back(ProducerEvent::Serialized { token, key_bytes, value_bytes });
+
         let admission = self.admit(now, &record.borrow(), Some(token))?;
         self.charge(admission);
         self.track(&record.topic);
+
         let waiting = self.waiting.entry(Arc::clone(&record.topic)).or_default();
         waiting.push_back(WaitingRecord { admission, since_us: now.mono_us, record });
         Ok(())
@@ -64,6 +66,7 @@ impl Producer {
         if self.place(&record.borrow(), admission).is_some() {
             return true;
         }
+
         let error = match self.await_metadata(&record.topic) {
             AppendError::Failed(error) => error,
             AppendError::WouldBlock(error) if self.network.clock.has_elapsed(since_us, self.config.max_block_ms) => {

@@ -68,6 +68,7 @@ impl Commits {
             *first_failure = first_failure.and(result);
             records.push((offset, kind));
         }
+
         (!records.is_empty()).then(|| ShareEvent::Acknowledged { partition: partition.clone(), records, result })
     }
 

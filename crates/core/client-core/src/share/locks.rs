@@ -68,11 +68,13 @@ impl Locks {
     pub(super) fn acquire(&mut self, acquired: &Acquired, lock: Lock, now_us: u64) -> Vec<Acknowledgement> {
         self.held.retain(|_, it| now_us < it.expires_us);
         self.held.extend(acquired.records.iter().map(|(record, _)| (record.offset, lock)));
+
         let is_outdated = |acknowledgement: &mut Acknowledgement| {
             let offset = acknowledgement.offsets.start();
             acquired.records.binary_search_by_key(offset, |(record, _)| record.offset.get()).is_ok()
                 || acquired.gaps.iter().chain(&acquired.unread).any(|range| range.contains(offset))
         };
+
         let outdated = self.unsent.extract_if(.., is_outdated).collect();
         let missing = acquired.gaps.iter().map(|it| (it, GAP)).chain(acquired.unread.iter().map(|it| (it, RELEASE)));
         missing.for_each(|(offsets, code)| self.queue(offsets.clone(), code, lock, None));
@@ -85,6 +87,7 @@ impl Locks {
         if kind != AcknowledgeType::Renew {
             self.held.remove(&delivery.offset);
         }
+
         self.queue(delivery.offset.get()..=delivery.offset.get(), kind as i8, lock, Some(pending));
         true
     }
@@ -119,6 +122,7 @@ impl Locks {
                 Entry::Vacant(_) | Entry::Occupied(_) => self.unsent.push(acknowledgement),
             }
         }
+
         taken.into_values().collect()
     }
 

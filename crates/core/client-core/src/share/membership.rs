@@ -57,17 +57,21 @@ impl ShareConsumer {
         if !wants_membership && self.member.has_left() {
             return;
         }
+
         let group_id = &self.config.group_id;
         let Some(coordinator) = self.coordinator.connect(&mut self.network, group_id, Request::FindCoordinator) else {
             return;
         };
+
         let member = &mut self.member;
         let is_urgent = !wants_membership || member.needs_heartbeat;
         if member.is_in_flight || !(is_urgent || self.network.clock.is_due(member.next_heartbeat_us)) {
             return;
         }
+
         member.is_in_flight = true;
         member.needs_heartbeat = false;
+
         // Every heartbeat carries all fields, so that its response has the assignment, and a lost one does no harm.
         let request = ShareGroupHeartbeatRequest {
             group_id: group_id.clone(),
@@ -78,6 +82,7 @@ impl ShareConsumer {
                 .then(|| self.subscription.iter().map(ToString::to_string).collect()),
             ..Default::default()
         };
+
         let context = if wants_membership { Request::Heartbeat } else { Request::Leave };
         self.network.send(Call::new(coordinator, ApiKey::ShareGroupHeartbeat), context, |_| request);
     }
@@ -89,8 +94,10 @@ impl ShareConsumer {
             check(response.error_code).map(|()| self.apply_heartbeat(response))
         });
         self.coordinator.observe(&mut self.network, result.err());
+
         let Err(error) = result else { return };
         let failures = self.member.failures.saturating_add(1);
+
         let is_fenced = matches!(error, ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch)
             // In response to a join, this error means that the group has another type.
             || (error == ErrorCode::GroupIdNotFound && self.member.epoch != Some(JOINING_EPOCH));
@@ -99,6 +106,7 @@ impl ShareConsumer {
         } else {
             self.report_error(None, error);
         }
+
         self.member.failures = failures;
         self.member.next_heartbeat_us = self.network.retry_at(failures);
     }
@@ -112,6 +120,7 @@ impl ShareConsumer {
                 metadata.request_update();
             }
         }
+
         let names = self.member.assigned.values().filter_map(|it| it.name.as_ref());
         if names.clone().ne(&self.assignment) {
             self.assignment = names.cloned().collect();
@@ -124,6 +133,7 @@ impl ShareConsumer {
             // Leave last, in case the broker releases the records of a member that leaves.
             return !self.member.has_left() && self.has_sessions();
         }
+
         let is_receiving = self.demand.is_some()
             || !self.network.clock.has_elapsed(self.received_us, self.config.max_poll_interval_ms);
         is_receiving && !self.subscription.is_empty()
@@ -135,15 +145,18 @@ impl ShareConsumer {
         if member.epoch.replace(epoch) != Some(epoch) {
             self.events.push_back(ShareEvent::Joined { member_id: self.member_id.clone(), epoch });
         }
+
         if let Some(assignment) = response.assignment {
             let topics = assignment.topic_partitions.iter();
             let keys = topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index)));
             let assigned: Vec<_> = keys.map(|key| (key, member.assigned.remove(&key).unwrap_or_default())).collect();
             member.assigned = assigned.into_iter().collect();
         }
+
         member.failures = 0;
         member.next_heartbeat_us =
             self.network.clock.schedule_after(response.heartbeat_interval_ms.max(0).cast_unsigned());
+
         if member.assigned.is_empty() && member.early_heartbeats < EARLY_HEARTBEATS_MAX {
             member.early_heartbeats += 1;
             member.next_heartbeat_us = member.next_heartbeat_us.min(self.network.retry_at(member.early_heartbeats));

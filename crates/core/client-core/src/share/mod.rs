@@ -128,6 +128,7 @@ impl ShareConsumer {
     /// In implicit mode, this call first accepts the records of the previous call that are not acknowledged yet.
     pub fn receive(&mut self, now: Now, max_records: usize, mut sink: impl FnMut(ShareRecord)) -> usize {
         self.accept_implicitly(now);
+
         let mut count = 0;
         let limit = u32::try_from(max_records).unwrap_or(u32::MAX).min(self.config.max_poll_records);
         while count < limit
@@ -143,11 +144,13 @@ impl ShareConsumer {
                 sink(record);
             }
         }
+
         self.received_us = now.mono_us;
         let demand = (count == 0 && limit > 0 && self.closing_since_us.is_none()).then_some(limit);
         if mem::replace(&mut self.demand, demand) != demand || self.member.has_left() {
             self.step(now, Input::Tick);
         }
+
         count as usize
     }
 
@@ -260,6 +263,7 @@ impl ShareConsumer {
     fn continue_closing(&mut self, since_us: u64) {
         self.demand = None;
         self.buffer.clear();
+
         let is_timed_out = self.network.clock.has_elapsed(since_us, self.config.client.request_timeout_ms);
         if is_timed_out || (!self.has_sessions() && self.member.has_left()) {
             for broker in self.sessions.keys().copied().collect::<Vec<_>>() {
@@ -287,14 +291,17 @@ impl Client for ShareConsumer {
                 Request::Session(broker) => self.handle_session_response(broker, response),
             }
         }
+
         self.end_disconnected_sessions();
         if let Some(since_us) = self.closing_since_us {
             self.continue_closing(since_us);
         }
+
         self.commits.report(&mut self.events);
         self.resolve_assignment();
         self.maintain_membership();
         self.send_requests();
+
         for (topic, error) in self.network.metadata.watch(&self.subscription, &mut self.topic_errors) {
             self.events.push_back(ShareEvent::TopicUnavailable { topic, error });
         }

@@ -97,12 +97,14 @@ impl Acquired {
             }
             range.last_offset.checked_add(1)
         })?;
+
         let range_from = |offset: Offset| ranges.get(ranges.partition_point(|it| it.last_offset < offset.get()));
         let mut acquired = Self::default();
         let mut read_to = Offset::ZERO;
         for batch in batches(bytes).take_while(|batch| !matches!(batch, Err(BatchError::Incomplete { .. }))) {
             let decoded = batch.ok().and_then(|batch| {
                 batch.check_crc().ok()?;
+
                 let from = batch.header().base_offset.max(read_to);
                 let end = end_offset(batch.header())?;
                 let is_wanted = range_from(from).is_some_and(|it| it.first_offset < end.get());
@@ -111,16 +113,19 @@ impl Acquired {
                 }
                 Some((decode_batch(&bytes.slice_ref(batch.bytes()), partition, from, broker)?, end))
             });
+
             let Some((records, end)) = decoded else {
                 acquired.is_corrupt = true;
                 break;
             };
+
             acquired.records.extend(records.into_iter().filter_map(|record| {
                 let range = range_from(record.offset).filter(|it| it.first_offset <= record.offset.get())?;
                 Some((record, range.delivery_count.max(0).cast_unsigned()))
             }));
             read_to = read_to.max(end);
         }
+
         acquired.find_missing(ranges, read_to.get());
         Some(acquired)
     }
@@ -134,6 +139,7 @@ impl Acquired {
                 self.gaps.extend(nonempty(next..=offset - 1));
                 next = next.max(offset + 1);
             }
+
             self.gaps.extend(nonempty(next..=range.last_offset.min(read_to - 1)));
             self.unread.extend(nonempty(next.max(read_to)..=range.last_offset));
         }

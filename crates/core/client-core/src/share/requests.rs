@@ -41,6 +41,7 @@ impl ShareConsumer {
         if let Some(max_records) = self.demand {
             self.send_fetches(max_records);
         }
+
         let Self { network, sessions, config, commits, .. } = self;
         let is_closing = self.closing_since_us.is_some();
         let now_us = network.clock.now_us();
@@ -51,6 +52,7 @@ impl ShareConsumer {
                 if is_closing && !session.has_unsent() {
                     session.close(now_us);
                 }
+
                 let request = session.acknowledge(config.group_id.clone(), self.member_id.clone(), now_us);
                 let call = Call::new(Peer::Broker(*broker), ApiKey::ShareAcknowledge);
                 network.send(call, Request::Session(*broker), |_| request);
@@ -61,6 +63,7 @@ impl ShareConsumer {
     fn send_fetches(&mut self, max_records: u32) {
         let mut wanted = self.fetchable_partitions();
         let broker_count = u32::try_from(wanted.len()).unwrap_or(u32::MAX);
+
         let now_us = self.network.clock.now_us();
         let network = &mut self.network;
         wanted.retain(|broker, partitions| {
@@ -68,19 +71,23 @@ impl ShareConsumer {
             if session.in_flight.is_some() || !network.clock.is_due(session.retry_us) || !network.connect(*broker) {
                 return false;
             }
+
             // A commit does not wait for a long poll, and neither does a fetch for the acknowledgements' linger time.
             let must_flush =
                 session.has_unsent() && (self.commits.is_waiting() || !session.can_piggyback(partitions, now_us));
             if must_flush {
                 session.flush_us = Some(now_us);
             }
+
             !must_flush
         });
+
         if self.config.acquire_mode == AcquireMode::BatchOptimized {
             let max_records = self.config.max_poll_records;
             let wait_ms = self.config.fetch_max_wait_ms;
             return wanted.into_iter().for_each(|(broker, it)| self.send_fetch(broker, it, max_records, wait_ms));
         }
+
         let next = wanted.keys().copied().min_by_key(|broker| Some(*broker) <= self.turns.last);
         if let Some((broker, partitions)) = next.and_then(|broker| wanted.remove_entry(&broker))
             && self.network.clock.is_due(self.turns.until_us)
@@ -106,16 +113,19 @@ impl ShareConsumer {
                 brokers.entry(leader.node).or_default().insert(*key, name.clone());
             }
         }
+
         brokers
     }
 
     fn send_fetch(&mut self, broker: NodeId, partitions: Partitions, max_records: u32, wait_ms: u32) {
         let peer = Peer::Broker(broker);
         let is_limited = self.config.acquire_mode == AcquireMode::RecordLimit;
+
         // An older version would silently ignore the acquire mode.
         if is_limited && !self.network.supports(peer, ApiKey::ShareFetch, FIRST_VERSION_WITH_RENEWALS) {
             return self.fail_session(broker, ErrorCode::UnsupportedVersion);
         }
+
         let Self { config, network, .. } = self;
         let request = ShareFetchRequest {
             group_id: Some(config.group_id.clone()),
@@ -128,10 +138,13 @@ impl ShareConsumer {
             share_acquire_mode: is_limited.into(),
             ..Default::default()
         };
+
         let session = self.sessions.entry(broker).or_default();
         let now_us = network.clock.now_us();
+
         // Wait at least 1 ms between empty fetches, so that immediate responses cannot cause a busy loop.
         session.retry_us = add_ms(now_us, 1);
+
         let request = session.fetch(partitions, request, now_us);
         let call =
             Call::new(peer, ApiKey::ShareFetch).with_timeout(config.client.request_timeout_ms.saturating_add(wait_ms));

@@ -25,6 +25,7 @@ impl ShareConsumer {
     #[allow(clippy::wildcard_enum_match_arm, reason = "a response always matches the API of its request")]
     pub(super) fn handle_session_response(&mut self, broker: NodeId, response: Response) {
         self.turns.end(broker);
+
         let result = response.and_then(|body| match body {
             ResponseBody::ShareFetch(response) => {
                 check(response.error_code).map(|()| self.handle_fetch(broker, response))
@@ -34,6 +35,7 @@ impl ShareConsumer {
             }
             _ => Err(INCOMPLETE_RESPONSE),
         });
+
         match result {
             Err(error) => self.fail_session(broker, error),
             Ok(()) if self.session(broker).is_closing() => self.end_session(broker, ErrorCode::ShareSessionNotFound),
@@ -56,6 +58,7 @@ impl ShareConsumer {
         if self.session(broker).is_open() {
             self.network.disconnect(Peer::Broker(broker));
         }
+
         let failures = self.session(broker).failures.saturating_add(1);
         self.end_session(broker, error);
         self.sessions.insert(broker, Session::backing_off(failures, self.network.retry_at(failures)));
@@ -85,9 +88,11 @@ impl ShareConsumer {
             .into_iter()
             .flat_map(|topic| topic.partitions.into_iter().map(move |it| ((topic.topic_id, it.partition_index), it)));
         let partitions: OrdMap<_, _> = partitions.collect();
+
         // The acknowledgements come first, because the same response may acquire the released records again.
         let codes = partitions.iter().map(|(key, it)| (*key, it.acknowledge_error_code)).collect();
         self.complete_acknowledgements(broker, &codes, response.acquisition_lock_timeout_ms);
+
         let lock_duration_ms = response.acquisition_lock_timeout_ms.max(0).cast_unsigned();
         for (key, data) in partitions {
             let result = check(data.error_code).and_then(|()| self.acquire(broker, key, data, lock_duration_ms));
@@ -110,6 +115,7 @@ impl ShareConsumer {
                 }
                 Err(_) => {}
             }
+
             self.events.extend(self.commits.complete(
                 &locks.partition,
                 sent.iter().filter_map(|it| it.pending),
@@ -132,16 +138,19 @@ impl ShareConsumer {
         let Some(name) = session.partitions.get(&key) else {
             return Ok(());
         };
+
         let bytes = data.records.as_ref().and_then(|it| it.in_memory().cloned()).unwrap_or_default();
         let acquired = Acquired::decode(&bytes, &mut data.acquired_records, name, broker).ok_or(INCOMPLETE_RESPONSE)?;
         let now_us = self.network.clock.now_us();
         let acquisition = self.network.random.uuid();
+
         let locks = session.locks.entry(key).or_insert_with(|| Locks::new(name.clone()));
         let outdated =
             locks.acquire(&acquired, Lock { acquisition, expires_us: add_ms(now_us, lock_duration_ms) }, now_us);
         let outdated = outdated.iter().filter_map(|it| it.pending);
         self.events.extend(self.commits.complete(name, outdated, Err(ErrorCode::InvalidRecordState)));
         session.flush_us = session.has_unsent().then(|| session.flush_us.unwrap_or(add_ms(now_us, LINGER_MS)));
+
         if !acquired.records.is_empty() {
             session.retry_us = 0;
             self.turns.empty_fetches = 0;
@@ -149,6 +158,7 @@ impl ShareConsumer {
                 self.received_us = now_us;
             }
         }
+
         self.buffer.extend(acquired.records.into_iter().map(|(record, delivery_count)| ShareRecord {
             record,
             delivery_count,
@@ -156,6 +166,7 @@ impl ShareConsumer {
             topic_id: key.0,
             acquisition,
         }));
+
         if acquired.is_corrupt { Err(ErrorCode::CorruptMessage) } else { Ok(()) }
     }
 
@@ -165,9 +176,11 @@ impl ShareConsumer {
             partition.failures = 0;
             return;
         };
+
         partition.failures = partition.failures.saturating_add(1);
         partition.retry_us = self.network.retry_at(partition.failures);
         self.network.metadata.request_update();
+
         let name = partition.name.clone();
         self.report_error(name, error);
     }

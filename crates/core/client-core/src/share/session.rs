@@ -84,6 +84,7 @@ impl Session {
                     ..batch
                 }
             });
+
             (
                 key.0,
                 FetchPartition {
@@ -93,11 +94,13 @@ impl Session {
                 },
             )
         });
+
         let topics =
             by_topic_id(listed, |topic_id, partitions| FetchTopic { topic_id, partitions, ..Default::default() });
         let removed = previous.into_keys().filter(|key| !self.partitions.contains_key(key));
         let forgotten_topics_data =
             by_topic_id(removed, |topic_id, partitions| ForgottenTopic { topic_id, partitions, ..Default::default() });
+
         self.in_flight = Some(sent);
         ShareFetchRequest { share_session_epoch: self.epoch, topics, forgotten_topics_data, ..request }
     }
@@ -115,6 +118,7 @@ impl Session {
                     ..batch
                 }
             });
+
             (
                 key.0,
                 AcknowledgePartition {
@@ -124,6 +128,7 @@ impl Session {
                 },
             )
         });
+
         let request = ShareAcknowledgeRequest {
             group_id: Some(group_id),
             member_id: Some(member_id),
@@ -136,6 +141,7 @@ impl Session {
             }),
             ..Default::default()
         };
+
         self.in_flight = Some(sent);
         request
     }

@@ -91,11 +91,14 @@ impl Producer {
             let event = transactions.close(&mut self.network.clock, self.config.max_block_ms);
             self.events.extend(event.map(ProducerEvent::Transaction));
         }
+
         if self.transactions.as_ref().is_some_and(|transactions| !transactions.may_commit()) {
             self.discard_records(ProduceError::TransactionAborted);
         }
+
         let has_records = self.oldest_record().is_some();
         let Some(transactions) = &mut self.transactions else { return };
+
         let batched: Vec<_> = self.queues.active().map(|queue| &queue.partition).collect();
         let event = transactions.advance(&mut self.network, &self.config, &batched, has_records);
         self.events.extend(event.map(ProducerEvent::Transaction));
@@ -110,6 +113,7 @@ impl Producer {
         if self.is_closing {
             return Err(TransactionError::Fatal(ProduceError::Closed));
         }
+
         call(transactions)?;
         self.step(now, Input::Tick);
         Ok(())

@@ -101,12 +101,14 @@ impl Sender {
             };
             (&commit.partition, commit.topic_id.unwrap_or_default(), entry)
         });
+
         let topic = |name, topic_id, partitions| TxnOffsetCommitRequestTopic {
             name,
             topic_id,
             partitions,
             ..Default::default()
         };
+
         let member = group.member.as_ref();
         TxnOffsetCommitRequest {
             transactional_id: self.transactional_id,

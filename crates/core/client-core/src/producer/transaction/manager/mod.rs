@@ -118,6 +118,7 @@ impl TransactionManager {
         if is_fatal(cause) {
             return self.fail_permanently(cause);
         }
+
         self.may_commit().then(|| {
             self.state = TransactionState::AbortRequired(cause);
             TransactionEvent::AbortRequired(cause)
@@ -144,6 +145,7 @@ impl TransactionManager {
         if self.current.offsets.is_some() {
             return Err(TransactionError::OffsetsPending);
         }
+
         offsets.sort_by(|a, b| a.partition.cmp(&b.partition));
         let is_added = self.protocol == TransactionProtocol::V2;
         self.current.offsets = Some(PendingOffsets { offsets, group, is_added });
@@ -168,6 +170,7 @@ impl TransactionManager {
         if self.state.is_open() && self.state != TransactionState::Committing {
             self.state = TransactionState::Aborting;
         }
+
         let gives_up = self.state == TransactionState::Initializing
             || (self.state.is_open() && clock.has_elapsed(since_us, timeout_ms));
         gives_up.then(|| self.fail_permanently(ProduceError::Closed)).flatten()

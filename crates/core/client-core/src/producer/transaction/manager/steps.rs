@@ -58,13 +58,16 @@ impl TransactionManager {
         if self.is_in_flight {
             return None;
         }
+
         let step = self.next_step(batched, has_records)?;
         if matches!(step, Step::End) && !self.current.may_be_started {
             return Some(self.end_transaction());
         }
+
         if network.clock.is_due(self.retry_us) {
             self.send(network, config, step);
         }
+
         None
     }
 
@@ -78,13 +81,16 @@ impl TransactionManager {
             TransactionRequest::FindCoordinator(kind) => return self.handle_lookup(network, kind, response),
             TransactionRequest::Step(step) => step,
         };
+
         self.is_in_flight = false;
         if matches!(self.state, TransactionState::Fatal(_)) {
             return None;
         }
+
         self.current.needs_new_epoch |= response.is_err() && !matches!(step, Step::InitProducerId);
         let result = response.and_then(|body| requests::result_of(&body));
         self.coordinator_mut(step.coordinator()).observe(network, result.err());
+
         match result.and_then(|identity| self.complete(&step, identity)) {
             Ok(event) => {
                 self.failures = 0;
@@ -98,6 +104,7 @@ impl TransactionManager {
         if self.needs_init {
             return Some(Step::InitProducerId);
         }
+
         if self.may_commit() {
             let new: Vec<_> = batched.iter().copied().filter(|it| self.needs_adding(it)).cloned().collect();
             if !new.is_empty() {
@@ -107,6 +114,7 @@ impl TransactionManager {
                 return Some(if pending.is_added { Step::CommitOffsets } else { Step::AddOffsets });
             }
         }
+
         let is_ending = matches!(self.state, TransactionState::Committing | TransactionState::Aborting);
         (is_ending && !has_records).then_some(Step::End)
     }
@@ -124,10 +132,12 @@ impl TransactionManager {
             }
             _ => self.coordinator.connect(network, &self.transactional_id, lookup),
         };
+
         let Some(peer) = peer else { return };
         if self.state == TransactionState::Initializing {
             self.protocol = TransactionProtocol::negotiate(network, peer, config);
         }
+
         let body = self.request(&step, config);
         let mut call = Call::new(peer, body.api_key());
         if call.api == ApiKey::TxnOffsetCommit
@@ -135,9 +145,11 @@ impl TransactionManager {
         {
             call = call.by_name_if(pending.offsets.iter().any(|it| it.topic_id.is_none()));
         }
+
         if !self.needs_init {
             call = self.prepare_write(call);
         }
+
         self.is_in_flight = true;
         network.send(call, Request::Transaction(TransactionRequest::Step(step)), |_| body);
     }
@@ -165,6 +177,7 @@ impl TransactionManager {
                 let (producer_id, epoch) = identity.ok_or(INCOMPLETE_RESPONSE)?;
                 self.identity = identity;
                 self.needs_init = false;
+
                 (self.state == TransactionState::Initializing).then(|| {
                     self.state = TransactionState::Ready;
                     TransactionEvent::Initialized { producer_id, epoch, protocol: self.protocol }
@@ -210,11 +223,14 @@ impl TransactionManager {
             } else {
                 network.retry_at(self.failures)
             };
+
             return None;
         }
+
         // Older versions of the transaction coordinator's APIs report fencing with this error (KIP-588).
         let is_fenced = error == ErrorCode::InvalidProducerEpoch && step.coordinator() == CoordinatorType::Transaction;
         let cause = ProduceError::Request(if is_fenced { ErrorCode::ProducerFenced } else { error });
+
         let is_aborting = self.state == TransactionState::Aborting;
         let is_unconfirmed = self.protocol == TransactionProtocol::Original && !self.current.is_started;
         match step {
