@@ -42,6 +42,7 @@ impl<K, V> Chunks<K, V> {
         let Some((_, later)) = self.list.split_first() else { return Err(Position::default()) };
         let chunk = later.partition_point(|chunk| chunk[0].0.borrow() <= key);
         let entries = &self.list[chunk];
+
         let mut low = 0;
         let mut high = entries.len();
         while low < high {
@@ -52,6 +53,7 @@ impl<K, V> Chunks<K, V> {
                 Ordering::Greater => high = index,
             }
         }
+
         Err(Position { chunk, index: low })
     }
 
@@ -65,11 +67,13 @@ impl<K, V> Chunks<K, V> {
             Ok(position) => Position { index: position.index + usize::from(after), ..position },
             Err(position) => position,
         };
+
         let start = match start {
             Bound::Included(key) => gap(key, false),
             Bound::Excluded(key) => gap(key, true),
             Bound::Unbounded => Position::default(),
         };
+
         let end = match end {
             Bound::Included(key) => gap(key, true),
             Bound::Excluded(key) => gap(key, false),
@@ -112,10 +116,12 @@ impl<K, V> Chunks<K, V> {
             let middle = if appends { Self::CAPACITY } else { Self::CAPACITY / 2 };
             let upper = self.list[at.chunk].split_off(middle);
             self.list.insert(at.chunk + 1, upper);
+
             if at.index >= middle {
                 at = Position { chunk: at.chunk + 1, index: at.index - middle };
             }
         }
+
         self.list[at.chunk].insert(at.index, (key, value));
         self.len += 1;
         self.value_mut(at)
@@ -124,12 +130,14 @@ impl<K, V> Chunks<K, V> {
     pub(crate) fn remove(&mut self, at: Position) -> (K, V) {
         let entry = self.list[at.chunk].remove(at.index);
         self.len -= 1;
+
         if self.list[at.chunk].is_empty() {
             self.list.remove(at.chunk);
         } else {
             self.merge_with_previous(at.chunk + 1);
             self.merge_with_previous(at.chunk);
         }
+
         entry
     }
 
@@ -157,6 +165,7 @@ impl<K, V> Chunks<K, V> {
             chunk.retain_mut(|(key, value)| keep(key, value));
             self.len += chunk.len();
         }
+
         self.list.dedup_by(Self::merge);
         if self.len == 0 {
             self.list = Vec::new();
@@ -168,14 +177,17 @@ impl<K, V> Chunks<K, V> {
         if self.list.is_empty() {
             return Self::new();
         }
+
         let mut list = self.list.split_off(at.chunk + 1);
         let first = self.list[at.chunk].split_off(at.index);
         if !first.is_empty() {
             list.insert(0, first);
         }
+
         if at.index == 0 {
             self.list.pop();
         }
+
         let mut upper = Self { len: list.iter().map(Vec::len).sum(), list };
         self.len -= upper.len;
         self.merge_with_previous(at.chunk);
