@@ -106,6 +106,7 @@ impl<'a> Guard<'a> {
         let Err(decision) = self.grants.check(self.access.authorizer, self.access.acls(), &action) else {
             return Ok(());
         };
+
         self.record_denial(operation, kind, name, decision);
         Err(authorization_error(kind))
     }

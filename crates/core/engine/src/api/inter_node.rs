@@ -66,6 +66,7 @@ pub fn is_inter_node_denial(response: &ResponseBody) -> bool {
             }
         };
     }
+
     let code = first_error_code!(
         AddPartitionsToTxn AddRaftVoter AllocateProducerIds AlterPartition AssignReplicasToDirs BeginQuorumEpoch
         BrokerHeartbeat BrokerRegistration ControllerRegistration EndQuorumEpoch Envelope FetchSnapshot UpdateRaftVoter

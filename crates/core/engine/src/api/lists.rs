@@ -20,6 +20,7 @@ pub(super) fn nested(lens: impl Iterator<Item = usize>) -> usize {
 pub(super) fn by_item<A: Clone, T>(mut message: A, list: List<A, T>, cost: impl Fn(&T) -> usize) -> Vec<Part<A>> {
     let items = take(list(&mut message));
     let mut parts = Vec::new();
+
     let mut body = message.clone();
     let mut used = 0;
     for item in items {
@@ -29,9 +30,11 @@ pub(super) fn by_item<A: Clone, T>(mut message: A, list: List<A, T>, cost: impl 
             body = message.clone();
             used = 0;
         }
+
         used += more;
         list(&mut body).push(item);
     }
+
     parts.push(Part { body, continues: Continues::Nothing });
     parts
 }
@@ -55,6 +58,7 @@ pub(super) fn by_partition_keeping_pairs<A: Clone, T: Clone, P>(
     let all = take(topics(&mut message));
     let mut parts = Vec::new();
     let mut body = message.clone();
+
     let mut used = 0;
     let mut continues = Continues::Nothing;
     for mut topic in all {
@@ -67,22 +71,26 @@ pub(super) fn by_partition_keeping_pairs<A: Clone, T: Clone, P>(
                 used = 0;
                 continues = if is_begun { Continues::Topic } else { Continues::Nothing };
             }
+
             let mut own: Vec<P> = rest.by_ref().take(ENTRIES_PER_STEP - used).collect();
             if let Some(last) = own.last()
                 && let Some(second) = rest.next_if(|next| is_pair(last, next))
             {
                 own.push(second);
             }
+
             used += own.len().max(1);
             let mut piece = topic.clone();
             *partitions(&mut piece) = own;
             topics(&mut body).push(piece);
             is_begun = true;
+
             if rest.peek().is_none() {
                 break;
             }
         }
     }
+
     parts.push(Part { body, continues });
     parts
 }
@@ -96,6 +104,7 @@ pub(super) fn append_topics<T, P>(whole: &mut Vec<T>, part: Vec<T>, continues: C
     {
         partitions(last).append(partitions(&mut first));
     }
+
     whole.extend(part);
 }
 
@@ -111,12 +120,14 @@ pub(super) fn limit_occurrences<T: Ord>(times: usize, names: &mut Vec<T>) {
     if names.len() <= times {
         return;
     }
+
     let mut seen = OrdMap::new();
     let is_kept = |name| {
         let count = seen.entry(name).or_insert(0);
         *count += 1;
         *count <= times
     };
+
     let kept: Vec<bool> = names.iter().map(is_kept).collect();
     let mut kept = kept.into_iter();
     names.retain(|_| kept.next().unwrap_or(true));

@@ -118,12 +118,15 @@ impl<A: Api, B: Budget<A>> Parts for TypedParts<A, B> {
                     (self.merge)(whole, body.error_response(version, &error), continues);
                 }
             }
+
             if self.budget.ends_before(&self.remaining.front()?.body, whole) {
                 self.remaining.clear();
             }
         }
+
         let Part { mut body, continues } = self.remaining.pop_front()?;
         self.continues = continues;
+
         let version = self.budget.prepare(&mut body, version, self.remaining.is_empty());
         Some((body.into(), version))
     }
@@ -131,6 +134,7 @@ impl<A: Api, B: Budget<A>> Parts for TypedParts<A, B> {
     fn add_response(&mut self, body: ResponseBody) {
         let mut part = A::downcast_response(body).expect("a handler responds with the API of its request");
         self.budget.charge(&mut part);
+
         match &mut self.response {
             Some(whole) => (self.merge)(whole, part, self.continues),
             None => self.response = Some(part),

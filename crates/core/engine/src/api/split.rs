@@ -55,9 +55,11 @@ pub fn split_request(mut request: Box<Request>, max_page_partitions: u32) -> Spl
     let options = SplitOptions { version: request.version, max_page_partitions };
     let Some(descriptor) = table::descriptor_mut(&mut request.body) else { return Split::Whole(request) };
     descriptor.normalize();
+
     if descriptor.cost() <= descriptor.step_limit() {
         return Split::Whole(request);
     }
+
     match descriptor.plan(options) {
         Plan::Reject(response) => Split::Rejected(*response),
         Plan::Serve(parts) => Split::Parts(RequestParts { head: *request, parts, close_reason: None }),

@@ -58,6 +58,7 @@ impl AutoTopicCreation {
         if shared.state != BrokerState::Serving {
             return Vec::new();
         }
+
         let needed = match &request.body {
             RequestBody::Metadata(body) => missing_topics(request, body, static_config, cx),
             RequestBody::FindCoordinator(body) => {
@@ -129,6 +130,7 @@ impl AutoTopicCreation {
         for name in names {
             self.being_created.remove(name);
         }
+
         let being_created = &self.being_created;
         let is_due = |(_, needed): &mut (Box<Request>, Vec<String>)| !needed.iter().any(|n| being_created.contains(n));
         self.waiting.extract_if(.., is_due).collect()
@@ -168,9 +170,11 @@ fn missing_topics(
     if !is_allowed {
         return Vec::new();
     }
+
     let is_missing = |name: &&str| {
         cx.image.topics.by_name(name).is_none() && names::check_new(name).is_ok() && !names::is_internal(name)
     };
+
     let requested = describe::topics_by_name(body, request.version).into_iter();
     let mut missing: Vec<String> = requested.filter(is_missing).map(ToString::to_string).collect();
     missing.sort_unstable();
@@ -188,6 +192,7 @@ fn to_create(name: &str, static_config: &NodeConfig, cx: &Context<'_>) -> Creata
             if is_set("default.replication.factor") { static_config.default_replication_factor } else { -1 };
         return CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };
     };
+
     let brokers = cx.image.brokers.values().filter(|broker| broker.is_active()).count();
     CreatableTopic {
         name,

@@ -67,26 +67,32 @@ impl DirAssignments {
             let Some(Assignment { directory, is_retried, min_remaining }) = assign(log, &shared.replicas) else {
                 continue;
             };
+
             let mut partition = PartitionData { partition_index: log.partition.get(), ..Default::default() };
             if let Some(count) = min_remaining {
                 let field = i32::try_from(count).unwrap_or(i32::MAX).to_be_bytes();
                 partition.unknown_tagged_fields.push(MIN_REMAINING_ISR_TAG, Bytes::copy_from_slice(&field));
             }
+
             directories.entry(directory).or_default().entry(log.topic_id).or_default().push(partition);
             count += 1;
+
             if is_retried {
                 self.unaccepted.insert(log);
             }
         }
+
         if directories.is_empty() {
             return;
         }
+
         let topic = |(topic_id, partitions)| TopicData { topic_id, partitions, ..Default::default() };
         let directory = |(id, topics): (Uuid, OrdMap<TopicId, Vec<PartitionData>>)| DirectoryData {
             id,
             topics: topics.into_iter().map(topic).collect(),
             ..Default::default()
         };
+
         let body = AssignReplicasToDirsRequest {
             broker_id: cx.config.node_id.get(),
             broker_epoch: epoch.get(),

@@ -191,21 +191,26 @@ impl Heartbeats {
             self.delay(interval_ms, cx);
             return false;
         }
+
         self.backoff_until = None;
         self.last_contact = cx.now.mono;
+
         if response.should_shut_down && shared.state == BrokerState::ControlledShutdown {
             return true;
         }
+
         if !self.has_local_controller {
             let due = cx.now.mono.plus_ms(interval_ms);
             self.due = Some(due);
             cx.timers.set(due, Timer::Heartbeat);
         }
+
         if !response.is_caught_up || shared.state == BrokerState::ControlledShutdown {
             self.delay(FAST_HEARTBEAT_INTERVAL_MS, cx);
         } else if self.awaits_followers {
             self.delay(FOLLOWER_CHECK_INTERVAL_MS.min(interval_ms), cx);
         }
+
         false
     }
 

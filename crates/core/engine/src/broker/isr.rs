@@ -84,6 +84,7 @@ impl IsrProposals {
         if self.waiting.is_empty() || self.is_backing_off {
             return;
         }
+
         self.sent = core::mem::take(&mut self.waiting);
         let mut topics: Vec<TopicData> = Vec::new();
         for (log, proposal) in &self.sent {
@@ -97,6 +98,7 @@ impl IsrProposals {
                 }),
             }
         }
+
         let broker_id = cx.config.node_id.get();
         let broker_epoch = epoch.get();
         let body = AlterPartitionRequest { broker_id, broker_epoch, topics, ..Default::default() };
@@ -121,6 +123,7 @@ impl IsrProposals {
                 }
             }
         }
+
         outcomes
     }
 
@@ -130,11 +133,13 @@ impl IsrProposals {
     pub(super) fn retry_unresolved(&mut self, shared: &mut Shared, cx: &mut Context<'_>) {
         let mut unresolved = core::mem::take(&mut self.sent);
         unresolved.retain(|log, proposal| shared.replicas.get(*log).is_some_and(|it| it.awaits_outcome_of(proposal)));
+
         if !unresolved.is_empty() {
             self.waiting.extend(unresolved);
             self.is_backing_off = true;
             cx.timers.set(cx.now.mono.plus_ms(RETRY_BACKOFF_MS), Timer::IsrRetry);
         }
+
         self.send(shared, cx);
     }
 }

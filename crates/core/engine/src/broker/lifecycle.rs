@@ -80,6 +80,7 @@ impl Lifecycle {
         if shared.state != BrokerState::Registering && !self.is_reregistering {
             return;
         }
+
         let config = &self.static_config;
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
@@ -87,12 +88,14 @@ impl Lifecycle {
             let security_protocol = listener.protocol.code();
             broker_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
+
         let feature = |feature: &Feature| broker_registration_request::Feature {
             name: feature.name.to_string(),
             min_supported_version: feature.min,
             max_supported_version: feature.max,
             ..Default::default()
         };
+
         let ottla = Feature { name: OTTLA_BROKER, min: 0, max: metadata::memory_level(config.memory.max_bytes) };
         let request = BrokerRegistrationRequest {
             broker_id: config.node_id.get(),
@@ -118,6 +121,7 @@ impl Lifecycle {
         let node = cx.config.node_id;
         let code = ErrorCode::from_code(response.error_code);
         let is_first = self.registering_since.is_none();
+
         let since = *self.registering_since.get_or_insert(cx.now.mono);
         let may_retry = cx.now.mono < since.plus_ms(cx.config.lifecycle.registration_timeout_ms);
         match code {
@@ -153,6 +157,7 @@ impl Lifecycle {
                 } else {
                     ""
                 };
+
                 let reason = format!("the controller rejected the registration of broker {}: {name}{hint}", node);
                 cx.effects.push(Effect::Fatal(reason));
             }

@@ -116,11 +116,13 @@ impl LogDirs {
     ) -> Option<Uuid> {
         let mut avoided = self.cordoned(cx).unwrap_or_default();
         avoided.extend(hung);
+
         let mut usable = self.online.iter().copied().filter(|id| !avoided.contains(id));
         let requested = usable.clone().find(|id| Some(*id) == requested);
         if requested.is_some() || !is_unassigned || avoided.is_empty() {
             return requested;
         }
+
         self.turn = (self.turn + 1).checked_rem(usable.clone().count())?;
         usable.nth(self.turn)
     }
@@ -178,6 +180,7 @@ impl LogDirs {
         if self.full.is_empty() {
             return;
         }
+
         if let Some(replica) = replicas.get(log) {
             let cause = Cause::Event(replica.last_append_event());
             self.on_log_dir_written(replica.log_dir(), size_bytes, cause, cx);

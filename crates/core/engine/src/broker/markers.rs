@@ -55,12 +55,14 @@ impl MarkerRequests {
                 }
             }
         }
+
         let response = body.error_response(request.version, &ErrorCode::RequestTimedOut.into());
         let deadline = cx.now.mono.plus_ms(TIMEOUT_MS);
         match self.0.insert(request.id, PendingMarkers { response, deadline }, targets.len()) {
             Some(pending) => cx.respond(request.id, by_producer(pending.response)),
             None => cx.timers.set(deadline, Timer::WriteTxnMarkers(request.id)),
         }
+
         targets
     }
 
@@ -75,6 +77,7 @@ impl MarkerRequests {
             }
             code => code,
         };
+
         let (marker, topic, partition) = slot.position;
         let record = |pending: &mut PendingMarkers| {
             pending.response.markers[marker].topics[topic].partitions[partition].error_code = code.code();
@@ -102,6 +105,7 @@ fn by_producer(response: WriteTxnMarkersResponse) -> ResponseBody {
             merged.entry(marker.producer_id).or_default().entry(topic.name).or_default().extend(topic.partitions);
         }
     }
+
     let markers = merged.into_iter().map(|(producer_id, topics)| {
         let to_result = |(name, partitions)| WritableTxnMarkerTopicResult { name, partitions, ..Default::default() };
         WritableTxnMarkerResult {
@@ -116,6 +120,7 @@ fn by_producer(response: WriteTxnMarkersResponse) -> ResponseBody {
 fn to_marker(requested: &WritableTxnMarker, cx: &Context<'_>) -> Result<Marker, ErrorCode> {
     let producer = ProducerIdAndEpoch::new(requested.producer_id, requested.producer_epoch);
     producer.check_valid()?;
+
     Ok(Marker {
         end: EndTxn {
             producer_id: producer.id,

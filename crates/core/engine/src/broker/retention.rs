@@ -84,11 +84,13 @@ impl Retention {
         let round = self.round.take();
         let remaining = replicas.iter_after(round.map(|round| round.last_visited));
         let slice: Vec<LogId> = remaining.take(SLICE_REPLICAS).map(|replica| replica.log).collect();
+
         // A broker with a full disk may be unable to store the metadata that it needs to reach the leaders.
         let by = if log_dirs.has_full() { RetentionBy::Replica } else { RetentionBy::Leader };
         for log in &slice {
             apply_as(*log, by, replicas, cx);
         }
+
         let started_at = round.map_or(cx.now.mono, |round| round.started_at);
         let due = match slice.get(SLICE_REPLICAS - 1) {
             Some(&last_visited) => {
@@ -116,6 +118,7 @@ pub(super) fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx:
         let limits = replica.retention_limits(if replica.is_leader() { RetentionBy::Replica } else { by });
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_expiration, limits }));
     }
+
     // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
     if replica.has_verifications()
         && let Some(replica) = replicas.get_mut(log)

@@ -53,23 +53,28 @@ impl Scrubber {
         if let Some(at) = self.timer.take() {
             cx.timers.cancel(at, Timer::Scrub);
         }
+
         if self.is_running || shared.is_stopping() {
             return;
         }
+
         let rate = cx.config.log_scrub_bytes_per_second;
         if rate == 0 {
             self.pass_at = self.pass_at.map(|_| now.plus_ms(MAX_PAUSE_MS));
         }
+
         let due = if self.is_urgent { Some(now) } else { self.pass_at };
         let Some(due) = due.map(|due| due.max(self.not_before)) else { return };
         if due > now {
             self.timer = Some(due);
             return cx.timers.set(due, Timer::Scrub);
         }
+
         let is_pass_due = self.pass_at.is_some_and(|at| at <= now);
         let max_bytes = if is_pass_due { STEP_BYTES.min(rate) } else { 0 };
         self.is_running = true;
         self.is_urgent = false;
+
         let job = LogScrub { now: cx.now.wall, max_bytes, interval_ms: cx.config.log_scrub_interval_ms };
         cx.effects.push(Effect::Disk(DiskJob::Scrub(job)));
     }
@@ -82,19 +87,23 @@ impl Scrubber {
     pub(super) fn on_step_done(&mut self, result: &Result<ScrubReport, StorageError>, cx: &mut Context<'_>) {
         let now = cx.now.mono;
         self.is_running = false;
+
         let Ok(ScrubReport { is_urgent, scrubbed_bytes, next_pass_in_ms, .. }) = *result else {
             self.not_before = now.plus_ms(RETRY_MS);
             self.is_urgent = true;
             return;
         };
+
         self.not_before = now.plus_ms(if self.is_urgent { ERROR_SPACING_MS } else { 0 });
         self.is_urgent |= is_urgent;
+
         let busy_ms = scrubbed_bytes.saturating_mul(1000) / cx.config.log_scrub_bytes_per_second.max(1);
         let pause_ms = next_pass_in_ms.map_or(0, |delay_ms| delay_ms.clamp(1, MAX_PAUSE_MS));
         if scrubbed_bytes > 0 || next_pass_in_ms.is_some() {
             let wait_ms = pause_ms.max(i64::try_from(busy_ms).unwrap_or(MAX_PAUSE_MS));
             self.pass_at = Some(cx.now.mono.plus_ms(wait_ms));
         }
+
         if scrubbed_bytes > 0 {
             let node = cx.config.node_id;
             cx.events.report(Cause::Timer, || EventKind::LogsScrubbed { node, bytes: scrubbed_bytes });

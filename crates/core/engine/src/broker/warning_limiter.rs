@@ -22,6 +22,7 @@ impl WarningLimiter {
         if self.0.contains_key(&subject) || self.0.len() == MAX_SUBJECTS {
             return false;
         }
+
         self.0.insert(subject, now.plus_ms(REPEAT_INTERVAL_MS));
         true
     }

@@ -108,6 +108,7 @@ impl Clients {
             if (entry.added.bytes + added.bytes).leading_zeros() < entry.added.bytes.leading_zeros() {
                 entry.client_id = sender.short_client_id();
             }
+
             entry.added.bytes += added.bytes;
             entry.added.existing_bytes += added.existing_bytes;
             return;

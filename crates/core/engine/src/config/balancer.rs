@@ -36,6 +36,7 @@ impl BalancerConfig {
     pub(crate) fn read(layers: Layers<'_>) -> Self {
         let reader = Reader { layers };
         let nodes = |name| reader.list(name).iter().filter_map(|id| id.parse().ok()).map(NodeId::new).collect();
+
         let mode = match reader.text("ottla.balancer.mode").as_deref() {
             Some("off") => BalancerMode::Off,
             Some("on") => BalancerMode::On,

@@ -132,9 +132,11 @@ impl Reader<'_> {
     ) -> Result<QuorumConfig, ConfigError> {
         const VOTERS: &str = "controller.quorum.voters";
         const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
+
         let voters = self.list(VOTERS);
         let voters: Vec<_> = voters.iter().map(|text| voter(text)).collect::<Result<_, _>>()?;
         let bootstrap = self.list(BOOTSTRAP);
+
         let server = |text: &String| {
             let (host, port) = host_and_port(text).ok_or_else(|| {
                 ConfigError::new(
@@ -144,6 +146,7 @@ impl Reader<'_> {
             })?;
             Ok(Endpoint { host, port })
         };
+
         let bootstrap: Vec<Endpoint> = bootstrap.iter().map(server).collect::<Result<_, _>>()?;
         let is_voter = voters.iter().any(|(id, _)| *id == node_id);
         if is_controller && !voters.is_empty() && !is_voter {
@@ -153,19 +156,23 @@ impl Reader<'_> {
             );
             return Err(ConfigError::new(VOTERS, message));
         }
+
         let has_others = voters.len() > 1 || bootstrap.len() > 1;
         if is_controller && has_others && !listeners.iter().any(|listener| listener.is_controller) {
             let message = "a quorum of several controllers requires a controller listener; add CONTROLLER://:9093";
             return Err(ConfigError::new("listeners", message.to_owned()));
         }
+
         if !is_controller && is_voter {
             let message = format!("node {node_id} is listed as a voter, but process.roles does not include controller");
             return Err(ConfigError::new(VOTERS, message));
         }
+
         if !is_controller && voters.is_empty() && bootstrap.is_empty() {
             let message = "required on a broker-only node; list the controllers as host:port, separated by commas";
             return Err(ConfigError::new(BOOTSTRAP, message.to_owned()));
         }
+
         Ok(QuorumConfig {
             voters,
             bootstrap,

@@ -77,9 +77,11 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
     let layers = |source| brokers.iter().map(|entries| layer(entries, source)).collect::<Vec<_>>();
     let [per_broker, cluster_wide, files, built_in] =
         [Source::DynamicBroker, Source::DynamicDefaultBroker, Source::StaticBroker, Source::Default].map(layers);
+
     let none = ConfigMap::new();
     for key in keys() {
         let name = names_of(key).next().expect("a key without synonyms has its own name");
+
         // Leave out the cluster-wide dynamic defaults, which reach this node through the metadata log.
         let of_broker = |at: usize| value(key, [&per_broker[at], &files[at], &built_in[at]]);
         let theirs: OrdSet<String> = (0..brokers.len()).map(of_broker).collect();
@@ -94,6 +96,7 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
                 result.adopted.insert(name.into(), agreed.clone());
             }
         }
+
         let ours = value(key, [own, &result.adopted, &none]);
         let is_settled = theirs.contains(&ours) && (is_own || theirs.len() == 1);
         if !is_settled && !cluster_wide.iter().any(|layer| is_set(key, layer)) {
@@ -102,6 +105,7 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
             list.push(format!("{name} is {ours} on this node, but {theirs} on the other brokers"));
         }
     }
+
     result
 }
 
@@ -115,6 +119,7 @@ pub(crate) fn for_backup(layers: Layers<'_>) -> Properties {
             defaults.extend(names_of(key).next().map(|name| (name.into(), own)));
         }
     }
+
     defaults
 }
 

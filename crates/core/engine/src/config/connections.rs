@@ -56,18 +56,21 @@ impl Reader<'_> {
                 rate => Some(rate),
             },
         };
+
         let of_listener = |name: &str, key: &str| {
             let value = self.layers.properties.get(&prefix::prefixed(name, key));
             value.and_then(|value| value.trim().parse().ok()).unwrap_or(UNLIMITED)
         };
         let listeners =
             listeners.iter().map(|listener| (listener.name.clone(), capacity(&|key| of_listener(&listener.name, key))));
+
         let overrides = listener::items(&self.text(PER_IP_OVERRIDES).unwrap_or_default());
         let per_ip_overrides = overrides.iter().map(|item| parse_override(item)).collect::<Result<Vec<_>, _>>()?;
         let max_per_ip = self.unsigned(PER_IP);
         if max_per_ip == 0 && per_ip_overrides.is_empty() {
             return Err(ConfigError::new(PER_IP, format!("0 would reject every client; also set {PER_IP_OVERRIDES}")));
         }
+
         let node = capacity(&|key| self.unsigned(key));
         Ok(ConnectionLimits { node, listeners: listeners.collect(), max_per_ip, per_ip_overrides })
     }
@@ -81,6 +84,7 @@ fn parse_override(item: &str) -> Result<(String, u32), ConfigError> {
         }
         Some((host.to_owned(), count.trim().parse().ok()?))
     };
+
     let invalid = || ConfigError::new(PER_IP_OVERRIDES, format!("'{item}' is invalid; expected host:count"));
     item.rsplit_once(':').and_then(parse).ok_or_else(invalid)
 }

@@ -87,18 +87,21 @@ impl NodeConfig {
         changed.groups.share.assignment_interval_ms = reader.assignment_interval_ms("share");
         changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms("consumer");
         changed.groups.streams.common.assignment_interval_ms = reader.assignment_interval_ms("streams");
+
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
         changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");
         changed.log_cleaner_threads = reader.unsigned("log.cleaner.threads");
         changed.log_scrub_bytes_per_second = reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs();
         changed.log_scrub_interval_ms = reader.integer("ottla.log.scrub.interval.ms");
         changed.memory = reader.memory(self.memory.available_bytes);
+
         changed.producer_id_expiration_ms = reader.integer("producer.id.expiration.ms");
         changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
         changed.replication.has_stall_failover = reader.boolean("ottla.stall.failover.enable");
         changed.replication.stall_timeout_ms = reader.integer("ottla.stall.timeout.ms");
         changed.replication.leader_throttled_rate = reader.throttled_rate("leader.replication.throttled.rate");
         changed.replication.follower_throttled_rate = reader.throttled_rate("follower.replication.throttled.rate");
+
         changed.replication.log_dir_move_rate =
             reader.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs();
         changed.remote_storage = reader.remote_storage(self.remote_storage.store.clone());
@@ -141,8 +144,10 @@ impl NodeConfig {
             let message = "Ottla cannot apply this value as a dynamic config; move it to server.properties";
             return Err(Vec::from([ConfigError::new(name, message.into())]));
         }
+
         let mut properties = self.properties.clone();
         properties.extend(overrides.clone());
+
         let Self { properties, connection_limits, security, .. } = Self::from_properties(properties)?;
         let SecurityConfig { to_brokers, to_controllers, .. } = security;
         let security = SecurityConfig { to_brokers, to_controllers, ..self.security.clone() };

@@ -42,6 +42,7 @@ impl GroupsConfig {
                 return Err(format!("{name}.session.timeout.ms must be greater than {name}.heartbeat.interval.ms"));
             }
         }
+
         Ok(())
     }
 }

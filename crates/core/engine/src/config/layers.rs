@@ -75,19 +75,23 @@ impl Layers<'_> {
         if let Some((overrides, source)) = own {
             push(&mut found, overrides, key.name, Unit::Same, source);
         }
+
         let below = [
             (self.broker, Source::DynamicBroker),
             (self.cluster, Source::DynamicDefaultBroker),
             (self.properties, Source::StaticBroker),
         ];
+
         for (layer, source) in below {
             if own.is_none() {
                 push(&mut found, layer, key.name, Unit::Same, source);
             }
+
             for synonym in key.synonyms {
                 push(&mut found, layer, synonym.name, synonym.unit, source);
             }
         }
+
         if let Some(default) = key.default {
             found.push(LayerValue {
                 name: key.name.to_owned(),
@@ -96,6 +100,7 @@ impl Layers<'_> {
                 unit: Unit::Same,
             });
         }
+
         found
     }
 
@@ -112,6 +117,7 @@ fn convert(key: &ConfigKey, layer: &LayerValue) -> Option<ConfigValue> {
     if layer.unit == Unit::Same {
         return key.check(&layer.value).ok();
     }
+
     let count = layer.value.trim().parse::<i64>().ok()?;
     let converted = if count < 0 { -1 } else { count.saturating_mul(layer.unit.factor()) };
     key.check(&format!("{converted}")).ok()

@@ -72,6 +72,7 @@ pub(super) fn apply_defaults(properties: &mut Properties) {
     if !items(roles).iter().any(|role| role == "broker") {
         properties.entry("listeners".to_owned()).or_insert_with(|| DEFAULT_CONTROLLER_LISTENER.to_owned());
     }
+
     if properties.contains_key("advertised.listeners") {
         properties.entry("listeners".to_owned()).or_insert_with(|| WILDCARD_LISTENER.to_owned());
     }
@@ -90,6 +91,7 @@ fn is_wildcard_host(host: &str) -> bool {
 pub(super) fn read(properties: &Properties) -> Result<Vec<Listener>, ConfigError> {
     let listeners = properties.get("listeners").map_or(DEFAULT_LISTENER, String::as_str);
     let controllers = controller_names(properties);
+
     // As in Kafka, a controller listener defaults to PLAINTEXT only if `listener.security.protocol.map` is unset and no
     // listener uses TLS or SASL.
     let is_secured = |text: &String| ["SSL:", "SASL_"].iter().any(|prefix| text.to_uppercase().starts_with(prefix));
@@ -100,20 +102,24 @@ pub(super) fn read(properties: &Properties) -> Result<Vec<Listener>, ConfigError
         let is_controller = controllers.contains(&name);
         let default = (is_controller && has_default).then_some(SecurityProtocol::Plaintext);
         let protocol = protocol_of(properties, &name)?.or(default).ok_or_else(|| unmapped(&name))?;
+
         if found.iter().any(|other| other.name == name) {
             return Err(ConfigError::new(
                 "listeners",
                 format!("{name} is defined twice; listener names must be unique"),
             ));
         }
+
         if port != 0 && found.iter().any(|other| other.port == port && other.host == host) {
             return Err(ConfigError::new(
                 "listeners",
                 format!("two listeners use port {port}; give each its own port"),
             ));
         }
+
         found.push(Listener { name, host, port, advertised: None, is_controller, protocol });
     }
+
     advertise(properties, &mut found)?;
     Ok(found)
 }
@@ -154,14 +160,17 @@ fn advertise(properties: &Properties, listeners: &mut [Listener]) -> Result<(), 
                 format!("clients cannot connect to {text}; specify a host, or omit it to use this machine's name");
             return Err(ConfigError::new("advertised.listeners", message));
         }
+
         let Some(listener) = listeners.iter_mut().find(|listener| listener.name == name) else {
             return Err(ConfigError::new(
                 "advertised.listeners",
                 format!("{name} is advertised but not defined in listeners"),
             ));
         };
+
         listener.advertised = Some((host, port));
     }
+
     Ok(())
 }
 

@@ -57,12 +57,14 @@ pub fn check_properties(properties: &Properties) -> PropertyReport {
             }
             continue;
         };
+
         match (key.check(value), key.check_supported(value), key.status) {
             (Err(message), _, _) | (_, Err(message), Status::UnsupportedFatal) => report.errors.push(error(message)),
             (_, Err(message), _) => report.warnings.push(error(message)),
             (Ok(_), Ok(_), _) => {}
         }
     }
+
     report
 }
 
@@ -246,33 +248,39 @@ impl NodeConfig {
         if !errors.is_empty() {
             return Err(errors);
         }
+
         let none = ConfigMap::new();
         let reader = Reader { layers: Layers { broker: &none, cluster: &none, properties: &properties } };
         let node_id = reader.node_id().map_err(|error| errors.push(error)).unwrap_or_default();
         let listeners = listener::read(&properties).map_err(|error| errors.push(error)).unwrap_or_default();
+
         let http_listener = reader.host_and_port("ottla.http.listener");
         let http_listener = http_listener.map_err(|error| errors.push(error)).unwrap_or_default();
         let registry = reader.registry(&listeners, http_listener.as_ref().map(|(_, port)| *port));
         let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
         let http_allowed_hosts = reader.http_allowed_hosts().map_err(|error| errors.push(error)).unwrap_or_default();
         let store = reader.store().map_err(|error| errors.push(error)).unwrap_or_default();
+
         let is_broker = reader.has_role("broker");
         let is_controller = reader.has_role("controller");
         if errors.is_empty() {
             let checked = listener::check_roles(&listeners, is_broker, is_controller);
             checked.unwrap_or_else(|error| errors.push(error));
         }
+
         let quorum = reader.quorum(node_id, is_controller, &listeners);
         let quorum = quorum.map_err(|error| errors.push(error)).unwrap_or_default();
         if !errors.is_empty() {
             return Err(errors);
         }
+
         let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
         let connection_limits = reader.connection_limits(&listeners).map_err(|error| Vec::from([error]))?;
         let log_dirs = reader.log_dirs();
         let cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
         let checked = cordoned::check(&cordoned_log_dirs, &log_dirs);
         checked.map_err(|message| Vec::from([ConfigError::new(CORDONED_LOG_DIRS, message)]))?;
+
         Ok(Self {
             node_id,
             is_id_provisional: false,
@@ -380,6 +388,7 @@ impl Reader<'_> {
             let message = format!("broker.id ({legacy}) conflicts with node.id ({node}); remove broker.id");
             return Err(ConfigError { key: "broker.id".to_owned(), message });
         }
+
         let id = if has_node_id || legacy < 0 { node } else { legacy };
         Ok(NodeId::new(i32::try_from(id).unwrap_or_default()))
     }
@@ -421,6 +430,7 @@ impl Reader<'_> {
             initial_rebalance_delay_ms: int("group.initial.rebalance.delay.ms"),
             max_size: self.unsigned("group.max.size") as usize,
         };
+
         let protocols = self.list("group.coordinator.rebalance.protocols");
         GroupsConfig {
             classic,
@@ -460,6 +470,7 @@ impl Reader<'_> {
 
     fn http_allowed_hosts(&self) -> Result<Vec<String>, ConfigError> {
         const KEY: &str = "ottla.http.allowed.hosts";
+
         let hosts = self.list(KEY);
         match hosts.iter().find(|host| *host != "*" && host.contains([':', '/', '*'])) {
             None => Ok(hosts),

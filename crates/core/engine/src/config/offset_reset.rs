@@ -24,6 +24,7 @@ fn duration_ms(text: &str) -> Option<i64> {
     let text = text.to_ascii_uppercase();
     let text = text.strip_prefix('+').unwrap_or(&text).strip_prefix('P').filter(|it| !it.ends_with('T'))?;
     let (date, time) = text.split_once('T').unwrap_or((text, ""));
+
     let mut total_ms = 0_i64;
     for (mut rest, units) in [(date, &[('D', 86_400_000)][..]), (time, &[('H', 3_600_000), ('M', 60_000), ('S', 1000)])]
     {
@@ -36,15 +37,18 @@ fn duration_ms(text: &str) -> Option<i64> {
             if whole.starts_with('-') || fraction.len() > 9 {
                 return None;
             }
+
             let fraction_ms = alloc::format!("0{fraction:0<9}").parse::<i64>().ok()? / 1_000_000;
             total_ms =
                 whole.parse::<i64>().ok()?.checked_mul(*unit_ms)?.checked_add(fraction_ms)?.checked_add(total_ms)?;
             rest = after;
         }
+
         if !rest.is_empty() {
             return None;
         }
     }
+
     (!text.is_empty()).then_some(total_ms)
 }
 

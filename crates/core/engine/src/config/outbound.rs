@@ -32,12 +32,14 @@ impl Outbound {
         let (mut found, of_mechanisms): (Properties, Properties) =
             all.into_iter().partition(|(key, _)| prefix::without_mechanism(key) == key);
         found.insert("security.protocol".to_owned(), self.protocol.name().to_owned());
+
         if let Some(mechanism) = &self.mechanism {
             let prefix = format!("{}.", mechanism.to_lowercase());
             let unprefixed = |(key, value): (String, String)| Some((key.strip_prefix(&prefix)?.to_owned(), value));
             found.extend(of_mechanisms.into_iter().filter_map(unprefixed));
             found.insert("sasl.mechanism".to_owned(), mechanism.clone());
         }
+
         found
     }
 }
@@ -48,6 +50,7 @@ impl Reader<'_> {
         let configured = self.inter_broker_listener()?;
         let name = configured.as_ref().map_or("PLAINTEXT", |(_, name)| name);
         let protocol = listener::protocol_of(self.layers.properties, name)?.unwrap_or(Plaintext);
+
         // If a broker lacks the inter-broker listener, other brokers fall back to any of its PLAINTEXT listeners.
         let is_reachable = own.iter().any(|it| it.name == name || (it.protocol == Plaintext && protocol == Plaintext));
         let (listener, protocol) = match (&configured, &own[..]) {
@@ -61,6 +64,7 @@ impl Reader<'_> {
                 return Err(ConfigError::new(key, message));
             }
         };
+
         let mechanism = self.mechanism("sasl.mechanism.inter.broker.protocol", &listener, protocol, listeners);
         // Tolerate a missing mechanism on a controller-only node. Kafka's controllers never connect to brokers, so
         // their configurations may lack the inter-broker settings.
@@ -96,6 +100,7 @@ impl Reader<'_> {
             }
             None => Plaintext,
         };
+
         let mechanism = self.mechanism("sasl.mechanism.controller.protocol", &listener, protocol, listeners);
         let is_needed = is_used || listeners.iter().any(|it| it.is_controller);
         let mechanism = if is_needed { mechanism? } else { mechanism.unwrap_or_default() };
@@ -113,12 +118,15 @@ impl Reader<'_> {
         if !protocol.uses_sasl() {
             return Ok(None);
         }
+
         let enabled = enabled_mechanisms(self.layers.properties, name, protocol);
+
         // If this node does not have the listener, it cannot know which mechanisms are enabled, so allow all of them.
         let is_own = listeners.iter().any(|listener| listener.name == name);
         let choices =
             MECHANISMS.iter().filter(|mechanism| !is_own || enabled.iter().any(|enabled| enabled == *mechanism));
         let choices: Vec<&str> = choices.copied().collect();
+
         let only = if let [only] = &enabled[..] { Some(only.clone()) } else { None };
         let configured = if self.is_set(key) { self.text(key) } else { None };
         if let Some(mechanism) = configured.or(only)
@@ -126,6 +134,7 @@ impl Reader<'_> {
         {
             return Ok(Some(mechanism));
         }
+
         Err(ConfigError::new(key, format!("must be a mechanism of the listener {name}: one of {}", choices.join(", "))))
     }
 }
@@ -140,6 +149,7 @@ pub(super) fn check_mechanisms(properties: &Properties, listener: &Listener) -> 
         None if enabled.is_empty() => format!("the listener {name} uses {protocol} but enables no mechanism"),
         None => return Ok(()),
     };
+
     let own = prefix::prefixed(name, ENABLED_MECHANISMS);
     let key = if properties.contains_key(&own) { &own } else { ENABLED_MECHANISMS };
     Err(ConfigError::new(key, format!("{problem}; choose from {}", MECHANISMS.join(", "))))

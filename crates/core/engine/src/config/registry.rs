@@ -46,6 +46,7 @@ impl Reader<'_> {
         let is_enabled = self.boolean("ottla.registry.enable");
         let explicit = self.host_and_port("ottla.registry.listener")?;
         let is_listener_explicit = explicit.is_some();
+
         // By default, bind the same host as the broker listener. This grants no extra access, because the broker's
         // clients could write to the registry's topic anyway.
         let for_clients = if is_enabled { listeners.iter().find(|listener| !listener.is_controller) } else { None };
@@ -53,10 +54,12 @@ impl Reader<'_> {
             let picks_free_ports = listener.port == 0 || http_port == Some(0);
             explicit.unwrap_or_else(|| (listener.host.clone(), if picks_free_ports { 0 } else { DEFAULT_PORT }))
         });
+
         let topic = self.text("ottla.registry.topic").ok_or_else(|| ConfigError {
             key: "ottla.registry.topic".to_owned(),
             message: "must not be empty; to disable the registry, set ottla.registry.enable=false".to_owned(),
         })?;
+
         let compatibility_level = self.text("ottla.registry.compatibility.level").expect("the property has a default");
         Ok(RegistryConfig { is_enabled, topic, compatibility_level, listener, is_listener_explicit })
     }

@@ -149,6 +149,7 @@ impl Reader<'_> {
     pub(super) fn store(&self) -> Result<Option<Store>, ConfigError> {
         let plugin = |name: &str| self.layers.properties.get(&format!("rsm.config.{name}")).map(|it| it.trim());
         let reject = |key: &str, message: String| Err(ConfigError::new(key, message));
+
         let url = self.text(REMOTE_STORAGE_URL);
         let uses_plugin = self.boolean("remote.log.storage.system.enable");
         if url.is_none() && !uses_plugin {
@@ -157,12 +158,14 @@ impl Reader<'_> {
                 _ => Ok(None),
             };
         }
+
         if let Some(class) = self.text(PLUGIN_CLASS).filter(|class| class != AIVEN_PLUGIN) {
             return reject(
                 PLUGIN_CLASS,
                 format!("Ottla can use the remote segments of {AIVEN_PLUGIN}, but not those of {class}"),
             );
         }
+
         if self
             .layers
             .properties
@@ -171,9 +174,11 @@ impl Reader<'_> {
         {
             return reject(METADATA_CLASS, "Ottla finds remote segments only in __remote_log_metadata".into());
         }
+
         if plugin("encryption.enabled").is_some_and(|it| it.eq_ignore_ascii_case("true")) {
             return reject("rsm.config.encryption.enabled", "Ottla supports only the store's own encryption".into());
         }
+
         let option = |(name, option): &(&str, &str)| Some(((*option).to_owned(), plugin(name)?.to_owned()));
         let mut options: Vec<_> = PLUGIN_OPTIONS.iter().filter_map(option).collect();
         for pair in self.text(OPTIONS).iter().flat_map(|text| text.split(',')) {
@@ -184,6 +189,7 @@ impl Reader<'_> {
             };
             options.push((name.trim().to_lowercase(), value.trim().to_owned()));
         }
+
         let from_plugin = || {
             let class = plugin("storage.backend.class")?;
             let (_, scheme, bucket) = PLUGIN_BACKENDS.iter().find(|(name, ..)| class.ends_with(name))?;
@@ -193,11 +199,13 @@ impl Reader<'_> {
             let key = "rsm.config.storage.backend.class";
             return reject(key, format!("set {REMOTE_STORAGE_URL}, or {key} and the bucket of that backend"));
         }
+
         let Some((root, dir)) = url.or_else(from_plugin).as_deref().and_then(split_url) else {
             let message = "must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path, \
                 without credentials or a query";
             return reject(REMOTE_STORAGE_URL, format!("{REMOTE_STORAGE_URL} {message}"));
         };
+
         Ok(Some(Store { root, key_prefix: dir + plugin("key.prefix").unwrap_or_default(), options }))
     }
 }
@@ -208,10 +216,12 @@ fn split_url(url: &str) -> Option<(String, String)> {
     if url.starts_with('/') {
         return Some((url.to_owned(), String::new()));
     }
+
     let (scheme, rest) = url.split_once("://")?;
     if !["s3", "gs", "az"].contains(&scheme) || rest.contains(['@', '?', '#']) {
         return None;
     }
+
     let mut names = rest.split('/').filter(|name| !name.is_empty());
     let root = format!("{scheme}://{}", names.next()?);
     Some((root, names.flat_map(|name| [name, "/"]).collect()))

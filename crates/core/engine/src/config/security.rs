@@ -77,6 +77,7 @@ impl Reader<'_> {
         security_keys::check_listener_names(properties, listeners)?;
         listeners.iter().try_for_each(|listener| outbound::check_mechanisms(properties, listener))?;
         self.check_early_start(listeners)?;
+
         let window = |samples: u32, size| samples.max(1).saturating_mul(self.unsigned(size));
         Ok(SecurityConfig {
             authorizer: self.authorizer()?,
@@ -108,6 +109,7 @@ impl Reader<'_> {
             let message = format!("Ottla cannot load {class}; use {STANDARD_AUTHORIZER}");
             return Err(ConfigError::new("authorizer.class.name", message));
         }
+
         let super_users =
             Authorizer::parse_super_users(&self.text("super.users").unwrap_or_default()).map_err(|entry| {
                 ConfigError::new(
@@ -129,11 +131,13 @@ impl Reader<'_> {
     fn http_security(&self, key: &str, listeners: &[Listener]) -> HttpSecurity {
         let is_broker = self.has_role("broker");
         let candidates = || listeners.iter().filter(|listener| listener.is_controller != is_broker);
+
         let authenticates = |listener: &&Listener| {
             let own = security_keys::for_listener(self.layers.properties, &[&listener.name], listener.protocol);
             let requires_certificate = own.get(CLIENT_AUTH).is_some_and(|value| value.trim() == "required");
             listener.protocol.uses_sasl() || (listener.protocol.uses_tls() && requires_certificate)
         };
+
         let mirrored = candidates().find(authenticates).or_else(|| candidates().find(|it| it.protocol.uses_tls()));
         let configured = self.text(key).and_then(|name| SecurityProtocol::from_name(&name));
         HttpSecurity {

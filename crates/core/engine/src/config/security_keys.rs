@@ -33,6 +33,7 @@ pub(super) fn check_listener_name(
     if !is_security && unprefixed(key) == key {
         return Ok(());
     }
+
     let own = listeners.iter().map(|listener| listener.name.clone());
     let mapped = listener::protocol_map(properties).into_iter().map(|(name, _)| name);
     let names = own.chain(mapped).chain(listener::controller_names(properties)).map(|name| name.to_lowercase());
@@ -40,9 +41,11 @@ pub(super) fn check_listener_name(
     if is_security {
         known.extend(["http", "registry"].map(str::to_owned));
     }
+
     if known.contains(name) {
         return Ok(());
     }
+
     Err(ConfigError::new(
         key,
         format!("there is no listener '{name}'; use one of {}", Vec::from_iter(known).join(", ")),
@@ -56,6 +59,7 @@ pub(super) fn for_listener(properties: &Properties, names: &[&str], protocol: Se
         (key.starts_with("ssl.") || key.starts_with("sasl.") || key == REAUTHENTICATION)
             && !broker::is_not_applicable(key)
     };
+
     let shared = properties.iter().filter(|(key, _)| applies(key));
     let mut found: Properties = shared.map(|(key, value)| (key.clone(), value.clone())).collect();
     if protocol == SecurityProtocol::SaslSsl {
@@ -63,10 +67,12 @@ pub(super) fn for_listener(properties: &Properties, names: &[&str], protocol: Se
         // (KIP-684).
         found.remove(CLIENT_AUTH);
     }
+
     for name in names {
         let prefix = prefixed(name, "");
         let own = properties.iter().filter_map(|(key, value)| Some((key.strip_prefix(&prefix)?, value)));
         found.extend(own.filter(|(key, _)| applies(key)).map(|(key, value)| (key.to_owned(), value.clone())));
     }
+
     found
 }

@@ -99,6 +99,7 @@ impl SharePartitionConfig {
             Some(text(name)?.parse::<i32>().ok()?.min(*bounds.end()).max(*bounds.start()))
         };
         let number = |name, setting: &Bounded| own(name, setting).unwrap_or(setting.default);
+
         let max_ms = own("share.release.backoff.max.ms", &self.backoff_ms).unwrap_or(*self.backoff_ms.bounds.end());
         let first_ms = number("share.release.backoff.ms", &self.backoff_ms).min(max_ms);
         let limit = number("share.delivery.count.limit", &self.delivery_count_limit);

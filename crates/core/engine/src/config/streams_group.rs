@@ -36,9 +36,11 @@ impl Settings {
         if let Some(count) = clamped(own, "streams.num.standby.replicas", &self.standby_replica_counts) {
             self.standby_replicas = count;
         }
+
         if let Some(ms) = clamped(own, "streams.initial.rebalance.delay.ms", &(0..=i32::MAX)) {
             self.initial_rebalance_delay_ms = ms;
         }
+
         if let Some(tags) = own.get("streams.rack.aware.assignment.tags") {
             let tags = tags.split(',').map(str::trim).filter(|tag| !tag.is_empty());
             self.rack_aware_tags = tags.map(|tag| tag.to_string()).collect();

@@ -86,6 +86,7 @@ impl TopicReader<'_> {
             // A tiered topic can only inherit this. Ending the tiering instead would delete its remote records.
             compact: policy.iter().any(|item| item == "compact") && !is_tiered,
         };
+
         let max_compaction_lag_ms = self.bounded("max.compaction.lag.ms");
         // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
         // (KIP-354).
@@ -118,6 +119,7 @@ impl TopicReader<'_> {
             segment_ms: self.integer("segment.ms").min(segment_ms_max),
             tiering: is_tiered.then(|| self.tiering()),
         };
+
         let is_restoring = self.overrides.contains_key(topic::restore::RESTORE_ID);
         if is_restoring {
             // Only the restore deletes records, to set the log start offset. Tiering continues, because the topic may
@@ -126,6 +128,7 @@ impl TopicReader<'_> {
             log.retention_bytes = None;
             log.retention_ms = None;
         }
+
         TopicConfig {
             log: Arc::new(log),
             is_restoring,
@@ -168,6 +171,7 @@ impl TopicReader<'_> {
                  controllers first."
             ));
         }
+
         if self.list("cleanup.policy").iter().any(|policy| policy == "compact") {
             return Err(
                 "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an \
@@ -175,6 +179,7 @@ impl TopicReader<'_> {
                     .into(),
             );
         }
+
         for unit in ["ms", "bytes"] {
             let [total, local, lag] = self.limits(unit);
             if total >= 0 && !(0..=total).contains(&local) {
@@ -183,12 +188,14 @@ impl TopicReader<'_> {
             if local >= 0 && lag > local {
                 return Err(format!("remote.copy.lag.{unit} ({lag}) must not exceed the local retention ({local})"));
             }
+
             if local != total && self.boolean("remote.log.copy.disable") {
                 return Err(format!(
                     "With remote.log.copy.disable=true, local.retention.{unit} must be -2 or equal retention.{unit}"
                 ));
             }
         }
+
         Ok(())
     }
 
@@ -200,10 +207,12 @@ impl TopicReader<'_> {
         {
             items.clear();
         }
+
         let moving = self.list(MOVING_PARTITIONS);
         if items.is_empty() && moving.is_empty() {
             return None;
         }
+
         let replicas = ThrottledReplicas::parse(&items).expect("the validator uses the same parser");
         Some(Arc::new(replicas.with_partitions(moving.iter().filter_map(|index| index.parse().ok()))))
     }
@@ -303,6 +312,7 @@ impl Layers<'_> {
         if min > max {
             return Err(format!("min.compaction.lag.ms ({min}) must not exceed max.compaction.lag.ms ({max})"));
         }
+
         let was_tiered = previous.boolean("remote.storage.enable");
         if topic.boolean("remote.storage.enable") {
             topic.check_tiering(has_store || was_tiered)

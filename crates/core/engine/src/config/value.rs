@@ -54,6 +54,7 @@ impl Validate for ConfigKey {
         if text.len() > super::MAX_VALUE_BYTES {
             return Err(format!("the value of {} is longer than {} bytes", self.name, super::MAX_VALUE_BYTES));
         }
+
         let value = parse(self, text)?;
         check_range(self, &value).map_err(|expected| invalid(self, text, &expected))?;
         Ok(value)
@@ -200,6 +201,7 @@ fn check_client_match(items: &[String]) -> Result<(), String> {
         item.split_once('=')
             .is_some_and(|(name, pattern)| CLIENT_PARAMETERS.contains(&name.trim()) && is_pattern(pattern.trim()))
     };
+
     if items.iter().all(is_pair) {
         Ok(())
     } else {

@@ -73,6 +73,7 @@ impl Context<'_> {
                 }
             }
         }
+
         if self.requests.close(request) {
             self.effects.push(Effect::Respond(request, response));
         } else {
@@ -121,11 +122,13 @@ impl Context<'_> {
         let budget = self.budgets.get_mut(usage.kind);
         let was_exhausted = budget.is_exhausted();
         let result = change(budget);
+
         if budget.is_exhausted() && !was_exhausted {
             self.events.report(Cause::Node, || EventKind::MemoryExhausted { node, report: budget.report(usage) });
         } else if was_exhausted && !budget.is_exhausted() {
             self.events.report(Cause::Node, || EventKind::MemoryAvailable { node, kind: usage.kind });
         }
+
         result
     }
 }

@@ -114,6 +114,7 @@ impl Timers {
         if at > now {
             return None;
         }
+
         self.due.pop_first();
         Some(timer)
     }

@@ -40,6 +40,7 @@ impl Controller {
         if let Err(error) = require_authorizer(&self.config) {
             return request.error_response(version, &error);
         }
+
         let results = request.creations.iter().map(|creation| {
             let (error_code, error_message) = outcome_to_wire(self.create_acl(creation, cause));
             AclCreationResult { error_code, error_message, ..Default::default() }
@@ -58,9 +59,11 @@ impl Controller {
             permission_type: creation.permission_type,
             ..Default::default()
         };
+
         let message = "The resource type, pattern type, operation and permission must be known, and not ANY or MATCH.";
         let acl = acl_of(&record).ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, message))?;
         self.check_acl(&acl)?;
+
         if !self.image.security.acls().contains(&acl) {
             self.check_record_limit(1)?;
             let id = self.ids.next(|id| self.image.security.acls().get(id).is_some());
@@ -68,6 +71,7 @@ impl Controller {
             self.admit_security_records(slice::from_ref(&record), cause)?;
             self.emit(record);
         }
+
         Ok(())
     }
 
@@ -96,6 +100,7 @@ impl Controller {
         if let Err(error) = require_authorizer(&self.config).and_then(|()| self.check_filter_count(request)) {
             return request.error_response(version, &error);
         }
+
         let mut budget = MAX_RECORDS_PER_OPERATION;
         let mut deleted = OrdSet::new();
         let mut filter_results = Vec::new();
@@ -106,13 +111,16 @@ impl Controller {
                 deleted.extend(selected.iter().map(|(id, _)| *id));
                 matching_acls.extend(selected.into_iter().map(|(_, acl)| matching_acl(acl)));
             });
+
             let (error_code, error_message) = outcome_to_wire(outcome);
             let result = DeleteAclsFilterResult { error_code, error_message, matching_acls, ..Default::default() };
             filter_results.push(result);
         }
+
         for id in deleted {
             self.emit(RemoveAccessControlEntryRecord { id, ..Default::default() });
         }
+
         DeleteAclsResponse { filter_results, ..Default::default() }
     }
 
@@ -124,6 +132,7 @@ impl Controller {
         if request.filters.len() <= max_filters {
             return Ok(());
         }
+
         let message = format!("With {count} ACLs, a request may have at most {max_filters} filters: split it.");
         Err(ApiError::new(ErrorCode::PolicyViolation, message))
     }

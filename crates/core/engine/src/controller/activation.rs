@@ -33,24 +33,29 @@ impl Controller {
         self.now = now.mono;
         self.confirmation_offset = base_offset;
         self.load_histories();
+
         let mut append = |controller: &mut Self, raft: &mut Raft| {
             let appended = controller.append_emitted(Batches::Several, committed, now, raft, effects);
             appended.map_err(|reason| to_api_error(reason).message)
         };
+
         // Abort the metadata transaction that the previous leader left open (KIP-868).
         if metadata.has_open_transaction() {
             self.emit(AbortTransactionRecord::default());
             append(self, raft)?;
         }
+
         if metadata.is_new_cluster() {
             self.bootstrap(metadata.bootstrap_records()?);
         } else {
             self.finalize_unknown_features();
         }
+
         self.bootstrap_credentials();
         self.register_controller(&Self::registration_request(&self.config, incarnation_id));
         append(self, raft)?;
         self.begin_sessions(now.mono, raft.log_end_offset());
+
         // Retry elections for leaderless partitions, because this node's `unclean.leader.election.enable` may differ
         // from the previous controller's setting, or may have changed while there was no active controller.
         self.elect_missing_leaders(None);

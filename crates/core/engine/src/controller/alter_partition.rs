@@ -37,6 +37,7 @@ impl Controller {
             Ok(node) => node,
             Err(code) => return AlterPartitionResponse { error_code: code.code(), ..Default::default() },
         };
+
         let mut topics = Vec::with_capacity(request.topics.len());
         let mut shared = None;
         for topic in &request.topics {
@@ -49,8 +50,10 @@ impl Controller {
                     ..Default::default()
                 }));
             }
+
             topics.push(TopicData { topic_id: topic.topic_id, partitions, ..Default::default() });
         }
+
         AlterPartitionResponse { topics, ..Default::default() }
     }
 
@@ -66,21 +69,25 @@ impl Controller {
         let partition = topic.partition(id).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let members = members(proposal);
         self.check_proposal(node, partition, proposal, &members)?;
+
         let next = Partition {
             isr: members.iter().map(|member| NodeId::new(member.broker_id)).collect(),
             leader_recovery_state: proposal.leader_recovery_state,
             ..partition.clone()
         };
+
         let config = self.election_config(topic, shared);
         let change = self.plan_change(topic, id, next, config, Preference::Leader, Excluded::default());
         if let Some(change) = change {
             self.emit(change);
         }
+
         let topic = self.image.topics.by_id(topic_id).expect("a partition change does not remove the topic");
         let partition = topic.partition(id).expect("a partition change does not remove the partition");
         if partition.leader != Some(node) {
             return Err(ErrorCode::NewLeaderElected);
         }
+
         Ok(PartitionData {
             partition_index: proposal.partition_index,
             leader_id: partition.leader.map_or(NO_LEADER, NodeId::get),
@@ -104,15 +111,18 @@ impl Controller {
         if proposal.leader_epoch > leader_epoch || proposal.partition_epoch > partition_epoch {
             return Err(ErrorCode::NotController);
         }
+
         if proposal.leader_epoch < leader_epoch {
             return Err(ErrorCode::FencedLeaderEpoch);
         }
         if partition.leader != Some(node) {
             return Err(ErrorCode::InvalidRequest);
         }
+
         if proposal.partition_epoch < partition_epoch {
             return Err(ErrorCode::InvalidUpdateVersion);
         }
+
         let mut ids = OrdSet::new();
         let is_replica = |member: &BrokerState| {
             let id = NodeId::new(member.broker_id);
@@ -121,6 +131,7 @@ impl Controller {
         if !members.iter().all(is_replica) || !ids.contains(&node) {
             return Err(ErrorCode::InvalidRequest);
         }
+
         let is_recovering = match proposal.leader_recovery_state {
             0 => false,
             1 => true,
@@ -129,6 +140,7 @@ impl Controller {
         if is_recovering && (members.len() > 1 || partition.leader_recovery_state == 0) {
             return Err(ErrorCode::InvalidRequest);
         }
+
         let is_eligible = |member: &BrokerState| {
             let id = NodeId::new(member.broker_id);
             // Another controller may have admitted an offline replica. It must not block later ISR changes.

@@ -72,11 +72,13 @@ impl Controller {
             property: kind.auto_replication_property(),
             replication_factor: kind.definition(&self.config).replication_factor,
         });
+
         let schemas = self.config.registry.is_enabled.then(|| SystemTopic {
             name: self.config.registry.topic.clone(),
             property: SCHEMAS_AUTO_REPLICATION,
             replication_factor: RegistryConfig::REPLICATION_FACTOR,
         });
+
         let is_enabled = |topic: &SystemTopic| {
             let key = broker::find(topic.property).expect("the key is in the table of broker properties");
             matches!(self.layers().effective(key, None), Some((ConfigValue::Boolean(true), _)))
@@ -87,30 +89,37 @@ impl Controller {
     fn expand(&mut self, system: &SystemTopic) {
         let Some(topic) = self.image.topics.by_name(&system.name).cloned() else { return };
         let target_count = usize::try_from(system.replication_factor).unwrap_or(1);
+
         // Nothing would repeat the expansion when a broker's maintenance ends.
         let is_open = |node: &NodeId| BrokerStatus { is_in_maintenance: false, ..self.status(*node) }.is_last_resort();
         let brokers: Vec<NodeId> = self.image.brokers.keys().copied().filter(is_open).collect();
         let target_count = target_count.min(brokers.len());
         let mut load = self.log_dir_load();
+
         let config = self.election_config(&topic, &mut None);
         let mut changes = Vec::new();
         for (id, partition) in topic.iter().filter(|(_, partition)| partition.removing.is_empty()) {
             if partition.replicas.len() >= target_count {
                 continue;
             }
+
             let mut replicas = partition.replicas.clone();
             while replicas.len() < target_count {
                 let Some(next) = self.next_replica(&replicas, &brokers, id.get().unsigned_abs()) else { break };
                 replicas.push(next);
             }
+
             // Rotate the preferred leader, so that every broker coordinates some groups or transactional ids after a
             // leader rebalance.
             replicas.sort_unstable();
+
             let rotation = usize::try_from(id.get()).unwrap_or(0) % replicas.len();
             replicas.rotate_left(rotation);
+
             let next: Partition = reassigned(partition, replicas, &mut load);
             changes.extend(self.plan_change(&topic, id, next, config, Preference::Leader, Excluded::default()));
         }
+
         self.emit_all(changes);
     }
 

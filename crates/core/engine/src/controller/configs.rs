@@ -85,12 +85,14 @@ pub(crate) fn broker_updates(body: &RequestBody, image: &Image, config: &NodeCon
     } else {
         Vec::new()
     };
+
     let predict = |update: ResourceUpdate<'_>| {
         let resource = ConfigResource { kind: ResourceType::Broker, name: update.resource_name.to_string() };
         let mut touched: Vec<_> = update.changes.iter().flatten().map(|(name, _)| name.clone()).collect();
         if update.replaces_all {
             touched.extend(image.configs.get(&resource).keys().cloned());
         }
+
         let overrides = Editor { image, config }.apply(&resource, update).ok()?;
         Some(BrokerUpdate { resource, overrides, touched })
     };
@@ -180,6 +182,7 @@ impl Controller {
             .map(|update| (update.resource_type, update.resource_name.to_string()))
             .filter(|resource| !seen.insert(resource.clone()))
             .collect();
+
         let mut budget = MAX_RECORDS_PER_OPERATION;
         let mut outcomes = Vec::with_capacity(updates.len());
         for update in updates {
@@ -190,6 +193,7 @@ impl Controller {
                 self.alter(update, validate_only, &mut budget, cause)
             });
         }
+
         outcomes
     }
 
@@ -205,33 +209,40 @@ impl Controller {
         let current = self.image.configs.get(&resource);
         let mut result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
         self.check_combination(&resource, &result)?;
+
         if resource.kind == ResourceType::Topic {
             if let Some(internal) = InternalTopic::by_name(&resource.name, &self.config) {
                 internal.check_configs(current, &result, &self.layers())?;
             }
             self.apply_restore_change(&resource.name, &mut result)?;
         }
+
         let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
         let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));
         let records: Vec<(String, Option<String>)> =
             removed.chain(set.map(|(name, value)| (name.clone(), Some(value.clone())))).collect();
         self.check_min_insync_replicas(&resource, &records)?;
+
         let Some(remaining) = budget.checked_sub(records.len()) else {
             let message = format!("The request changes more than {MAX_RECORDS_PER_OPERATION} values.");
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         };
+
         let growth_bytes = resource.bytes_with(&result).saturating_sub(resource.bytes_with(current));
         self.admit_config_change(&resource, growth_bytes, cause)?;
         *budget = remaining;
+
         if !validate_only {
             let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));
             let maintenance = self.settings.maintenance.clone();
             for (name, value) in records {
                 self.set_config(resource.clone(), &name, value);
             }
+
             if maintenance != self.settings.maintenance {
                 self.apply_maintenance(&maintenance);
             }
+
             if requests_maintenance {
                 self.request_confirmation();
             }
@@ -239,6 +250,7 @@ impl Controller {
                 self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
             }
         }
+
         Ok(())
     }
 
@@ -248,6 +260,7 @@ impl Controller {
             return Ok(());
         }
         let Some((_, value)) = records.iter().find(|(name, _)| name == MIN_INSYNC_REPLICAS) else { return Ok(()) };
+
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidConfig, message));
         if resource.kind != ResourceType::Broker {
             Ok(())
@@ -268,6 +281,7 @@ impl Controller {
         let Some(kind) = ResourceType::from_code(code) else {
             return reject(format!("Unexpected resource type {code}."));
         };
+
         match kind {
             ResourceType::Topic | ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
                 return reject(format!("The name of a {} resource must not be empty.", kind.name()));
@@ -290,6 +304,7 @@ impl Controller {
             }
             ResourceType::Topic | ResourceType::Broker | ResourceType::ClientMetrics | ResourceType::Group => {}
         }
+
         Ok(ConfigResource { kind, name: name.to_string() })
     }
 
@@ -298,6 +313,7 @@ impl Controller {
         let layers = self.layers();
         let none = ConfigMap::new();
         let has_store = self.config.remote_storage.is_enabled();
+
         let wants_backups = overrides.get("ottla.backup.interval.ms").is_some_and(|ms| ms.trim() != "0");
         let checked = match resource.kind {
             ResourceType::Topic => layers.check_topic(overrides, self.image.configs.get(resource), has_store),
@@ -320,6 +336,7 @@ fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
     if resource.kind != ResourceType::Broker {
         return Ok(());
     }
+
     let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
     match Scope::Broker.update_mode(name) {
         Some(UpdateMode::ReadOnly) => reject(format!("Cannot update these configs dynamically: [{name}]")),
@@ -390,20 +407,25 @@ impl Editor<'_> {
                 items.retain(|item| !removed.contains(item));
             })?,
         };
+
         check_changeable(resource, name)?;
         check_value(resource, name, &value)?;
+
         if name == CORDONED_LOG_DIRS && !self.image.has_cordoning() {
             let message =
                 format!("{name} requires metadata.version 4.3 or later; upgrade it with `ottla cluster features`.");
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
+
         if resource.kind == ResourceType::Group {
             self.check_group_bounds(name, &value)?;
         }
+
         if resource.kind == ResourceType::Broker {
             let checked = self.config.check_runtime_bounds(name, &value);
             checked.map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
         }
+
         Ok(Some(value))
     }
 
@@ -418,6 +440,7 @@ impl Editor<'_> {
             let message = format!("Can't {operation} to key {name} because its type is not LIST.");
             ApiError::new(ErrorCode::InvalidConfig, message)
         })?;
+
         let current = self.image.configs.get(resource).get(name);
         let mut items = match current {
             Some(text) => split(text),
@@ -428,6 +451,7 @@ impl Editor<'_> {
                 _ => Vec::new(),
             },
         };
+
         edit(&mut items);
         Ok(items.join(","))
     }
@@ -440,6 +464,7 @@ impl Editor<'_> {
             Some((bounds, requested)) if requested > *bounds.end() => ("less", "max"),
             Some(_) | None => return Ok(()),
         };
+
         let property = format!(
             "group.{}",
             name.replace(".max.ms", ".ms").replacen('.', &format!(".{limit}."), 1).replace(".num.", ".")
@@ -479,6 +504,7 @@ fn check_client_metrics(name: &str, value: &str) -> Outcome {
 /// group configs use `INVALID_CONFIG` for both.
 fn check_broker_value(name: &str, value: &str) -> Outcome {
     let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
+
     // Apache Kafka would ignore such a value if it took over.
     if ["ssl.key", "ssl.truststore."].iter().any(|prefix| name.starts_with(prefix)) {
         let message = format!(
@@ -486,6 +512,7 @@ fn check_broker_value(name: &str, value: &str) -> Outcome {
         );
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
+
     // Kafka stores unknown names for plugins to read. Ottla has no plugins, so it rejects them to catch typos.
     let unknown = || {
         let is_kafka_only = broker::is_not_applicable(unprefixed(name));
@@ -495,9 +522,11 @@ fn check_broker_value(name: &str, value: &str) -> Outcome {
             format!("Unknown broker config name: {name}")
         })
     };
+
     let key = broker::find(unprefixed(name)).ok_or_else(unknown)?;
     key.check(value).map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
     key.check_supported(value).map_err(reject)?;
+
     let is_topic_default = topic::KEYS.iter().any(|topic| topic.synonyms.iter().any(|synonym| synonym.name == name));
     if is_topic_default || is_reconfigurable(name) || key.status == Status::NoEffect {
         Ok(())

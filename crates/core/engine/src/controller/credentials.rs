@@ -48,6 +48,7 @@ impl Controller {
             let alteration = by_user.remove(user).map_or(alteration, |earlier| earlier.and_then(|_| Err(duplicate())));
             by_user.insert(user, alteration);
         }
+
         let results = by_user.into_iter().map(|(user, alteration)| {
             let outcome = self.check_record_limit(1).and(alteration).and_then(|record| {
                 self.check_last_user(&record)?;
@@ -55,6 +56,7 @@ impl Controller {
                 self.emit(record);
                 Ok(())
             });
+
             let (error_code, error_message) = outcome_to_wire(outcome);
             AlterUserScramCredentialsResult { user: user.into(), error_code, error_message, ..Default::default() }
         });
@@ -89,14 +91,17 @@ impl Controller {
 fn check_upsertion(upsertion: &ScramCredentialUpsertion) -> Alteration {
     let ScramCredentialUpsertion { name, salt, salted_password, .. } = upsertion;
     let mechanism = check_user(name, upsertion.mechanism)?;
+
     let Some(iterations) = u32::try_from(upsertion.iterations).ok().filter(|count| ITERATIONS.contains(count)) else {
         let is_low = i64::from(upsertion.iterations) < i64::from(*ITERATIONS.start());
         let message = if is_low { "Too few iterations" } else { "Too many iterations" };
         return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     };
+
     if salted_password.is_empty() {
         return Err(ApiError::new(ErrorCode::UnacceptableCredential, "The salted password must not be empty."));
     }
+
     let credential = ScramCredential::from_salted_password(mechanism, salted_password, salt.clone(), iterations);
     Ok(credential_record(name, &credential).into())
 }

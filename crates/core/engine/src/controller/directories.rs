@@ -57,6 +57,7 @@ impl Controller {
             Ok(node) => node,
             Err(code) => return AssignReplicasToDirsResponse { error_code: code.code(), ..Default::default() },
         };
+
         let mut directories = Vec::with_capacity(request.directories.len());
         for directory in &request.directories {
             let mut topics = Vec::with_capacity(directory.topics.len());
@@ -69,11 +70,14 @@ impl Controller {
                     let error_code = code.err().unwrap_or(ErrorCode::None).code();
                     PartitionData { partition_index, error_code, ..Default::default() }
                 };
+
                 let partitions = topic.partitions.iter().map(assign).collect();
                 topics.push(TopicData { topic_id: topic.topic_id, partitions, ..Default::default() });
             }
+
             directories.push(DirectoryData { id: directory.id, topics, ..Default::default() });
         }
+
         let log_dirs = self.image.brokers[&node].log_dirs.clone();
         self.remove_from_isrs_in_log_dirs(node, |log_dir| !is_online(log_dir, &log_dirs));
         self.elect_missing_leaders(Some(node));
@@ -94,6 +98,7 @@ impl Controller {
         let min_remaining = field.first_chunk().map(|it| u32::from_be_bytes(*it)).ok_or(ErrorCode::InvalidRequest)?;
         let log = LogId { topic_id, partition: PartitionId::new(requested.partition_index) };
         let Some(partition) = self.image.partition(log).filter(|it| it.isr.contains(&node)) else { return Ok(()) };
+
         let max_silence_ms = self.config.lifecycle.session_timeout_ms / 2;
         let is_live = |other: NodeId| {
             other == self.node() || (self.is_running(other) && !self.sessions.is_silent(other, now, max_silence_ms))
@@ -115,10 +120,12 @@ impl Controller {
         let index = index.ok_or(ErrorCode::NotLeaderOrFollower)?;
         let mut directories = partition.directories.clone();
         directories.resize(partition.replicas.len(), UNASSIGNED_DIRECTORY);
+
         let previous = core::mem::replace(&mut directories[index], log_dir);
         if previous == log_dir {
             return Ok(());
         }
+
         // A broker withdraws a replica by assigning it to the `LOST` directory while its real directory is still
         // online, for example when the disk is full. Reject the withdrawal of the last in-sync replica, so that the
         // partition stays readable. A broker can request such a withdrawal if it does not know yet that its followers
@@ -127,6 +134,7 @@ impl Controller {
         if is_withdrawal && partition.isr == [node] {
             return Err(ErrorCode::EligibleLeadersNotAvailable);
         }
+
         // If an out-of-sync replica changes directory or returns from a withdrawal, its log may have been re-created
         // and be empty. So the replica must leave the ELR and the last known ELR. But a broker re-creates a log
         // elsewhere only if the previous directory is gone and another replica has the records. Otherwise, the log was
@@ -139,6 +147,7 @@ impl Controller {
             let others: Vec<NodeId> = nodes.iter().copied().filter(|other| *other != node).collect();
             (may_be_empty && others.len() < nodes.len()).then(|| node_ids_to_wire(&others))
         };
+
         self.emit(PartitionChangeRecord {
             partition_id: partition_index,
             topic_id,
@@ -147,6 +156,7 @@ impl Controller {
             directories: Some(directories),
             ..Default::default()
         });
+
         Ok(())
     }
 }

@@ -54,6 +54,7 @@ impl Controller {
         let partition = topic.and_then(|topic| topic.partition(PartitionId::new(change.partition_id)));
         let Some(partition) = partition.filter(|it| is_imbalanced(it)) else { return };
         self.has_imbalance = true;
+
         let is_back = |node: &NodeId| self.returning.contains(node) && partition.isr.contains(node);
         self.is_return_due |= partition.replicas.first().is_some_and(is_back);
     }
@@ -64,6 +65,7 @@ impl Controller {
         if core::mem::take(&mut self.has_imbalance) && is_enabled && self.rebalance_at.is_none() {
             self.rebalance_at = Some(now.plus_ms(check_interval_ms));
         }
+
         if core::mem::take(&mut self.is_return_due)
             && is_enabled
             && let Some(delay_ms) = return_delay_ms
@@ -75,6 +77,7 @@ impl Controller {
     /// Moves leadership back to the preferred replicas that are in the ISR.
     pub(super) fn rebalance_leaders(&mut self, now: Mono) {
         self.rebalance_at = None;
+
         let mut changes = Vec::new();
         let mut shared = None;
         let mut awaited = OrdSet::<NodeId>::new();
@@ -83,6 +86,7 @@ impl Controller {
                 self.has_imbalance = true;
                 let is_ready = |node: &NodeId| partition.isr.contains(node) && self.status(*node).is_dependable();
                 awaited.extend(partition.replicas.first().filter(|node| !is_ready(node)));
+
                 let config = self.election_config(topic, &mut shared);
                 let next = partition.clone();
                 changes.extend(self.plan_change(
@@ -93,16 +97,19 @@ impl Controller {
                     Preference::FirstReplica,
                     Excluded::default(),
                 ));
+
                 if changes.len() == MAX_CHANGES {
                     self.rebalance_at = Some(now.plus_ms(BATCH_INTERVAL_MS));
                     break 'topics;
                 }
             }
         }
+
         if self.rebalance_at.is_none() {
             self.returning.retain(|node| awaited.contains(node));
             self.rebalance_at = self.next_return_of_suspect(now);
         }
+
         self.emit_all(changes);
     }
 
@@ -125,6 +132,7 @@ impl Controller {
                 return request.error_response(version, &error);
             }
         };
+
         let result =
             |topic: String, partition_result| ReplicaElectionResult { topic, partition_result, ..Default::default() };
         let replica_election_results = match &request.topic_partitions {
@@ -150,11 +158,13 @@ impl Controller {
                     if matches!(&elected, Err(error) if error.code == ErrorCode::ElectionNotNeeded) {
                         continue;
                     }
+
                     match results.last_mut().filter(|last| last.topic == topic) {
                         Some(last) => last.partition_result.push(outcome(id, elected)),
                         None => results.push(result(topic, vec![outcome(id, elected)])),
                     }
                 }
+
                 results
             }
         };
@@ -175,6 +185,7 @@ impl Controller {
         let reject = |code, message: &str| ApiError::new(code, message);
         let unknown = |what: String| reject(ErrorCode::UnknownTopicOrPartition, &format!("No such {what}"));
         let topic = self.image.topics.by_name(name).ok_or_else(|| unknown(format!("topic as {name}")))?;
+
         let id = PartitionId::new(index);
         let partition = topic.partition(id).ok_or_else(|| unknown(format!("partition as {name}-{index}")))?;
         let (is_needed, preference) = match kind {
@@ -186,13 +197,16 @@ impl Controller {
                 (partition.leader.is_none(), best.map_or(Preference::Leader, Preference::BestLog))
             }
         };
+
         if !is_needed {
             return Err(reject(ErrorCode::ElectionNotNeeded, "Leader election not needed for topic partition."));
         }
+
         let config = ElectionConfig {
             unclean_leader_election_enable: kind == ElectionType::Unclean,
             ..self.election_config(topic, &mut None)
         };
+
         match self.plan_change(topic, id, partition.clone(), config, preference, Excluded::default()) {
             Some(change) => {
                 self.emit(change);

@@ -68,6 +68,7 @@ impl Controller {
                 format!("The update failed for all features since the following feature had an error: {reason}")
             })
             .map(truncate_message);
+
         if let Ok(records) = outcome
             && !request.validate_only
         {
@@ -75,12 +76,15 @@ impl Controller {
                 update.feature == KRAFT_VERSION && update.max_version_level > operation.kraft_version
             };
             self.voters_for_log = if request.feature_updates.iter().any(raises) { voters.ok() } else { None };
+
             let had_eligible_replicas = self.has_eligible_leader_replicas();
             records.into_iter().flatten().for_each(|record| self.emit(MetadataRecord::from(record)));
+
             if !had_eligible_replicas {
                 self.ensure_cluster_min_insync_replicas();
             }
         }
+
         let error_code = failure.as_ref().map_or(ErrorCode::None, |_| ErrorCode::InvalidUpdateVersion).code();
         let result = |update: &FeatureUpdateKey| UpdatableFeatureResult {
             feature: update.feature.clone(),
@@ -88,6 +92,7 @@ impl Controller {
             error_message: failure.clone(),
             ..Default::default()
         };
+
         let results = if version <= LAST_VERSION_WITH_RESULTS {
             request.feature_updates.iter().map(result).collect()
         } else {
@@ -110,27 +115,32 @@ impl Controller {
         let upgrade_type =
             upgrade_type.ok_or_else(|| invalid("The controller does not support the given upgrade type."))?;
         let current = if name == KRAFT_VERSION { operation.kraft_version } else { self.image.feature_level(name) };
+
         if level < 0 {
             return Err(invalid("A feature version cannot be less than 0."));
         }
+
         self.check_support(name, level).map_err(|reason| invalid(&reason))?;
         if level < current && upgrade_type == UpgradeType::Upgrade {
             let reason = "Can't downgrade the version of this feature without setting the upgrade type to either safe \
                  or unsafe downgrade.";
             return Err(invalid(reason));
         }
+
         if level > current && upgrade_type != UpgradeType::Upgrade {
             return Err(invalid("Can't downgrade to a newer version."));
         }
         if level == current {
             return Ok(None);
         }
+
         if name == KRAFT_VERSION {
             if upgrade_type != UpgradeType::Upgrade {
                 return Err(invalid("Can't downgrade the version of this feature."));
             }
             return voters.as_ref().map(|_| None).map_err(|reason| invalid(reason));
         }
+
         if name == METADATA.name
             && METADATA_FORMAT_CHANGES.iter().any(|changed| (level + 1..=current).contains(changed))
         {
@@ -142,6 +152,7 @@ impl Controller {
             };
             return Err(format!("Unsupported {name} downgrade from {current} to {level}. {reason}"));
         }
+
         Ok(Some(FeatureLevelRecord { name: name.into(), feature_level: level, ..Default::default() }))
     }
 
@@ -150,14 +161,17 @@ impl Controller {
         let local_range =
             FEATURES.iter().find(|feature| feature.name == name).map(|feature| (feature.min, feature.max));
         check_range(&format!("Local controller {}", self.node()), local_range, level)?;
+
         for (node, broker) in &self.image.brokers {
             check_range(&format!("Broker {node}"), broker.features.get(name).copied(), level)?;
         }
+
         for (node, controller) in self.image.controllers.iter().filter(|(node, _)| **node != self.node()) {
             let feature = controller.features.iter().find(|feature| feature.name == name);
             let range = feature.map(|feature| (feature.min_supported_version, feature.max_supported_version));
             check_range(&format!("Controller {node}"), range, level)?;
         }
+
         Ok(())
     }
 }
@@ -168,6 +182,7 @@ fn check_range(node_name: &str, range: Option<(i16, i16)>, level: i16) -> Result
     if (min..=max).contains(&level) {
         return Ok(());
     }
+
     let detail = if max == 0 {
         "does not support this feature.".to_string()
     } else {

@@ -25,6 +25,7 @@ impl Controller {
                 self.emit_without_replay(record);
             }
         }
+
         self.ensure_cluster_min_insync_replicas();
     }
 
@@ -64,6 +65,7 @@ impl Controller {
         if !self.has_eligible_leader_replicas() {
             return;
         }
+
         if !self.image.configs.get(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
             let key = broker::find(MIN_INSYNC_REPLICAS).expect("the key is in the table of broker properties");
             let none = ConfigMap::new();
@@ -71,6 +73,7 @@ impl Controller {
             let value = configured.effective(key, None).map(|(value, _)| format_value(key, &value));
             self.set_min_insync_replicas(&ConfigResource::cluster(), value);
         }
+
         let is_broker = |resource: &ConfigResource| resource.kind == ResourceType::Broker && !resource.name.is_empty();
         let overrides =
             self.image.configs.iter().filter(|(it, values)| is_broker(it) && values.contains_key(MIN_INSYNC_REPLICAS));

@@ -76,13 +76,16 @@ impl Controller {
             Ok(node) => node,
             Err(code) => return BrokerHeartbeatResponse { error_code: code.code(), ..Default::default() },
         };
+
         let is_caught_up = request.current_metadata_offset >= request.broker_epoch;
         if let Some(history) = self.histories.get_mut(&node) {
             history.has_failed_log_dir = !request.offline_log_dirs.is_empty();
         }
+
         let has_online_dirs = self.handle_failed_log_dirs(node, &request.offline_log_dirs);
         let can_proceed = has_online_dirs || request.want_shut_down;
         let next = if can_proceed { self.next_state(node, request, is_caught_up) } else { BrokerControlState::Fenced };
+
         let was_fenced = self.image.brokers[&node].is_fenced;
         let is_first = self.sessions.confirm(node);
         match next {
@@ -95,10 +98,12 @@ impl Controller {
             BrokerControlState::ControlledShutdown => self.begin_shutdown(node, operation),
             BrokerControlState::Unfenced | BrokerControlState::Fenced | BrokerControlState::ShutdownNow => {}
         }
+
         if next == BrokerControlState::ShutdownNow {
             // Let the broker re-register without waiting for its session to expire.
             self.sessions.end(node);
         }
+
         self.update_cordoned_log_dirs(node, request.cordoned_log_dirs.as_ref());
         BrokerHeartbeatResponse {
             is_caught_up,
@@ -117,6 +122,7 @@ impl Controller {
                 _ => BrokerControlState::Unfenced,
             };
         }
+
         let is_leader = self.image.topics.has_leader_on(node);
         if broker.is_in_controlled_shutdown {
             let is_active = |other| other != node && self.image.is_active(other);
@@ -125,6 +131,7 @@ impl Controller {
                 || is_leader;
             return if must_wait { BrokerControlState::ControlledShutdown } else { BrokerControlState::ShutdownNow };
         }
+
         match (request.want_fence, request.want_shut_down) {
             (false, false) => BrokerControlState::Unfenced,
             (true, false) => BrokerControlState::Fenced,
@@ -150,6 +157,7 @@ impl Controller {
             change.fenced = -1;
             change.in_controlled_shutdown = -i8::from(was_shutting_down);
         });
+
         self.elect_missing_leaders(Some(node));
         self.expand_system_topics();
     }
@@ -166,8 +174,10 @@ impl Controller {
         if self.image.brokers[&node].is_in_controlled_shutdown {
             return;
         }
+
         self.change_registration(node, |change| change.in_controlled_shutdown = 1);
         self.remove_from_isrs(node, false);
+
         let end_offset = self.next_offset(operation);
         self.sessions.begin_shutdown(node, end_offset);
     }

@@ -61,6 +61,7 @@ impl Controller {
         if unconfirmed.is_empty() {
             return;
         }
+
         self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
             let isr = &partition.isr;
             let is_affected = isr.len() == 2 && isr.contains(&node) && isr.iter().any(|it| unconfirmed.contains(it));
@@ -106,6 +107,7 @@ impl Controller {
             let is_affected = partition.leader.is_none() || has_candidates || partition.is_reassigning();
             is_affected.then(|| partition.clone())
         };
+
         let Some(name) = topic else { return self.change_partitions(None, Excluded::default(), edit) };
         let topic = self.image.topics.by_name(name);
         let changes = topic.map(|topic| self.plan_changes(topic.entries(), Excluded::default(), edit));
@@ -178,6 +180,7 @@ impl Controller {
             leaving: excluded.node,
             unclean: if excluded.is_unclean { excluded.node } else { None },
         };
+
         let change = change(before, next, &rules)?;
         Some(PartitionChangeRecord { partition_id: id.get(), topic_id: topic.id, ..change })
     }

@@ -19,6 +19,7 @@ impl Controller {
             self.returning.insert(*node);
             self.is_return_due = true;
         }
+
         for node in self.settings.maintenance.clone() {
             self.reelect_leaders_on(node);
         }
@@ -42,6 +43,7 @@ impl Controller {
                 self.set_config(resource.clone(), &name, None);
             }
         }
+
         let lists = [
             (DECOMMISSIONING_BROKERS, settings.decommissioning),
             (MAINTENANCE_BROKERS, settings.maintenance),

@@ -176,6 +176,7 @@ impl Controller {
         for record in raft.uncommitted() {
             image.replay(record).expect("appended records replay in their original order");
         }
+
         self.image = image;
         self.records.clear();
         self.find_recoveries();

@@ -35,6 +35,7 @@ impl Controller {
             RequestBody::DeleteTopics(_) => 5,
             _ => return None,
         };
+
         let MetadataCause::Request(caller) = &request.cause else { return None };
         let user = caller.principal.name();
         let client_id = caller.client_id.as_deref().unwrap_or_default();
@@ -56,6 +57,7 @@ impl Controller {
             return Ok(());
         }
         let Some(quota) = quota else { return Ok(()) };
+
         let mut record = |amount| {
             let tokens = self.mutations.record(&quota.limit, amount, quota.now.as_micros());
             TokenBucket::delay_ms(tokens, quota.limit.rate)
@@ -64,11 +66,13 @@ impl Controller {
             quota.throttle_time_ms = record(partitions as f64);
             return Ok(());
         }
+
         quota.throttle_time_ms = record(0.0);
         if quota.throttle_time_ms > 0 {
             let message = "The client has exceeded its controller_mutation_rate quota: retry after the throttle time.";
             return Err(ApiError::new(ErrorCode::ThrottlingQuotaExceeded, message));
         }
+
         record(partitions as f64);
         Ok(())
     }

@@ -20,6 +20,7 @@ pub(super) fn kept_by_replacement(scope: Scope, current: &ConfigMap) -> ConfigMa
         Owner::ThisCluster => is_extension(name),
         Owner::Operation(_) => true,
     });
+
     kept
 }
 

@@ -72,17 +72,21 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
     complete_reassignment(&mut next, rules.min_insync_replicas);
     next.eligible_leader_replicas = eligible(before, &next, rules);
     next.last_known_elr = next_last_known_elr(before, &next, rules);
+
     if next.isr.is_empty() && !rules.has_eligible_replicas {
         next.isr = last_isr_members(before, &next, rules);
     }
     elect(&mut next, rules);
+
     if next.leader.is_some() && next.isr.len() >= min_isr(&next, rules) {
         next.eligible_leader_replicas.clear();
         next.last_known_elr.clear();
     }
+
     // A former leader in the ELR is listed twice only while there is no leader, as in Apache Kafka.
     let is_eligible = |node: &NodeId| next.leader.is_some() && next.eligible_leader_replicas.contains(node);
     next.last_known_elr.retain(|node| !next.isr.contains(node) && !is_eligible(node));
+
     let last_leader = before.leader.or_else(|| rules.leaving.filter(|node| before.isr == [*node]));
     if let Some(last) = last_leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
         // Put the last leader at the front of the last known ELR, even if that replica is still in the ELR. Apache
@@ -90,6 +94,7 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
         next.last_known_elr.retain(|node| *node != last);
         next.last_known_elr.insert(0, last);
     }
+
     build_change_record(before, &next)
 }
 
@@ -111,6 +116,7 @@ fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) 
     let could_commit = before.leader.is_some() && before.isr.len() >= min_isr(before, rules);
     let mut known = if could_commit { Vec::new() } else { next.last_known_elr.clone() };
     let was_complete = |node: &NodeId| before.isr.contains(node) || before.eligible_leader_replicas.contains(node);
+
     let replaces_elr = !rules.has_eligible_replicas && next.isr.len() < min_isr(next, rules);
     let removed = before.isr.iter().copied().filter(|node| replaces_elr && !next.isr.contains(node));
     for node in rules.unclean.filter(was_complete).into_iter().chain(removed) {
@@ -118,6 +124,7 @@ fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) 
             known.push(node);
         }
     }
+
     known.retain(|node| next.replicas.contains(node));
     known
 }
@@ -161,10 +168,12 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
     if next.isr.len() >= min_isr(next, rules) {
         return Vec::new();
     }
+
     let mut eligible = before.eligible_leader_replicas.clone();
     if rules.has_eligible_replicas {
         eligible.extend(&before.isr);
     }
+
     eligible.retain(|node| next.replicas.contains(node) && !next.isr.contains(node) && Some(*node) != rules.unclean);
     eligible.sort_unstable();
     eligible.dedup();
@@ -227,11 +236,13 @@ fn unclean_leader(next: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
     {
         return Some(node);
     }
+
     let first_available = |nodes: &[NodeId]| nodes.iter().copied().find(|node| (rules.can_lead)(*node));
     let may_be_incomplete = rules.allows_unclean || next.replicas.len() == 1;
     if may_be_incomplete && let Some(node) = first_available(&next.last_known_elr) {
         return Some(node);
     }
+
     if rules.allows_unclean { first_available(&next.replicas) } else { None }
 }
 
@@ -242,6 +253,7 @@ fn unclean_leader(next: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
 fn build_change_record(before: &Partition, next: &Partition) -> Option<PartitionChangeRecord> {
     let changed = |before: &[NodeId], next: &[NodeId]| (before != next).then(|| node_ids_to_wire(next));
     let has_lost_replica = before.replicas.iter().any(|node| !next.replicas.contains(node));
+
     let unchanged = PartitionChangeRecord::default();
     let record = PartitionChangeRecord {
         isr: changed(&before.isr, &next.isr),

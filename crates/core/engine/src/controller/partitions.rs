@@ -27,6 +27,7 @@ impl Controller {
         let duplicates = names::duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut budget = MAX_RECORDS_PER_OPERATION;
         let mut reported = OrdSet::new();
+
         let mut load = self.log_dir_load();
         let mut results = Vec::new();
         for topic in &request.topics {
@@ -38,13 +39,16 @@ impl Controller {
             } else {
                 self.add_partitions(topic, cause, request.validate_only, &mut budget, &mut load, quota.as_mut())
             };
+
             let mut result = CreatePartitionsTopicResult { name: topic.name.clone(), ..Default::default() };
             if let Err(error) = outcome {
                 result.error_code = error.code as i16;
                 result.error_message = Some(error.message);
             }
+
             results.push(result);
         }
+
         CreatePartitionsResponse { results, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
     }
 
@@ -63,17 +67,21 @@ impl Controller {
         if count == current {
             return reject(format!("Topic already has {current} partition(s)."));
         }
+
         if count < current {
             return reject(format!(
                 "The topic {} currently has {current} partition(s); {} would not be an increase.",
                 requested.name, requested.count
             ));
         }
+
         if let Some(internal) = InternalTopic::by_name(&requested.name, &self.config) {
             return Err(internal.partition_count_error());
         }
+
         let added = count - current;
         let remaining = budget.checked_sub(added).ok_or_else(too_many_partitions)?;
+
         let assignment = match &requested.assignments {
             Some(named) => {
                 let named: Vec<Vec<NodeId>> =
@@ -83,13 +91,16 @@ impl Controller {
             }
             None => self.place(added, i16::try_from(factor).unwrap_or(i16::MAX))?,
         };
+
         self.charge(quota, &requested.name, added)?;
         self.admit_partitions(&requested.name, &assignment, cause)?;
         *budget = remaining;
+
         if !validate_only {
             let first = i32::try_from(current).expect("a topic's partition count fits in an i32");
             self.write_partitions(id, first, LeaderEpoch::new(0), assignment, load);
         }
+
         Ok(())
     }
 
@@ -100,6 +111,7 @@ impl Controller {
                 "This server does not host this topic-partition.".to_string(),
             )
         })?;
+
         // During a move, the replicas include both the old and the new ones.
         let factor = topic.partitions.first().map_or(1, |partition| partition.target_replicas().len());
         Ok((topic.id, topic.partitions.len(), factor))

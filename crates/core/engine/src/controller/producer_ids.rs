@@ -17,10 +17,12 @@ impl Controller {
         if let Err(code) = self.check_epoch(request.broker_id, request.broker_epoch) {
             return error_response(code);
         }
+
         let producer_id_start = self.image.producer_ids.next_producer_id.max(self.config.first_producer_id);
         let Some(next_producer_id) = producer_id_start.checked_add(i64::from(PRODUCER_ID_BLOCK_SIZE)) else {
             return error_response(ErrorCode::UnknownServerError);
         };
+
         let AllocateProducerIdsRequest { broker_id, broker_epoch, .. } = *request;
         self.emit(ProducerIdsRecord { broker_id, broker_epoch, next_producer_id, ..Default::default() });
         AllocateProducerIdsResponse { producer_id_start, producer_id_len: PRODUCER_ID_BLOCK_SIZE, ..Default::default() }

@@ -29,11 +29,13 @@ impl Controller {
             let parts = entry.entity.iter().map(|part| (&part.entity_type, &part.entity_name));
             by_entity.entry(parts.collect()).or_default().push(entry);
         }
+
         let entries = by_entity.into_iter().map(|(parts, entries)| {
             let (error_code, error_message) = outcome_to_wire(match entries[..] {
                 [entry] => self.alter_entity(entry, request.validate_only, cause),
                 _ => Err(invalid("Each entity must appear at most once.".into())),
             });
+
             let entity = parts.into_iter().map(|(entity_type, name)| response::EntityData {
                 entity_type: entity_type.clone(),
                 entity_name: name.clone(),
@@ -52,19 +54,23 @@ impl Controller {
             if !keys.insert(&op.key) {
                 return Err(invalid(format!("Duplicate quota key {}.", op.key)));
             }
+
             // A removal is not validated, so that any quota that Apache Kafka stored can be removed.
             let value = if op.remove { None } else { Some(check_quota(&entity, op)?) };
             if self.image.security.quotas().get(&entity, &op.key) != value {
                 records.push(quota_record(&entity, &op.key, value).into());
             }
         }
+
         self.check_record_limit(records.len())?;
         self.admit_security_records(&records, cause)?;
+
         if !validate_only {
             for record in records {
                 self.emit(record);
             }
         }
+
         Ok(())
     }
 }
@@ -76,6 +82,7 @@ fn read_entity(entry: &EntryData) -> Result<QuotaEntity, ApiError> {
     if entry.entity.iter().any(|part| part.entity_name.as_deref() == Some("")) {
         return Err(invalid("An entity name must not be empty. The default entity has a null name.".into()));
     }
+
     let message = "Invalid quota entity combination: use a user, a client-id, a user and a client-id, or an ip.";
     entity.ok_or_else(|| invalid(message.into()))
 }
@@ -87,6 +94,7 @@ fn check_quota(entity: &QuotaEntity, op: &OpData) -> Result<f64, ApiError> {
         let names: Vec<_> = QuotaKey::ALL.iter().filter(applies).map(|key| key.name()).collect();
         return Err(invalid(format!("Invalid quota key {name} for {entity}: use {}.", names.join(", "))));
     };
+
     let is_integer_up_to = |max: f64| value % 1.0 == 0.0 && value <= max;
     let (is_valid, expected) = match key {
         QuotaKey::ProducerByteRate | QuotaKey::ConsumerByteRate => {
@@ -95,9 +103,11 @@ fn check_quota(entity: &QuotaEntity, op: &OpData) -> Result<f64, ApiError> {
         QuotaKey::ConnectionCreationRate => (is_integer_up_to(i32::MAX.into()), "32-bit integer"),
         QuotaKey::RequestPercentage | QuotaKey::ControllerMutationRate => (value.is_finite(), "number"),
     };
+
     if !is_valid || value <= 0.0 {
         return Err(invalid(format!("The quota {name} must be a positive {expected}.")));
     }
+
     check_address(entity)?;
     Ok(value)
 }
@@ -107,6 +117,7 @@ fn check_address(entity: &QuotaEntity) -> Result<(), ApiError> {
     let Some(EntityName::Named(name)) = &entity.ip else { return Ok(()) };
     let mut trial = Quotas::default();
     trial.set(entity.clone(), QuotaKey::ConnectionCreationRate.name(), Some(1.0));
+
     match name.parse::<IpAddr>() {
         Ok(address) if trial.for_ip(address).is_some() => Ok(()),
         Ok(address) => Err(invalid(format!("Write the address {name} as {}.", address.to_canonical()))),

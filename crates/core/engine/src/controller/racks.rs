@@ -46,11 +46,13 @@ impl Racks {
         for Candidate { node, rack, is_avoided } in candidates {
             racks.entry(rack).or_default().push(Member { node, is_avoided, leads: 0, replicas: 0 });
         }
+
         let mut racks: Vec<_> = racks.into_values().collect();
         for rack in &mut racks {
             let start = random_below(rack.len());
             rack.rotate_left(start);
         }
+
         let rotation = random_below(racks.len().max(1));
         Self { racks, rotation }
     }
@@ -69,6 +71,7 @@ impl Racks {
     /// can lead.
     pub(super) fn place(&mut self, replicas: usize) -> Vec<NodeId> {
         assert!(0 < replicas && replicas <= self.len() && self.has_leader(), "{replicas} replicas on {self:?}");
+
         let first = self.rotation % self.racks.len();
         let mut rack = first;
         let leader = loop {
@@ -77,18 +80,23 @@ impl Racks {
             }
             rack = (rack + 1) % self.racks.len();
         };
+
         let mut placed = Vec::from([leader]);
+
         // The leader's rack already has a replica, so skip it once.
         let mut skip_once = Some(rack);
         rack = first;
+
         while placed.len() < replicas {
             if skip_once == Some(rack) {
                 skip_once = None;
             } else {
                 placed.extend(self.take_follower(rack, &placed));
             }
+
             rack = (rack + 1) % self.racks.len();
         }
+
         self.rotation += 1;
         placed
     }
@@ -114,6 +122,7 @@ impl Racks {
         let members = &mut self.racks[rack];
         let count = members.len();
         let free = members.iter_mut().enumerate().filter(|(_, member)| !placed.contains(&member.node));
+
         let order = |index: usize| (index + count - shift % count) % count;
         let (_, follower) = free.min_by_key(|(index, member)| {
             (member.is_avoided, member.replicas, has_racks.then_some(Reverse(member.leads)), order(*index))

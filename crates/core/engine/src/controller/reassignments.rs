@@ -54,8 +54,10 @@ impl Controller {
                     ..Default::default()
                 });
             }
+
             responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions, ..Default::default() });
         }
+
         AlterPartitionReassignmentsResponse {
             allow_replication_factor_change: may_change_factor,
             error_message: None,
@@ -74,6 +76,7 @@ impl Controller {
         let unknown =
             |what: String| ApiError::new(ErrorCode::UnknownTopicOrPartition, format!("Unable to find {what}."));
         let topic = self.image.topics.by_name(name).ok_or_else(|| unknown(format!("a topic named {name}")))?;
+
         let id = PartitionId::new(requested.partition_index);
         let partition = topic.partition(id).ok_or_else(|| unknown(format!("partition {name}:{id}")))?;
         let next = match &requested.replicas {
@@ -81,6 +84,7 @@ impl Controller {
             Some(replicas) => {
                 let replicas: Vec<NodeId> = replicas.iter().map(|node| NodeId::new(*node)).collect();
                 self.check_replica_brokers(&replicas)?;
+
                 // During a reassignment, the replication factor is the number of target replicas (KIP-860).
                 let previous = partition.replicas.len().saturating_sub(partition.removing.len());
                 let next = replicas.len();
@@ -88,15 +92,18 @@ impl Controller {
                     let message = format!("The replication factor is changed from {previous} to {next}");
                     return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
                 }
+
                 reassigned(partition, replicas, load)
             }
         };
+
         let targets_before = partition.target_replicas();
         let targets_after = next.target_replicas();
         let change = self.plan_reassignment(topic, id, partition, next)?;
         if let Some(change) = change {
             self.emit(change);
         }
+
         self.on_explicit_reassignment(name, &targets_before, &targets_after);
         self.disown_move(name, id);
         Ok(())
@@ -118,6 +125,7 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
         }
+
         if stops_writes(before, &next, config.min_insync_replicas as usize) {
             let message = format!(
                 "Unable to change the reassignment of {}:{id} because a replica that it has added is needed for \
@@ -126,6 +134,7 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
         }
+
         Ok(self.plan_change(topic, id, next, config, Preference::Leader, Excluded::default()))
     }
 
@@ -144,10 +153,12 @@ impl Controller {
                 named.collect()
             }
         };
+
         let mut response = ListPartitionReassignmentsResponse { error_message: None, topics, ..Default::default() };
         if request.unknown_tagged_fields.iter().any(|(tag, _)| tag == BALANCER_STATUS_TAG) {
             response.unknown_tagged_fields.push(BALANCER_STATUS_TAG, self.encode_balancer_status(raft, now));
         }
+
         response
     }
 }
@@ -182,12 +193,14 @@ fn original_replicas(partition: &Partition) -> Vec<NodeId> {
 pub(super) fn reassigned(partition: &Partition, target: Vec<NodeId>, load: &mut LogDirLoad) -> Partition {
     let original_replicas = original_replicas(partition);
     let adding: Vec<NodeId> = sorted(target.iter().copied().filter(|node| !original_replicas.contains(node)));
+
     let removing: Vec<NodeId> = sorted(original_replicas.iter().copied().filter(|node| !target.contains(node)));
     let replicas: Vec<NodeId> = target.into_iter().chain(removing.iter().copied()).collect();
     let log_dir_of = |node: &NodeId| {
         let index = partition.replicas.iter().position(|replica| replica == node);
         index.and_then(|index| partition.directories.get(index).copied()).unwrap_or_else(|| load.pick(*node))
     };
+
     let directories: Vec<Uuid> = replicas.iter().map(log_dir_of).collect();
     let isr = partition.isr.iter().copied().filter(|node| replicas.contains(node)).collect();
     Partition { replicas, directories, isr, adding, removing, ..partition.clone() }
@@ -199,6 +212,7 @@ pub(super) fn cancelled(partition: &Partition) -> Result<Partition, ApiError> {
         let message = "No partition reassignment is in progress.";
         return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, message.to_string()));
     }
+
     let retained =
         partition.replicas.iter().zip(&partition.directories).filter(|(node, _)| !partition.adding.contains(node));
     let (replicas, directories): (Vec<NodeId>, Vec<Uuid>) = retained.unzip();
@@ -228,6 +242,7 @@ fn ongoing(topic: &Topic, requested: Option<&[i32]>) -> Option<OngoingTopicReass
             ..Default::default()
         })
         .collect();
+
     let name = topic.name.to_string();
     (!partitions.is_empty()).then(|| OngoingTopicReassignment { name, partitions, ..Default::default() })
 }

@@ -41,11 +41,13 @@ impl Controller {
         if let Err(code) = self.check_registration(request, operation) {
             return BrokerRegistrationResponse { error_code: code.code(), ..Default::default() };
         }
+
         let node = NodeId::new(request.broker_id);
         let previous = self.image.brokers.get(&node);
         let same = previous.filter(|previous| previous.incarnation_id == request.incarnation_id);
         let (is_fenced, is_in_controlled_shutdown) =
             same.map_or((true, false), |same| (same.is_fenced, same.is_in_controlled_shutdown));
+
         let epoch = same.map(|same| same.epoch.get());
         if epoch.is_none() {
             let has_stopped_cleanly = previous.is_some_and(|it| it.epoch.get() == request.previous_broker_epoch);
@@ -54,12 +56,14 @@ impl Controller {
             self.sessions.end(node);
             self.remove_from_isrs_with_unconfirmed(node, !has_stopped_cleanly);
             self.remove_from_isrs(node, !has_stopped_cleanly);
+
             if !has_stopped_cleanly && request.previous_broker_epoch >= 0 {
                 self.remove_from_last_known_elrs(node);
             }
         } else if is_fenced && request.previous_broker_epoch < 0 {
             self.remove_from_isrs(node, true);
         }
+
         let broker_epoch = epoch.unwrap_or_else(|| self.next_offset(operation).get());
         self.emit(RegisterBrokerRecord {
             broker_id: request.broker_id,
@@ -73,9 +77,11 @@ impl Controller {
             log_dirs: request.log_dirs.clone(),
             ..Default::default()
         });
+
         if !operation.is_local {
             self.sessions.touch(node, operation.now);
         }
+
         BrokerRegistrationResponse { broker_epoch, ..Default::default() }
     }
 
@@ -84,14 +90,17 @@ impl Controller {
         if request.cluster_id != self.config.cluster_id {
             return Err(ErrorCode::InconsistentClusterId);
         }
+
         if self.is_id_in_use(node, request, operation) {
             return Err(ErrorCode::DuplicateBrokerRegistration);
         }
         if request.is_migrating_zk_broker {
             return Err(ErrorCode::BrokerIdNotRegistered);
         }
+
         let mut seen = OrdSet::new();
         let is_valid = |log_dir: &Uuid| log_dir.as_u128() >= RESERVED_DIRECTORY_IDS && seen.insert(*log_dir);
+
         let is_used_by_other_broker = |log_dir: &Uuid| {
             self.image.brokers.iter().any(|(other, broker)| *other != node && broker.log_dirs.contains(log_dir))
         };
@@ -102,6 +111,7 @@ impl Controller {
         {
             return Err(ErrorCode::InvalidRegistration);
         }
+
         if self.supports_features(&request.features, operation) { Ok(()) } else { Err(ErrorCode::UnsupportedVersion) }
     }
 
@@ -110,10 +120,12 @@ impl Controller {
         if operation.is_local {
             return false;
         }
+
         // This node's own broker runs in the controller's process, so it is alive.
         if node == self.node() {
             return true;
         }
+
         let previous =
             self.image.brokers.get(&node).filter(|previous| previous.incarnation_id != request.incarnation_id);
         previous.is_some_and(|previous| {
@@ -139,6 +151,7 @@ impl Controller {
             let known = previous.endpoints.get(&listener.name);
             known.is_some_and(|known| (&*known.host, known.port) == (&*listener.host, listener.port))
         };
+
         let missed_ms = self.config.lifecycle.heartbeat_interval_ms * 5 / 4;
         request.previous_broker_epoch == previous.epoch.get()
             || (request.listeners.iter().all(is_same_endpoint)
@@ -154,6 +167,7 @@ impl Controller {
         let is_supported = |feature: &broker_registration_request::Feature| {
             (feature.min_supported_version..=feature.max_supported_version).contains(&level(&feature.name))
         };
+
         let is_named = |name: &str| supported.iter().any(|feature| feature.name == name);
         supported.iter().all(is_supported) && self.image.features.keys().all(|name| is_named(name))
     }
@@ -166,6 +180,7 @@ impl Controller {
             let security_protocol = listener.protocol.code();
             controller_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
+
         let feature = |feature: &Feature| controller_registration_request::Feature {
             name: feature.name.to_string(),
             min_supported_version: feature.min,
@@ -194,6 +209,7 @@ impl Controller {
                 security_protocol: listener.security_protocol,
                 ..Default::default()
             };
+
         let feature =
             |feature: &controller_registration_request::Feature| register_controller_record::ControllerFeature {
                 name: feature.name.clone(),
@@ -201,6 +217,7 @@ impl Controller {
                 max_supported_version: feature.max_supported_version,
                 ..Default::default()
             };
+
         self.emit(RegisterControllerRecord {
             controller_id: request.controller_id,
             incarnation_id: request.incarnation_id,
@@ -208,6 +225,7 @@ impl Controller {
             features: request.features.iter().map(feature).collect(),
             ..Default::default()
         });
+
         ControllerRegistrationResponse { error_message: None, ..Default::default() }
     }
 
@@ -227,9 +245,11 @@ impl Controller {
             error_message: Some(message),
             ..Default::default()
         };
+
         let Some(broker) = self.image.brokers.get(&node) else {
             return reject(ErrorCode::BrokerIdNotRegistered, format!("Broker ID {node} is not currently registered"));
         };
+
         if node == self.node() {
             return reject(
                 ErrorCode::InvalidRequest,
@@ -238,6 +258,7 @@ impl Controller {
                 ),
             );
         }
+
         if operation.kraft_version == 0 && raft.is_absent_voter(node, operation.now) {
             return reject(
                 ErrorCode::InvalidRequest,
@@ -248,6 +269,7 @@ impl Controller {
                 ),
             );
         }
+
         let broker_epoch = broker.epoch.get();
         if self.settings.decommissioning.contains(&node) {
             // A topic can be assigned to the broker by hand after the command's last check.
@@ -257,8 +279,10 @@ impl Controller {
                     format!("Broker {node} is being removed, but still has replicas."),
                 );
             }
+
             self.bar_log_dirs(node);
         }
+
         self.remove_from_isrs(node, true);
         self.emit(UnregisterBrokerRecord { broker_id: request.broker_id, broker_epoch, ..Default::default() });
         self.forget_broker(node);

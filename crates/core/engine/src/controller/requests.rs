@@ -186,14 +186,17 @@ impl Controller {
     ) -> Result<bool, AppendError> {
         self.maybe_schedule_rebalance(now.mono);
         self.schedule_balancer(now.mono);
+
         let base_offset = raft.log_end_offset();
         let mut records = self.take_records().into_iter();
         let has_records = records.len() > 0;
+
         let batch_size = if batches == Batches::Several { MAX_RECORDS_PER_OPERATION } else { usize::MAX };
         while records.len() > 0 {
             if let Err(error) = raft.append(records.by_ref().take(batch_size).collect(), now.wall, effects) {
                 self.reset(committed, raft);
                 self.schedule_balancer(now.mono);
+
                 if raft.log_end_offset() > base_offset {
                     // Track the batches that were appended before the failure, because they may still commit.
                     self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
@@ -201,6 +204,7 @@ impl Controller {
                 return Err(error);
             }
         }
+
         Ok(has_records)
     }
 
@@ -228,6 +232,7 @@ impl Controller {
     /// Runs the timers that are due: session expiration, leader rebalancing, unclean recovery and self-healing.
     pub(crate) fn tick(&mut self, committed: &Image, now: Now, raft: &mut Raft, effects: &mut Effects) {
         self.now = now.mono;
+
         let expired = self.sessions.next_expired(now.mono, |node| self.image.is_unfenced(node));
         let is_rebalance_due = self.rebalance_at.is_some_and(|at| at <= now.mono);
         if raft.check_appends().is_err() {
@@ -237,12 +242,15 @@ impl Controller {
                 self.rebalance_at = None;
                 self.has_imbalance = true;
             }
+
             self.recoveries.postpone(now.mono);
             self.postpone_balancer(now.mono);
             return;
         }
+
         // This comes first, because a voter change appends its own record.
         self.tick_balancer(committed, now, raft, effects);
+
         let base_offset = raft.log_end_offset();
         let mut cause = MetadataCause::Node;
         if let Some(expired) = expired {
@@ -251,15 +259,18 @@ impl Controller {
             } else {
                 MetadataCause::SessionExpired(expired)
             };
+
             self.remove_from_isrs_with_unconfirmed(expired, false);
             self.fence_broker(expired);
             self.set_crashed(expired, true);
         } else if is_rebalance_due {
             cause = MetadataCause::Operation(ControllerOperation::LeaderRebalance);
         }
+
         if is_rebalance_due {
             self.rebalance_leaders(now.mono);
         }
+
         self.recover_partitions(now.mono);
         if self.append_emitted(Batches::Several, committed, now, raft, effects) == Ok(true) {
             self.wait_for_commit(base_offset, Err(cause), raft);
@@ -326,6 +337,7 @@ impl Controller {
         let retained = self.pending.iter().take_while(|pending| pending.end_offset <= from).count();
         let failed = self.pending.split_off(retained);
         self.reset(committed, raft);
+
         let message = alloc::format!("The change was not written: {}", storage_error.detail);
         let error = ApiError::new(ErrorCode::KafkaStorageError, message);
         failed.iter().filter_map(|pending| pending.error_response(&error)).collect()

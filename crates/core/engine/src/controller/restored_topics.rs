@@ -40,10 +40,12 @@ impl Controller {
             let message = format!("Only `ottla restore --topic` sets {RESTORE_ID}. Create the topic without it.");
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
+
         if InternalTopic::by_name(topic, &self.config).is_some() {
             let message = format!("Topic {topic} is internal, so it can only be restored with the whole cluster.");
             return Err(ApiError::new(ErrorCode::InvalidTopicException, message));
         }
+
         Ok(())
     }
 
@@ -54,6 +56,7 @@ impl Controller {
         if new == self.image.configs.restore_id(topic) {
             return Ok(());
         }
+
         let topic_id = self.image.topics.by_name(topic).map(|topic| topic.id.to_string());
         if new != topic_id.as_deref() {
             let message = format!(
@@ -62,6 +65,7 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
+
         overrides.remove(RESTORE_ID);
         Ok(())
     }

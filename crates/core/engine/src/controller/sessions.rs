@@ -70,6 +70,7 @@ impl Sessions {
         let session = self.brokers.entry(node).or_insert(fresh);
         session.last_contact = now;
         session.connection = ConnectionState::Connected;
+
         let expires_at = now.plus_ms(self.timeout_ms);
         self.check_at = Some(self.check_at.map_or(expires_at, |at| at.min(expires_at)));
     }
@@ -169,11 +170,13 @@ impl Sessions {
         if self.check_at.is_none_or(|at| now < at) {
             return None;
         }
+
         let unfenced = self.brokers.iter().filter(|(node, _)| can_expire(**node));
         let Some((node, session)) = unfenced.min_by_key(|(_, session)| session.ends_at(self.timeout_ms)) else {
             self.check_at = None;
             return None;
         };
+
         let expires_at = session.ends_at(self.timeout_ms);
         let has_expired = expires_at <= now;
         self.check_at = Some(if has_expired { now.plus_ms(FENCE_INTERVAL_MS) } else { expires_at });

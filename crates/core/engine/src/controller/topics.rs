@@ -49,6 +49,7 @@ impl Controller {
         let mut reported = OrdSet::new();
         let mut load = self.log_dir_load();
         let mut topics = Vec::new();
+
         // Validating overrides and listing the resulting configs for the response are both expensive. Topics in one
         // request usually have the same overrides, so cache both results.
         let mut checked = None;
@@ -63,6 +64,7 @@ impl Controller {
                 self.check_name(topic, request.validate_only)
                     .and_then(|()| self.check_new_topic(topic, cause, &mut budget, &mut checked, quota.as_mut()))
             };
+
             topics.push(match outcome {
                 Ok(new) => {
                     let result = self.success_result(&new, &mut described);
@@ -74,11 +76,13 @@ impl Controller {
                             self.on_explicit_assignment(&topic.name);
                         }
                     }
+
                     result
                 }
                 Err(error) => error_result(&topic.name, error),
             });
         }
+
         CreateTopicsResponse { topics, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
     }
 
@@ -93,16 +97,19 @@ impl Controller {
         let mut overrides = self.check_overrides(topic, checked)?;
         super::operation_state::remove_copied(&mut overrides);
         self.check_new_restore(&topic.name, &overrides)?;
+
         let leader_epoch = super::restored_topics::first_leader_epoch(topic, &overrides)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
         if let Some(internal) = InternalTopic::by_name(&topic.name, &self.config) {
             internal.prepare_creation(assignment.len(), &mut overrides, &self.layers())?;
         }
+
         let needed = 1 + assignment.len() + overrides.len();
         let remaining = budget.checked_sub(needed).ok_or_else(too_many_partitions)?;
         self.charge(quota, &topic.name, assignment.len())?;
         self.admit_topic(&topic.name, &assignment, &overrides, cause)?;
         *budget = remaining;
+
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
         Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides, leader_epoch })
     }
@@ -139,11 +146,13 @@ impl Controller {
             topic_keys::check(&config.name, value).map_err(reject)?;
             overrides.insert(config.name.clone(), value.clone());
         }
+
         if checked.as_ref() != Some(&overrides) {
             let has_store = self.config.remote_storage.is_enabled();
             self.layers().check_topic(&overrides, &ConfigMap::new(), has_store).map_err(reject)?;
             *checked = Some(overrides.clone());
         }
+
         Ok(overrides)
     }
 
@@ -157,14 +166,17 @@ impl Controller {
             let message = "Replication factor must be larger than 0, or -1 to use the default value.";
             return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
         }
+
         let count = if topic.num_partitions == -1 { self.config.num_partitions } else { topic.num_partitions };
         let Some(count) = usize::try_from(count).ok().filter(|count| *count > 0) else {
             let message = "Number of partitions was set to an invalid non-positive value.";
             return Err(ApiError::new(ErrorCode::InvalidPartitions, message));
         };
+
         if count > MAX_RECORDS_PER_OPERATION {
             return Err(too_many_partitions());
         }
+
         self.place(count, factor)
     }
 
@@ -174,6 +186,7 @@ impl Controller {
                 "A manual partition assignment was specified: numPartitions and replicationFactor must be -1.";
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
+
         let reject = |message: String| ApiError::new(ErrorCode::InvalidReplicaAssignment, message);
         let mut by_index: OrdMap<i32, &CreatableReplicaAssignment> = OrdMap::new();
         for assignment in &topic.assignments {
@@ -184,14 +197,17 @@ impl Controller {
                 )));
             }
         }
+
         if !by_index.keys().copied().eq((0..).take(by_index.len())) {
             return Err(reject("partitions should be a consecutive 0-based integer sequence".to_string()));
         }
+
         let assignment: Vec<Vec<NodeId>> = by_index.into_values().map(|a| nodes(&a.broker_ids)).collect();
         let factor = assignment.first().map(Vec::len);
         for replicas in &assignment {
             self.check_replicas(replicas, factor)?;
         }
+
         Ok(assignment)
     }
 
@@ -199,6 +215,7 @@ impl Controller {
     pub(super) fn check_replicas(&self, replicas: &[NodeId], factor: Option<usize>) -> Result<(), ApiError> {
         let reject = |message: &str| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
         self.check_replica_brokers(replicas)?;
+
         if let Some(factor) = factor.filter(|factor| *factor != replicas.len()) {
             return reject(&format!(
                 "The manual partition assignment includes a partition with {} replica(s), but this is not consistent \
@@ -206,11 +223,13 @@ impl Controller {
                 replicas.len()
             ));
         }
+
         if !replicas.iter().any(|node| self.image.is_active(*node)) {
             return reject(
                 "All brokers specified in the manual partition assignment are fenced or in controlled shutdown.",
             );
         }
+
         Ok(())
     }
 
@@ -220,16 +239,19 @@ impl Controller {
         if replicas.is_empty() {
             return reject("The manual partition assignment includes an empty replica list.".to_string());
         }
+
         for (i, node) in replicas.iter().enumerate() {
             if !self.image.brokers.contains_key(node) {
                 return reject(format!(
                     "The manual partition assignment includes broker {node}, but no such broker is registered."
                 ));
             }
+
             if replicas[..i].contains(node) {
                 return reject(format!("The manual partition assignment includes the broker {node} more than once."));
             }
         }
+
         Ok(())
     }
 
@@ -243,6 +265,7 @@ impl Controller {
             _ => self.describe_configs(&new.overrides),
         };
         *described = Some((new.overrides.clone(), configs.clone()));
+
         CreatableTopicResult {
             name: new.name.clone(),
             topic_id: new.id,
@@ -280,6 +303,7 @@ impl Controller {
                 ..Default::default()
             });
         }
+
         self.write_partitions(new.id, 0, new.leader_epoch, new.assignment, load);
     }
 
@@ -310,6 +334,7 @@ impl Controller {
         let by_name = |name: &String| DeleteTopicState { name: Some(name.clone()), ..Default::default() };
         let requested: Vec<DeleteTopicState> =
             if version >= 6 { request.topics.clone() } else { request.topic_names.iter().map(by_name).collect() };
+
         let mut responses = Vec::new();
         for (state, is_repeated) in self.distinct(requested) {
             let outcome = if is_repeated {
@@ -328,6 +353,7 @@ impl Controller {
                 },
             });
         }
+
         DeleteTopicsResponse { responses, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
     }
 
@@ -342,6 +368,7 @@ impl Controller {
                 Some(id) => (Some(id), None, Uuid::ZERO),
                 None => (None, state.name.clone(), state.topic_id),
             };
+
             match index.get(&key).and_then(|at: &usize| distinct.get_mut(*at)) {
                 Some((first, is_repeated)) if is_valid => {
                     *is_repeated = true;
@@ -356,6 +383,7 @@ impl Controller {
                 }
             }
         }
+
         distinct
     }
 
@@ -371,12 +399,14 @@ impl Controller {
         if !self.config.delete_topic_enable {
             return Err(ApiError::new(disabled, "Topic deletion is disabled (delete.topic.enable=false)."));
         }
+
         let id = self.resolve(state);
         if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id))
             && let Some(internal) = InternalTopic::by_name(&topic.name, &self.config)
         {
             internal.check_deletion(disabled, &self.config)?;
         }
+
         match (&state.name, state.topic_id.is_zero()) {
             (Some(_), false) => {
                 Err(ApiError::new(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id."))

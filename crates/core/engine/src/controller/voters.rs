@@ -45,6 +45,7 @@ impl Controller {
             );
             return request.error_response(&ApiError::new(ErrorCode::InconsistentClusterId, message));
         }
+
         if let VoterChange::Add { voter, .. } = &mut change {
             let node = NodeId::new(voter.voter_id);
             if self.settings.decommissioning.contains(&node)
@@ -53,11 +54,13 @@ impl Controller {
                 let message = alloc::format!("Node {node} has been removed from the cluster, or is being removed.");
                 return request.error_response(&ApiError::new(ErrorCode::InvalidRequest, message));
             }
+
             // Unlike in Apache Kafka, the listeners are optional, because a client of the brokers cannot look them up.
             if voter.endpoints.is_empty() {
                 voter.endpoints = self.registered_endpoints(node).unwrap_or_default();
             }
         }
+
         let number = self.submit_voter_change(change, now, raft, effects);
         self.voter_changes.waiting.insert(number, request);
         None
@@ -82,6 +85,7 @@ impl Controller {
         if self.image.brokers.get(&node).is_some_and(|broker| broker.incarnation_id != controller.incarnation_id) {
             return None;
         }
+
         let listeners = controller.end_points.iter();
         let endpoints = listeners.map(|listener| Endpoint {
             name: listener.name.clone(),
@@ -104,6 +108,7 @@ impl Controller {
         if let Err(VoterChangeError { code, message }) = outcome {
             return request.error_response(&ApiError::new(code, message));
         }
+
         let body = match &request.body {
             RequestBody::RemoveRaftVoter(_) => {
                 RemoveRaftVoterResponse { error_message: None, ..Default::default() }.into()

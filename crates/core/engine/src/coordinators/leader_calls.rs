@@ -96,6 +96,7 @@ impl<T: CallItem> LeaderCalls<T> {
                 None => leaderless.push(item),
             }
         }
+
         let idle: Vec<NodeId> = self.queued.keys().copied().filter(|node| !self.busy.contains_key(node)).collect();
         for node in idle {
             let mut queue = self.queued.remove(&node).unwrap_or_default();
@@ -111,12 +112,14 @@ impl<T: CallItem> LeaderCalls<T> {
                     cx.effects.push(Effect::Call(Call { id, to: to.clone(), timeout_ms: T::TIMEOUT_MS, body }.into()));
                     calls += 1;
                 }
+
                 self.busy.insert(node, calls);
                 self.queued.extend((!queue.is_empty()).then_some((node, queue)));
             } else {
                 leaderless.extend(queue);
             }
         }
+
         leaderless
     }
 
@@ -144,9 +147,11 @@ impl<T: CallItem> LeaderCalls<T> {
         self.is_timer_set = false;
         self.unrouted.append(&mut self.delayed);
         self.unrouted.extend(core::mem::take(&mut self.queued).into_values().flatten());
+
         for (node, items) in self.in_flight.values_mut() {
             self.unrouted.extend(items.extract_if(.., |item| leader_of(item, cx) != Some(*node)));
         }
+
         if !self.in_flight.is_empty() {
             self.set_timer(cx);
         }

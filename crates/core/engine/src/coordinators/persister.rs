@@ -106,9 +106,11 @@ impl Persister {
             let deadline = cx.now.mono.plus_ms(if is_summary { SUMMARY_RETRY_TIMEOUT_MS } else { RETRY_TIMEOUT_MS });
             self.calls.push(PendingOperation { requester, key, operation, deadline });
         }
+
         if self.is_stopping {
             return self.fail_where(|_| true);
         }
+
         for leaderless in self.calls.send(cx) {
             self.needs_topic |= cx.image.topics.by_name(SHARE_STATE_TOPIC).is_none();
             self.calls.retry(leaderless, cx);
@@ -196,6 +198,7 @@ impl CallItem for PendingOperation {
                 queue.push_back(pending);
             }
         }
+
         batch.sort_unstable_by_key(|pending| pending.key.log);
         batch
     }

@@ -119,6 +119,7 @@ impl Verifier {
             }
             _ => OrdMap::new(),
         };
+
         for verification in self.calls.complete(call) {
             let verdicts = verification.verdicts(results.get(verification.transactional_id.as_str()).copied());
             // Retry on CONCURRENT_TRANSACTIONS. An Apache Kafka coordinator returns that error until the markers of the
@@ -167,6 +168,7 @@ impl Verification {
             let results = topic.results_by_partition.iter();
             codes.extend(results.map(|it| ((topic.name.as_str(), it.partition_index), it.partition_error_code)));
         }
+
         let verdict = |name: &PartitionName| {
             let code = codes.get(&(&*name.topic, name.partition.get())).copied().and_then(ErrorCode::from_code);
             self.verdict(code.unwrap_or(ErrorCode::NetworkException))
@@ -224,6 +226,7 @@ impl CallItem for Verification {
                 queue.push_back(verification);
             }
         }
+
         batch
     }
 
@@ -233,6 +236,7 @@ impl CallItem for Verification {
             for name in &verification.partitions {
                 topics.entry(&name.topic).or_default().push(name.partition.get());
             }
+
             let topic = |(name, partitions): (&str, _)| AddPartitionsToTxnTopic {
                 name: name.to_string(),
                 partitions,

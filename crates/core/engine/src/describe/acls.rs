@@ -25,10 +25,12 @@ pub(super) fn describe(view: View<'_>, request: &DescribeAclsRequest) -> Describ
         permission_type: request.permission_type,
         ..Default::default()
     };
+
     let filter = match require_authorizer(view.config).and_then(|()| acl_filter(&requested)) {
         Ok(filter) => filter,
         Err(error) => return request.error_response(view.request.version, &error),
     };
+
     let mut by_pattern: OrdMap<_, Vec<AclDescription>> = OrdMap::new();
     for (_, acl) in view.image.security.acls().iter().filter(|(_, acl)| filter.matches(acl)) {
         by_pattern.entry((acl.resource_type, &acl.resource_name, acl.pattern_type)).or_default().push(AclDescription {
@@ -39,6 +41,7 @@ pub(super) fn describe(view: View<'_>, request: &DescribeAclsRequest) -> Describ
             ..Default::default()
         });
     }
+
     let resources = by_pattern.into_iter().map(|((resource_type, name, pattern_type), acls)| DescribeAclsResource {
         resource_type: resource_type.code(),
         resource_name: name.clone(),

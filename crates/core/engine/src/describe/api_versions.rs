@@ -39,6 +39,7 @@ fn describe(
     if let Err(code) = check(view, version, request) {
         return ApiVersionsResponse { error_code: code as i16, ..Default::default() };
     }
+
     let api_keys = ApiKey::ALL.iter().filter_map(|api| {
         let versions = listener.advertised_versions(*api)?;
         Some(ApiVersion {
@@ -48,6 +49,7 @@ fn describe(
             ..Default::default()
         })
     });
+
     let mut response =
         ApiVersionsResponse { api_keys: api_keys.collect(), finalized_features_epoch, ..Default::default() };
     for feature in &FEATURES {
@@ -62,6 +64,7 @@ fn describe(
                 ..Default::default()
             });
         }
+
         let level = if name == KRAFT_VERSION { view.image.kraft_version } else { view.image.feature_level(name) };
         if level > 0 {
             response.finalized_features.push(FinalizedFeatureKey {
@@ -72,6 +75,7 @@ fn describe(
             });
         }
     }
+
     response
 }
 
@@ -81,6 +85,7 @@ fn check(view: View<'_>, version: i16, request: &ApiVersionsRequest) -> Result<(
     if version >= 3 && !is_named {
         return Err(ErrorCode::InvalidRequest);
     }
+
     // The expected cluster id and node id must either both be set or both be absent.
     match (&request.cluster_id, request.node_id) {
         _ if version < 5 => Ok(()),

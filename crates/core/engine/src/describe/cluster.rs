@@ -22,6 +22,7 @@ pub(super) fn handle(view: View<'_>, request: &DescribeClusterRequest) -> Descri
             "BROKER, but we wanted an endpoint of type CONTROLLER",
         );
     }
+
     let visible = view.image.brokers.iter().filter(|(_, broker)| request.include_fenced_brokers || !broker.is_fenced);
     let brokers = visible.filter_map(|(id, broker)| {
         let (host, port) = view.address(*id, broker)?;
@@ -34,6 +35,7 @@ pub(super) fn handle(view: View<'_>, request: &DescribeClusterRequest) -> Descri
             ..Default::default()
         })
     });
+
     DescribeClusterResponse {
         endpoint_type: BROKERS,
         cluster_id: view.config.cluster_id.clone(),
@@ -54,6 +56,7 @@ pub(super) fn handle_on_controller(
     if request.endpoint_type != CONTROLLERS {
         return wrong_endpoint_response(view, request, BROKERS, "CONTROLLER, but we wanted an endpoint of type BROKER");
     }
+
     let controllers = view.image.controllers.values().filter_map(|controller| {
         let endpoint = controller.end_points.iter().find(|endpoint| *endpoint.name == *view.request.origin.listener)?;
         Some(DescribeClusterBroker {
@@ -63,6 +66,7 @@ pub(super) fn handle_on_controller(
             ..Default::default()
         })
     });
+
     DescribeClusterResponse {
         endpoint_type: CONTROLLERS,
         cluster_id: view.config.cluster_id.clone(),

@@ -27,6 +27,7 @@ pub(crate) struct ConfigEntry {
 pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Source)>) -> ConfigEntry {
     let effective = layers.effective(key, own);
     let source = effective.as_ref().map_or(Source::Default, |(_, source)| *source);
+
     let mut value = if key.is_sensitive() { None } else { effective.map(|(value, _)| format_value(key, &value)) };
     let mut synonyms = synonyms(key, layers, own);
     if key.is_url() {
@@ -34,6 +35,7 @@ pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&
             *url = without_credentials(url);
         }
     }
+
     let name = key.name.into();
     let is_sensitive = key.is_sensitive();
     ConfigEntry { name, value, source, is_sensitive, synonyms, kind: key.kind, doc: key.doc }
@@ -72,6 +74,7 @@ fn without_credentials(url: &str) -> String {
         Some((_, rest)) => ("[hidden]@", rest),
         None => ("", rest),
     };
+
     let (location, query) = rest.split_once('?').map_or((rest, ""), |(location, _)| (location, "?[hidden]"));
     format!("{scheme}{user}{location}{query}")
 }
@@ -87,6 +90,7 @@ fn synonyms(key: &ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Sourc
         }
         return values;
     };
+
     let default = values.pop_if(|layer| layer.source == Source::Default);
     match key.synonyms.first() {
         Some(synonym) => {
@@ -101,6 +105,7 @@ fn synonyms(key: &ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Sourc
         None if source == Source::DynamicGroup => values.extend(default),
         None => {}
     }
+
     values
 }
 

@@ -37,6 +37,7 @@ pub(crate) fn describe(view: View<'_>, request: &DescribeConfigsRequest) -> Desc
             }
             Err(error) => (error.code as i16, Some(error.message), Vec::new()),
         };
+
         DescribeConfigsResult {
             error_code,
             error_message,
@@ -91,6 +92,7 @@ fn entries(
                 entry.synonyms.retain(|layer| layer.source != Source::Default);
                 (entry, is_read_only)
             };
+
             let entries = set.map(|key| (entry(key, &only, None), key.update == UpdateMode::ReadOnly));
             entries.chain(listener_entries(&only, is_named)).map(own_only).collect()
         }
@@ -127,6 +129,7 @@ fn check(view: View<'_>, requested: &DescribeConfigsResource) -> Result<ConfigRe
     let Some(kind) = ResourceType::from_code(requested.resource_type) else {
         return invalid_request(format!("Unsupported resource type: {}", requested.resource_type));
     };
+
     let own = view.config.node_id.to_string();
     match kind {
         ResourceType::Topic => {
@@ -149,6 +152,7 @@ fn check(view: View<'_>, requested: &DescribeConfigsResource) -> Result<ConfigRe
         }
         ResourceType::Broker | ResourceType::BrokerLogger | ResourceType::ClientMetrics | ResourceType::Group => {}
     }
+
     Ok(ConfigResource { kind, name: name.to_string() })
 }
 
@@ -177,6 +181,7 @@ fn result(entry: ConfigEntry, read_only: bool, request: &DescribeConfigsRequest)
 /// groups that have no config overrides.
 pub(crate) fn list(view: View<'_>, request: &ListConfigResourcesRequest) -> ListConfigResourcesResponse {
     use ResourceType::{Broker, BrokerLogger, ClientMetrics, Group, Topic};
+
     let all = [Topic, Broker, BrokerLogger, ClientMetrics, Group];
     let kinds: Option<Vec<ResourceType>> = if view.request.version == 0 {
         Some(Vec::from([ClientMetrics]))
@@ -185,12 +190,15 @@ pub(crate) fn list(view: View<'_>, request: &ListConfigResourcesRequest) -> List
     } else {
         request.resource_types.iter().map(|code| ResourceType::from_code(*code)).collect()
     };
+
     let Some(mut kinds) = kinds else {
         let error_code = ErrorCode::UnsupportedVersion as i16;
         return ListConfigResourcesResponse { error_code, ..Default::default() };
     };
+
     kinds.sort_unstable();
     kinds.dedup();
+
     let listed = kinds.into_iter().flat_map(|kind| {
         resource_names(view, kind).into_iter().map(move |resource_name| ListedResource {
             resource_name,

@@ -20,6 +20,7 @@ pub(crate) fn handle(view: View<'_>, request: &FindCoordinatorRequest) -> FindCo
         let coordinators = request.coordinator_keys.iter().map(|key| find(view, request.key_type, key));
         return FindCoordinatorResponse { coordinators: coordinators.collect(), ..Default::default() };
     }
+
     let found = find(view, request.key_type, &request.key);
     FindCoordinatorResponse {
         error_code: found.error_code,
@@ -41,9 +42,11 @@ fn find(view: View<'_>, key_type: i8, key: &str) -> Coordinator {
         error_message: Some(message.to_string()),
         ..Default::default()
     };
+
     let Some(topic) = CoordinatorTopic::by_key_type(key_type) else {
         return error(ErrorCode::InvalidRequest, "Unsupported coordinator key type.");
     };
+
     let hashed = if topic != CoordinatorTopic::ShareState {
         key.to_string()
     } else if view.request.version >= FIRST_SHARE_VERSION
@@ -53,11 +56,13 @@ fn find(view: View<'_>, key_type: i8, key: &str) -> Coordinator {
     } else {
         return error(ErrorCode::InvalidRequest, "A share key needs version 6 and the form group:topicId:partition.");
     };
+
     let leader = coordinator_log(view.image, topic.name(), &hashed).and_then(|log| {
         let leader = view.image.partition(log)?.leader?;
         let broker = view.image.brokers.get(&leader).filter(|broker| broker.is_active())?;
         Some((leader, view.address(leader, broker)?))
     });
+
     match leader {
         Some((leader, (host, port))) => {
             Coordinator { key: key.to_string(), node_id: leader.get(), host, port, ..Default::default() }

@@ -28,6 +28,7 @@ pub(super) fn describe(
     if users.is_empty() {
         users.extend(security.users());
     }
+
     let results = users.into_iter().map(|user| {
         let result = DescribeUserScramCredentialsResult { user: user.into(), ..Default::default() };
         let error = if duplicates.contains(user) {
@@ -40,6 +41,7 @@ pub(super) fn describe(
             let message = format!("Attempt to describe a user credential that does not exist: {user}");
             ApiError::new(ErrorCode::ResourceNotFound, message)
         };
+
         DescribeUserScramCredentialsResult {
             error_code: error.code.code(),
             error_message: error.to_message(),

@@ -21,13 +21,16 @@ pub(crate) fn try_defer(request: &Request, properties: &Arc<NodeConfig>, cx: &mu
     if !exceeds_step(body, request.version, cx.image) {
         return false;
     }
+
     let amendment = cx.requests.take_amendment(request.id);
     if !cx.requests.close(request.id) {
         return true;
     }
+
     let id = request.id;
     let request = request.clone();
     let image = Arc::clone(cx.image);
+
     let properties = Arc::clone(properties);
     let config = Arc::clone(cx.config);
     let build = move || {
@@ -39,6 +42,7 @@ pub(crate) fn try_defer(request: &Request, properties: &Arc<NodeConfig>, cx: &mu
         }
         Response::Body(Box::new(body))
     };
+
     cx.effects.push(Effect::RespondLater(id, Deferred::new(build)));
     true
 }

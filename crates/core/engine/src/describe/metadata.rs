@@ -74,6 +74,7 @@ pub(crate) fn handle(view: View<'_>, request: &MetadataRequest) -> MetadataRespo
         }
         RequestedTopics::Topics(topics) => describe_requested_topics(view, topics, version, operations),
     };
+
     MetadataResponse {
         brokers: brokers(view),
         cluster_id: Some(view.config.cluster_id.clone()),
@@ -110,6 +111,7 @@ fn describe_requested_topics(
         let mut ids: Vec<_> = ids.collect();
         ids.sort_unstable();
         ids.dedup();
+
         return ids
             .into_iter()
             .map(|id| match Viewer::of(view.request).find(view.image, TopicRef::Id(id)).ok() {
@@ -124,6 +126,7 @@ fn describe_requested_topics(
             })
             .collect();
     }
+
     let mut names: Vec<&str> = topics.iter().filter_map(|topic| topic.name.as_deref()).collect();
     names.sort_unstable();
     names.dedup();
@@ -134,6 +137,7 @@ fn by_name(view: View<'_>, name: &str, operations: i32) -> MetadataResponseTopic
     if let Ok(topic) = Viewer::of(view.request).find(view.image, TopicRef::Name(name)) {
         return describe_topic(view, topic, operations);
     }
+
     let code =
         if names::check(name).is_err() { ErrorCode::InvalidTopicException } else { ErrorCode::UnknownTopicOrPartition };
     MetadataResponseTopic {
@@ -168,17 +172,20 @@ fn partition(view: View<'_>, id: PartitionId, state: &Partition) -> MetadataResp
         },
         None => (-1, ErrorCode::LeaderNotAvailable),
     };
+
     let mut replicas = node_ids_to_wire(&state.replicas);
     let mut isr = node_ids_to_wire(&state.isr);
     if version == 0 {
         let is_alive = |id: &i32| view.image.is_unfenced(ottla_protocol::ids::NodeId::new(*id));
         replicas.retain(is_alive);
         isr.retain(is_alive);
+
         let has_offline_replicas = replicas.len() < state.replicas.len() || isr.len() < state.isr.len();
         if code == ErrorCode::None && has_offline_replicas {
             code = ErrorCode::ReplicaNotAvailable;
         }
     }
+
     MetadataResponsePartition {
         error_code: code as i16,
         partition_index: id.get(),

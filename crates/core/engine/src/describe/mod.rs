@@ -99,6 +99,7 @@ impl View<'_> {
             let (host, port) = &self.request.origin.dialled;
             return Some((host.to_string(), i32::from(*port)));
         }
+
         Some((endpoint.host.clone(), i32::from(endpoint.port)))
     }
 

@@ -26,16 +26,19 @@ pub(super) fn describe(view: View<'_>, request: &DescribeClientQuotasRequest) ->
         Ok(filter) => filter,
         Err(error) => return request.error_response(view.request.version, &error),
     };
+
     let quotas = view.image.security.quotas();
     if let Some(ip) = filter.get_mut(QuotaEntity::IP) {
         *ip = quotas.as_stored(QuotaEntity { ip: ip.take(), ..QuotaEntity::default() }).ip;
     }
+
     let is_selected = |entity: &QuotaEntity| {
         let matching = entity.parts().filter(|(entity_type, name)| {
             filter.get(entity_type).is_some_and(|required| required.as_ref().is_none_or(|required| required == *name))
         });
         matching.count() == filter.len() && (!request.strict || entity.parts().count() == filter.len())
     };
+
     let selected = quotas.iter().filter(|(entity, _)| is_selected(entity));
     let entries = selected.map(|(entity, values)| {
         let parts = entity.parts().map(|(entity_type, name)| EntityData {
@@ -43,6 +46,7 @@ pub(super) fn describe(view: View<'_>, request: &DescribeClientQuotasRequest) ->
             entity_name: name.to_wire(),
             ..Default::default()
         });
+
         let values = values.iter().map(|(key, &value)| ValueData { key: key.clone(), value, ..Default::default() });
         EntryData { entity: parts.collect(), values: values.collect(), ..Default::default() }
     });
@@ -61,6 +65,7 @@ fn read_filter(request: &DescribeClientQuotasRequest) -> Result<Filter<'_>, ApiE
             let message = format!("Unsupported entity type {entity_type}: use user, client-id or ip.");
             return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
         }
+
         let name = match (component.match_type, &component.r#match) {
             (MATCH_EXACT, Some(name)) => Some(EntityName::Named(name.clone())),
             (MATCH_DEFAULT, None) => Some(EntityName::Default),
@@ -71,8 +76,10 @@ fn read_filter(request: &DescribeClientQuotasRequest) -> Result<Filter<'_>, ApiE
             return invalid("Each entity type must appear at most once in the filter.");
         }
     }
+
     if filter.contains_key(QuotaEntity::IP) && filter.len() > 1 {
         return invalid("Invalid entity filter component combination: ip cannot be combined with user or client-id.");
     }
+
     Ok(filter)
 }

@@ -23,14 +23,17 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
     if has_invalid_cursor(request) {
         return request.error_response(view.request.version, &ErrorCode::InvalidRequest.into());
     }
+
     let limit = usize::try_from(view.config.max_request_partition_size_limit).unwrap_or(usize::MAX);
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(1).clamp(1, limit.max(1));
+
     let mut names: OrdSet<&str> = request.topics.iter().map(|topic| topic.name.as_str()).collect();
     let is_all = names.is_empty();
     let (from_topic, from_partition) = match &request.cursor {
         Some(cursor) => (cursor.topic_name.as_str(), cursor.partition_index),
         None => ("", 0),
     };
+
     let access = Access::of(&view.request.origin, view.config, view.image);
     let may_describe = |name: &&str| access.is_none_or(|access| access.may_describe_topic(name));
     let mut denied = Vec::new();
@@ -42,6 +45,7 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
         denied.extend(names.iter().filter(|name| !may_describe(name)).map(|name| denied_topic(name)));
         names.retain(may_describe);
     }
+
     let mut page = Page { view, remaining: limit, topics: Vec::new(), next_cursor: None };
     for name in names {
         let first = if name == from_topic { from_partition } else { 0 };
@@ -49,6 +53,7 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
             break;
         }
     }
+
     page.topics.extend(denied);
     DescribeTopicPartitionsResponse { topics: page.topics, next_cursor: page.next_cursor, ..Default::default() }
 }
@@ -69,10 +74,12 @@ impl Page<'_> {
             self.next_cursor = cursor(first);
             return false;
         }
+
         let Ok(topic) = Viewer::Client.find(self.view.image, TopicRef::Name(name)) else {
             self.topics.push(unknown_topic(name));
             return true;
         };
+
         let skipped = usize::try_from(first).unwrap_or(0);
         let partitions: Vec<_> = topic
             .iter()
@@ -81,12 +88,15 @@ impl Page<'_> {
             .map(|(id, state)| partition(self.view, id, state))
             .collect();
         self.remaining -= partitions.len();
+
         let next = skipped + partitions.len();
         self.topics.push(describe_topic(topic, partitions));
+
         if next < topic.partitions.len() {
             self.next_cursor = cursor(i32::try_from(next).unwrap_or(i32::MAX));
             return false;
         }
+
         true
     }
 }

@@ -54,6 +54,7 @@ impl Response {
     pub(crate) fn failed_without_acks(unsent: ResponseBody) -> Self {
         let mut first_error = None;
         unsent.for_each_error(|code| first_error = first_error.or(Some(ErrorCode::from_wire(code).name())));
+
         let error = first_error.unwrap_or("an error");
         let reason =
             format!("a produce request with acks=0 failed with {error}; closing the connection to notify the producer");

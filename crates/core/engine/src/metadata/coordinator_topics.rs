@@ -85,6 +85,7 @@ impl CoordinatorTopic {
     pub(crate) fn definition(self, config: &NodeConfig) -> TopicDefinition {
         let groups = &config.groups;
         let transactions = &config.transactions;
+
         let share_state = &config.share_state;
         let compact = ("cleanup.policy", "compact".into());
         match self {

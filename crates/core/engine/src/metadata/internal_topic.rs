@@ -67,12 +67,14 @@ impl InternalTopic {
         if self == Self::Registry && partitions != 1 {
             return Err(self.partition_count_error());
         }
+
         self.check_configs(&ConfigMap::new(), overrides, layers)?;
         for &(name, value) in self.required_configs() {
             if !is_effective((name, value), overrides, layers) {
                 overrides.insert(name.into(), value.into());
             }
         }
+
         Ok(())
     }
 
@@ -92,6 +94,7 @@ impl InternalTopic {
         if config.delete_internal_topic_enable {
             return Ok(());
         }
+
         let consequence = "it cannot be deleted. To give up its content, restart the controllers with \
                            ottla.delete.internal.topic.enable=true.";
         Err(self.error(code, consequence))

@@ -25,6 +25,7 @@ impl PartitionChanges {
             self.elections += 1;
             self.unclean_elections += u64::from(after.leader_recovery_state != 0);
         }
+
         if after.leader == Some(node) {
             self.isr_shrinks += u64::from(old_isr.iter().any(|member| !after.isr.contains(member)));
             self.isr_expansions += u64::from(after.isr.iter().any(|it| *it != node && !old_isr.contains(it)));

@@ -30,6 +30,7 @@ impl Node {
         if Arc::ptr_eq(&request.origin, &self.local_origin) {
             return Ok(());
         }
+
         if !self.raft.has_caught_up() && api != ApiKey::ApiVersions {
             return Err(Response::close(format!(
                 "only super users are served until this node has loaded its ACLs; if {} is a controller, add it to \
@@ -37,12 +38,14 @@ impl Node {
                 request.origin.principal
             )));
         }
+
         let guard = Guard::new(access, &mut self.grants, api);
         let auto_creates_topics = self.config.auto_create_topics_enable;
         let is_restore = Viewer::of(request).is_restore();
         let mut check = Check { guard, version: request.version, listener, auto_creates_topics, is_restore };
         let verdict = api::authorize(&mut request.body, &mut check);
         check.guard.finish(io.effects);
+
         match verdict {
             Ok(None) => {}
             Ok(Some(amendment)) => self.requests.amend_later(request.id, request.origin.clone(), amendment),
@@ -51,6 +54,7 @@ impl Node {
             }
             Err(body) => return Err(Response::Body(body)),
         }
+
         Ok(())
     }
 }

@@ -84,11 +84,14 @@ impl BrokerConnections {
     ) {
         let due: Vec<NodeId> = self.due.iter().filter(|(_, at)| **at <= now).map(|(broker, _)| *broker).collect();
         self.due.retain(|_, at| *at > now);
+
         for broker in due {
             let Some(to) = endpoint(broker) else { continue };
             self.last_call += 1;
+
             let id = CallId { link: Link::Liveness, number: self.last_call };
             self.probes.insert(id, broker);
+
             let body = peer::api_versions_request().into();
             effects.push(Effect::Call(Call { id, to, timeout_ms: TIMEOUT_MS, body }.into()));
         }

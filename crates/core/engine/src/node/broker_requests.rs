@@ -20,6 +20,7 @@ impl Node {
                 controller.on_log_response(id, Some(&self.broker.offset_for_leader_epoch(body, image)), io.now.mono);
                 continue;
             }
+
             let listener = &self.config.replication.listener;
             match image.brokers.get(&broker).and_then(|it| it.endpoint_for_brokers(listener)) {
                 Some(to) => {

@@ -59,6 +59,7 @@ impl CatchUp {
                 return if is_behind { CatchUpStatus::Behind } else { CatchUpStatus::Unfinished };
             }
         }
+
         CatchUpStatus::Complete
     }
 

@@ -26,6 +26,7 @@ impl Node {
         if !self.static_config.is_broker || listeners.is_empty() {
             return Ok(());
         }
+
         if self.static_config.requires_cluster_listeners && !self.metadata.image().brokers.contains_key(&node) {
             return Err(Fatal(format!(
                 "broker {node} lacks listeners that all other brokers have: {listeners}. Clients of those listeners \
@@ -34,6 +35,7 @@ impl Node {
                  controller.quorum.bootstrap.servers instead of --join"
             )));
         }
+
         self.report(MetadataEventKind::ListenersMissing { node, listeners }, io);
         Ok(())
     }
@@ -49,6 +51,7 @@ impl Node {
         {
             return Ok(());
         }
+
         let active = brokers.values().filter(|broker| broker.is_active());
         let mut endpoints = active.filter_map(|it| it.endpoint_for_brokers(&self.config.replication.listener));
         let example = endpoints.next().map(|endpoint| format!(", such as {endpoint}")).unwrap_or_default();
@@ -61,6 +64,7 @@ impl Node {
     fn missing_listeners(&self) -> Vec<&str> {
         let others = self.metadata.image().brokers.iter().filter(|(id, _)| **id != self.config.node_id);
         let Some((_, first)) = others.clone().next() else { return Vec::new() };
+
         let is_common = |name: &&String| others.clone().all(|(_, broker)| broker.endpoints.contains_key(*name));
         let is_own =
             |name: &String| self.static_config.listeners.iter().any(|it| !it.is_controller && it.name == *name);

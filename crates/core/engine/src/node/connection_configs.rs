@@ -57,6 +57,7 @@ impl Node {
             }
             Err(error) => self.reject_configs(&request, &error, io),
         }
+
         None
     }
 
@@ -80,15 +81,18 @@ impl Node {
         let Some(after) = overrides.get(CORDONED_LOG_DIRS).filter(|after| Some(*after) != before) else {
             return Ok(());
         };
+
         let config = &self.static_config;
         if config.is_broker && *resource == ConfigResource::broker(config.node_id) {
             let checked = cordoned::check(after, &config.log_dirs);
             return checked.map_err(|message| invalid_request(format!("{CORDONED_LOG_DIRS}: {message}")));
         }
+
         let was_listed = |entry| before.is_some_and(|before| cordoned::entries(before).any(|old| old == entry));
         if cordoned::entries(after).all(was_listed) {
             return Ok(());
         }
+
         let message =
             format!("Only broker {} can add to its {CORDONED_LOG_DIRS}; send the request there.", resource.name);
         Err(ApiError::new(ErrorCode::InvalidConfig, message))
@@ -99,12 +103,14 @@ impl Node {
         let config = &*self.static_config;
         let image = self.metadata.image();
         let mut layers = metadata::layers(image, config);
+
         let mut is_affected = false;
         for BrokerUpdate { resource, overrides, touched } in updates {
             let mut touched = touched.iter().filter(|name| is_connection_property(name)).peekable();
             let is_own = *resource == ConfigResource::broker(config.node_id);
             let applies_here = is_own || *resource == ConfigResource::cluster();
             is_affected |= applies_here && touched.peek().is_some();
+
             // Any broker may delete an override, so that it can be removed while its own broker is down.
             for name in touched.filter(|name| overrides.contains_key(*name)) {
                 if !applies_here {
@@ -112,17 +118,21 @@ impl Node {
                     let other = &resource.name;
                     return Err(format!("Unexpected broker id, expected {own}, but received {other}."));
                 }
+
                 if !config.security.is_dynamic {
                     return Err(format!("{name} cannot be updated dynamically, because {DYNAMIC_SECURITY} is false."));
                 }
+
                 config.check_listener_prefix(name).map_err(|error| format!("{name}: {}", error.message))?;
             }
+
             if is_own {
                 layers = Layers { broker: overrides, ..layers };
             } else if applies_here {
                 layers = Layers { cluster: overrides, ..layers };
             }
         }
+
         Ok((is_affected && config.security.is_dynamic).then(|| config.connection_overrides(layers)))
     }
 

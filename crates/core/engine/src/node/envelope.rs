@@ -27,6 +27,7 @@ pub(super) fn unwrap(outer: &Request, envelope: &EnvelopeRequest) -> Result<(Box
         decode_request(envelope.request_data.clone()).map_err(|_| ErrorCode::UnsupportedVersion)?;
     let principal = envelope.request_principal.clone().and_then(decode_principal);
     let principal = principal.ok_or(ErrorCode::PrincipalDeserializationFailure)?;
+
     let address = decode_address(&envelope.client_host_address).ok_or(ErrorCode::InvalidRequest)?;
     let origin =
         Arc::new(Origin { peer: address.to_string().into(), address, principal, ..Origin::clone(&outer.origin) });
@@ -46,11 +47,13 @@ pub(super) fn wrap(forwarded: Forwarded, body: ResponseBody) -> ResponseBody {
     if matches!(body, ResponseBody::Envelope(_)) {
         return body;
     }
+
     // Encoding fails only if the handler has a bug. Return an error instead of panicking, because a client request must
     // never crash the controller.
     let Ok(frame) = encode_response(forwarded.correlation_id, forwarded.version, &body) else {
         return failure(ErrorCode::UnknownServerError);
     };
+
     // Strip the length prefix; the envelope field has its own.
     let response_data = Some(frame.to_bytes().slice(4..));
     EnvelopeResponse { response_data, ..Default::default() }.into()

@@ -52,6 +52,7 @@ impl Node {
     pub fn problems(&self) -> impl Iterator<Item = NodeProblem> {
         let no_controller = self.leaderless.is_overdue().then_some(NodeProblem::NoController);
         let leaderless = self.leaderless.is_overdue().then(|| NodeProblem::Leaderless(self.raft.member_status()));
+
         let recovering = self.raft.is_recovering().then_some(NodeProblem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(NodeProblem::MetadataDamaged);
         let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
@@ -72,6 +73,7 @@ impl Node {
         let pool = &self.budgets.pool;
         pool.set(StateKind::Partitions, PartitionFootprint::of(self.config.node_id, self.image()).bytes());
         pool.set(StateKind::Configs, config_bytes(self.image()));
+
         for (kind, bytes) in self.broker.state_bytes() {
             pool.set(kind, bytes);
         }
@@ -90,6 +92,7 @@ impl Node {
     #[must_use]
     pub fn cluster_health(&self) -> Option<ClusterHealth> {
         self.controller.as_ref()?;
+
         let image = self.image();
         let fenced_brokers = image.brokers.values().filter(|broker| broker.is_fenced).count();
         Some(ClusterHealth {

@@ -39,11 +39,13 @@ impl Node {
             }
             return;
         }
+
         if self.broker.is_stopping() {
             // No warning is reported during shutdown. Clear the deadline, or it would stay due forever.
             self.leaderless.since = None;
             return;
         }
+
         let since = *self.leaderless.since.get_or_insert(io.now.mono);
         if !self.leaderless.is_reported && since.plus_ms(WARN_AFTER_MS) <= io.now.mono {
             self.leaderless.is_reported = true;

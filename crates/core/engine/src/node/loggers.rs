@@ -48,6 +48,7 @@ impl Node {
             if let (Ok(levels), Some(loggers), false) = (&levels, loggers, validate_only) {
                 loggers.set_levels(levels, &Caller::from_request(&request).to_string());
             }
+
             (*position, result(resource, &levels.err().unwrap_or_else(|| ErrorCode::None.into())))
         });
         self.requests.keep_logger_results(request.id, results.collect());
@@ -71,6 +72,7 @@ fn validate<'a>(
     if *name != node.to_string() {
         return Err(invalid_request(format!("Unexpected node id. Expected {node}, but received {name}")));
     }
+
     let mut levels: Vec<(&Logger, Option<LogLevel>)> = Vec::new();
     for config in configs {
         let (logger, level) = read_change(config, known)?;
@@ -79,8 +81,10 @@ fn validate<'a>(
                 format!("{} and {} are names of one logger, so they need the same level", other.name, logger.name);
             return Err(invalid_config(message));
         }
+
         levels.push((logger, level));
     }
+
     Ok(levels.into_iter().map(|(logger, level)| (&*logger.target, level)).collect())
 }
 
@@ -88,6 +92,7 @@ fn read_change<'a>(config: &AlterableConfig, known: &'a [Logger]) -> Result<(&'a
     let name = &config.name;
     let unknown = || invalid_config(format!("Logger {name} does not exist!"));
     let logger = || known.iter().find(|logger| logger.name == *name).ok_or_else(unknown);
+
     let not_allowed =
         |what: &str| Err(invalid_request(format!("{what} is not allowed for the BROKER_LOGGER resource")));
     match (config.config_operation, &config.value) {

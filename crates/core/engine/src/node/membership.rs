@@ -22,9 +22,11 @@ impl Node {
         if !self.raft.is_recovering() {
             return;
         }
+
         let node = self.config.node_id;
         let image = self.metadata.image();
         let as_broker = image.brokers.get(&node).map(|broker| broker.incarnation_id);
+
         let as_controller = image.controllers.get(&node).map(|controller| controller.incarnation_id);
         let is_registered = [as_broker, as_controller].contains(&Some(self.incarnation_id));
         if is_registered && self.raft.finish_recovery(image.end_offset, io.effects) {

@@ -148,6 +148,7 @@ impl Node {
     pub fn new(setup: NodeSetup) -> Self {
         let NodeSetup { config, incarnation_id, seed, pool } = setup;
         pool.set_limits(config.memory.pool);
+
         let config = Arc::new(config);
         Self {
             state: RunState::Running,
@@ -202,6 +203,7 @@ impl Node {
         if self.state == RunState::Stopped {
             return close_late_requests(inputs, effects);
         }
+
         let mut io = Io { now, effects, observer, cause: event::Cause::Node };
         for input in inputs {
             if let Err(Fatal(message)) = self.handle_and_route(input, &mut io) {
@@ -210,6 +212,7 @@ impl Node {
                 return;
             }
         }
+
         if let Err(Fatal(message)) = self.finish_step(&mut io) {
             self.state = RunState::Stopped;
             io.effects.push(Effect::Fatal(message));
@@ -222,12 +225,15 @@ impl Node {
             let (broker, mut cx) = self.broker(io);
             broker.flush_coordinators(&mut cx);
             broker.report_condition(&cx);
+
             if !self.requests.has_local_messages() && !self.broker.has_controller_requests() {
                 break;
             }
+
             self.deliver_local_messages(io)?;
             self.route_between_roles(io)?;
         }
+
         self.raft.flush(io.effects);
         let metadata_jobs = self.raft.disk_progress();
         let (broker, mut cx) = self.broker(io);
@@ -250,6 +256,7 @@ impl Node {
             Input::ConnectionClosed(connection) => {
                 let (broker, cx) = self.broker(io);
                 broker.on_connection_closed(connection, &cx);
+
                 for broker in self.broker_connections.on_connection_closed(connection, io.now.mono) {
                     if let Some(controller) = &mut self.controller {
                         controller.broker_disconnected(broker);
@@ -301,8 +308,10 @@ impl Node {
                 self.raft.tick(io.now, io.effects);
                 self.route_between_roles(io)?;
                 self.tick_controller(io);
+
                 let (broker, mut cx) = self.broker(io);
                 broker.tick(&mut cx);
+
                 if let Some(is_hung) = self.broker.take_metadata_log_verdict() {
                     self.raft.set_stalled(is_hung && self.config.replication.has_stall_failover, io.now);
                 }
@@ -317,6 +326,7 @@ impl Node {
                 broker.stop_with_cluster(&mut cx);
             }
         }
+
         Ok(())
     }
 
@@ -429,11 +439,13 @@ impl Node {
         if !self.broker.is_stopping() {
             return Ok(());
         }
+
         if let Some((path, is_lasting)) = self.broker.hung_log_dir(&self.config) {
             let reason =
                 format!("{path} hangs, so the shutdown is unclean; the logs will be recovered on the next start");
             return if is_lasting { Err(Fatal(reason)) } else { Ok(()) };
         }
+
         let is_idle = self.raft.is_idle()
             && self.controller.as_ref().is_none_or(Controller::is_idle)
             && self.broker.is_idle()
@@ -441,18 +453,22 @@ impl Node {
         if !is_idle {
             return Ok(());
         }
+
         if !self.stops_with_cluster {
             self.raft.begin_shutdown(io.now, io.effects);
             self.route_between_roles(io)?;
         }
+
         if self.stops_with_cluster || self.raft.is_shutdown_complete() {
             self.state = RunState::Stopped;
             for id in self.requests.take_from_peers() {
                 io.effects.push(stopped_response(id));
             }
+
             let broker_epoch = self.broker.epoch().map_or(-1, |epoch| epoch.get());
             io.effects.push(Effect::Stopped { broker_epoch });
         }
+
         Ok(())
     }
 }

@@ -82,6 +82,7 @@ impl RemoteController {
             }
             Requester::Broker(_) | Requester::Node | Requester::Peer(_) | Requester::Forwarded(_) => true,
         };
+
         self.waiting.retain(&mut is_other);
         self.sent.retain(|_, waiting| is_other(waiting));
         clients
@@ -110,6 +111,7 @@ impl RemoteController {
             self.controller = controller.cloned();
             self.waiting.extend(core::mem::take(&mut self.sent).into_values());
         }
+
         let mut failed = Vec::new();
         if self.not_before <= now.mono
             && let Some(to) = controller
@@ -122,6 +124,7 @@ impl RemoteController {
                     failed.extend(request.error_response(&ApiError::new(ErrorCode::PolicyViolation, message)));
                     continue;
                 }
+
                 self.last += 1;
                 let link = link_of(&waiting.request);
                 let timeout_ms = if link == Link::Lifecycle { session_timeout_ms / 2 } else { TIMEOUT_MS };
@@ -130,10 +133,12 @@ impl RemoteController {
                 self.sent.insert(id, waiting);
             }
         }
+
         let error = ApiError::new(
             ErrorCode::RequestTimedOut,
             "Timed out waiting for the active controller. Check that a majority of the controllers is running.",
         );
+
         let is_overdue = |waiting: &mut PendingRequest| waiting.deadline.is_some_and(|at| at <= now.mono);
         let overdue: Vec<PendingRequest> = self.waiting.extract_if(.., is_overdue).collect();
         failed.extend(overdue.iter().filter_map(|waiting| waiting.request.error_response(&error)));
@@ -154,9 +159,11 @@ impl RemoteController {
             self.waiting.push(waiting);
             return None;
         };
+
         if let ResponseBody::Envelope(envelope) = body {
             return unwrap_envelope(&waiting.request, envelope);
         }
+
         Some(ControllerResponse { to: waiting.request.from, body })
     }
 
@@ -216,14 +223,17 @@ fn envelope(request: &ControllerRequest) -> RequestBody {
         | MetadataCause::SessionExpired(_)
         | MetadataCause::ProcessDied(_) => None,
     };
+
     let header = RequestHeader {
         api_key: request.body.api_key(),
         version: request.version,
         correlation_id: 0,
         client_id: caller.and_then(|caller| caller.client_id.clone()),
     };
+
     let frame =
         encode_request(&header, &request.body).expect("a decoded request can be re-encoded at the same version");
+
     // Strip the length prefix; the envelope field has its own.
     let request_data = frame.to_bytes().slice(4..);
     let client_host_address = caller.map_or(Bytes::new(), |caller| address_of(&caller.peer));
@@ -253,6 +263,7 @@ fn unwrap_envelope(request: &ControllerRequest, envelope: EnvelopeResponse) -> O
     if let Some(code) = ErrorCode::from_code(envelope.error_code).filter(|code| *code != ErrorCode::None) {
         return reject(code);
     }
+
     let data = envelope.response_data.unwrap_or_default();
     match decode_response(request.body.api_key(), request.version, data) {
         Ok((_, body)) => Some(ControllerResponse { to: request.from, body }),

@@ -50,6 +50,7 @@ impl Node {
                 LocalMessage::Response(call, body) => self.on_peer_response(call, body.map(|body| *body), io)?,
             }
         }
+
         Ok(())
     }
 
@@ -70,10 +71,12 @@ impl Node {
             self.broker(io).1.complete(request.id, response);
             return Ok(());
         }
+
         if matches!(from, Requester::Client(_) | Requester::Peer(_)) && route == Some(Route::Controller) {
             let request = self.alter_loggers(request, io).and_then(|request| self.check_configs(request, from, io));
             return request.map_or(Ok(()), |request| self.route(request, from, io));
         }
+
         self.route(request, from, io)
     }
 
@@ -111,6 +114,7 @@ impl Node {
                 unreachable!("these requesters call the controller directly")
             }
         }
+
         Ok(())
     }
 
@@ -120,6 +124,7 @@ impl Node {
             self.raft.set_request_listener(request.id, &request.origin.listener);
             return self.raft.on_request(io.now, request.id, &request.body, io.effects);
         }
+
         let response = if let RequestBody::Envelope(body) = &request.body {
             match envelope::unwrap(&request, body) {
                 Ok((inner, forwarded)) => return self.dispatch(inner, Requester::Forwarded(forwarded), io),
@@ -133,6 +138,7 @@ impl Node {
         } else {
             None
         };
+
         // This listener serves Fetch only for the metadata log. For a Fetch of any other log, `response` is `None`.
         let invalid = || api::error_response(&request.body, request.version, &ErrorCode::InvalidRequest.into());
         let response = response.or_else(invalid).expect("an API with a route has a descriptor");

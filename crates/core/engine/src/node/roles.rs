@@ -53,34 +53,42 @@ impl Node {
         for log_dir in self.broker.take_failed_log_dirs() {
             self.raft.on_log_dir_failed(log_dir);
         }
+
         loop {
             while let Some(event) = self.raft.next_event() {
                 self.on_raft_event(event, io)?;
             }
+
             let mut requests = self.broker.take_controller_requests();
             if self.controller.is_some() {
                 // This node was elected while requests were pending for the previous controller.
                 requests.extend(self.remote_controller.take_all());
             }
+
             if requests.is_empty() {
                 break;
             }
+
             for request in requests {
                 self.send_to_controller(request, io);
             }
         }
+
         if self.broker.epoch().is_some() || !self.static_config.is_broker {
             self.raft.mark_registered();
         }
+
         self.finish_voter_recovery(io);
         self.stop_if_removed(io);
         self.check_missing_controller(io);
         self.register_with_leader(io);
+
         if self.broker.is_stopping() {
             for client in self.remote_controller.take_clients() {
                 self.broker(io).1.complete(client, Response::close("the node is stopping"));
             }
         }
+
         self.send_outbound(io);
         self.quorum_deadline = self.find_quorum_deadline();
         Ok(())
@@ -101,16 +109,19 @@ impl Node {
             let (_, mut cx) = self.broker(io);
             cx.respond(request, body);
         }
+
         if self.broker_connections.next_deadline().is_some() {
             let image = self.metadata.image();
             let listener = &self.config.replication.listener;
             let is_active = self.controller.is_some();
             let served = |node| image.brokers.get(&node).filter(|broker| is_active && !broker.is_fenced);
+
             // Probe only the inter-broker listener. The broker's other addresses are meant for clients, and from this
             // node they may lead to a different host.
             let endpoint = |node| served(node)?.endpoint_at(listener);
             self.broker_connections.send_probes(io.now.mono, endpoint, io.effects);
         }
+
         if !self.remote_controller.is_idle() {
             let session_timeout_ms = self.config.lifecycle.session_timeout_ms;
             for timed_out in self.remote_controller.send(self.raft.leader(), session_timeout_ms, io.now, io.effects) {
@@ -173,6 +184,7 @@ impl Node {
             Link::Balancer => self.on_survey_response(id, body, io),
             Link::Liveness => self.broker_connections.on_response(id, body.is_some(), io.now.mono),
         }
+
         Ok(())
     }
 
@@ -220,6 +232,7 @@ impl Node {
         for event in controller.take_recovery_events().into_iter().chain(controller.take_balancer_events()) {
             self.report(event, io);
         }
+
         self.send_log_requests(io);
         self.send_survey_requests(io);
     }
@@ -240,6 +253,7 @@ impl Node {
                 self.check_cluster_defaults()?;
                 self.check_configured_voters(io);
                 self.broker.on_caught_up();
+
                 if !self.static_config.is_broker {
                     io.effects.push(Effect::Ready);
                 }
@@ -249,10 +263,12 @@ impl Node {
                 if let Some(controller) = &self.controller {
                     self.uncommitted_causes = controller.uncommitted_causes(self.metadata.image());
                 }
+
                 let pending = self.controller.take().into_iter().flat_map(Controller::into_pending_requests);
                 for request in pending {
                     self.send_to_controller(request, io);
                 }
+
                 let (broker, mut cx) = self.broker(io);
                 broker.on_controller_moved(false, &mut cx);
             }
@@ -277,6 +293,7 @@ impl Node {
                 let last_timestamp = self.metadata.last_timestamp();
                 let id = SnapshotId { end_offset: image.end_offset, epoch: image.epoch };
                 let quorum = self.raft.begin_snapshot(id);
+
                 let now = io.now.wall;
                 io.effects.push(Effect::Compute(Deferred::new(move || {
                     let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
@@ -294,6 +311,7 @@ impl Node {
                 self.report(MetadataEventKind::SnapshotWritten { end_offset: id.end_offset }, io);
             }
         }
+
         Ok(())
     }
 
@@ -303,16 +321,19 @@ impl Node {
             Some(controller) => controller.cause_of(record, self.metadata.image()),
             None => self.uncommitted_causes.get(batch.epoch, record).unwrap_or(MetadataCause::Record(record)),
         };
+
         let end_offset = batch.end_offset;
         self.metadata.apply(batch, &cause)?;
         io.cause = event::Cause::Record(record);
         self.publish(io);
         io.cause = event::Cause::Node;
+
         if let Some(controller) = &mut self.controller {
             for response in controller.on_committed(end_offset, self.metadata.image()) {
                 self.deliver(response, io);
             }
         }
+
         Ok(())
     }
 
@@ -323,12 +344,14 @@ impl Node {
                 .for_step(self.config.node_id, io.cause)
                 .report_metadata(event);
         }
+
         let changes = self.metadata.take_changes();
         if changes.contains(&Change::BrokerConfigChanged) {
             self.read_config(io);
         } else if changes.iter().any(|it| matches!(it, Change::BrokerChanged(_))) {
             self.limit_memory_pool();
         }
+
         let (broker, mut cx) = self.broker(io);
         for change in changes {
             broker.apply(change, &mut cx);
@@ -340,21 +363,26 @@ impl Node {
     fn become_controller(&mut self, epoch: i32, io: &mut Io<'_>) -> Result<(), Fatal> {
         let cause = self.raft.dead_leader().map_or(MetadataCause::Node, MetadataCause::ProcessDied);
         self.report_with(cause, MetadataEventKind::ControllerElected { node: self.config.node_id, epoch }, io);
+
         let image = Image::clone(self.metadata.image());
         let mut controller =
             Controller::new(image, self.static_config.clone(), self.budgets.pool.clone(), self.seed, epoch);
         controller
             .activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects)
             .map_err(|error| Fatal(alloc::format!("cannot activate the controller: {error}")))?;
+
         if let Some((configured, effective)) = controller.overridden_min_insync_replicas() {
             let configured = configured.into();
             let effective = effective.into();
             self.report(MetadataEventKind::MinInsyncReplicasOverridden { configured, effective }, io);
         }
+
         self.controller = Some(controller);
+
         // If the previous controller's process died, any broker in that process died with it. Probe that broker to
         // confirm this. The other brokers need no probe, because they will send heartbeats.
         self.broker_connections.on_elected(self.raft.dead_leader().into_iter(), io.now.mono);
+
         let (broker, mut cx) = self.broker(io);
         broker.on_controller_moved(true, &mut cx);
         self.report_missing_listener(io);
@@ -384,6 +412,7 @@ impl Node {
                 return;
             }
         };
+
         if let Some(response) = response {
             self.deliver(response, io);
         }

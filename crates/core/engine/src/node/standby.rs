@@ -10,6 +10,7 @@ impl Node {
     /// per quorum epoch.
     pub(super) fn register_with_leader(&mut self, io: &Io<'_>) {
         let epoch = self.raft.epoch();
+
         // A node that is also a broker waits for its broker registration, which proves that its node id is unique.
         let is_known = !self.static_config.is_broker || self.broker.epoch().is_some();
         let can_register =
@@ -17,6 +18,7 @@ impl Node {
         if !can_register || self.registration_checked_epoch == Some(epoch) {
             return;
         }
+
         self.registration_checked_epoch = Some(epoch);
         let known = self.metadata.image().controllers.get(&self.config.node_id);
         if known.is_none_or(|known| known.incarnation_id != self.incarnation_id) {

@@ -35,11 +35,13 @@ impl<T: Ord + Clone> Deadlines<T> {
             if deadline.queued_at <= at {
                 return;
             }
+
             let before = core::mem::replace(&mut deadline.queued_at, at);
             self.queue.remove(&(before, timer.clone()));
         } else {
             self.table.insert(timer.clone(), Deadline { queued_at: at, due: at });
         }
+
         self.queue.insert((at, timer));
     }
 
@@ -67,9 +69,11 @@ impl<T: Ord + Clone> Deadlines<T> {
                 self.table.remove(&timer);
                 return Some(timer);
             }
+
             deadline.queued_at = deadline.due;
             self.queue.insert((deadline.due, timer));
         }
+
         None
     }
 }

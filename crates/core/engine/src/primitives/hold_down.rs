@@ -25,6 +25,7 @@ impl HoldDown {
         } else if !self.is_running(now) {
             self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
         }
+
         self.until = Some(now.plus_ms((FIRST_HOLD_TIMEOUTS * timeout_ms) << self.doublings));
     }
 

@@ -192,6 +192,7 @@ fn endangered_partitions(image: &Image, lost: &OrdSet<NodeId>) -> Vec<PartitionN
             }
         }
     }
+
     endangered
 }
 

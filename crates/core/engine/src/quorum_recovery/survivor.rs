@@ -133,6 +133,7 @@ fn replay(publisher: &mut Publisher, stored: &StoredMetadata) -> Result<Voters, 
             Err(_) if number == stored.batches.len() => break,
             decoded => decoded.map_err(Fatal)?,
         };
+
         for mut batch in decoded {
             let end_offset = publisher.image().end_offset;
             // The node has crashed after it had fetched the snapshot, and before it could discard its diverging log.

@@ -66,12 +66,15 @@ impl Replica {
         if expected_offset.is_some_and(|expected| expected != base_offset) {
             return Err(ErrorCode::OffsetOutOfRange.into());
         }
+
         let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
         let state = summary.producer.and_then(|producer| self.tail.producer(producer.id, &self.derived));
         self.verifications.check_transaction(&summary, &check, state.as_ref())?;
+
         if state.is_none() {
             self.verifications.check_first_batch(&summary, now.mono)?;
         }
+
         let marker = if let TransactionCheck::Marker(marker) = &check { Some(&marker.end) } else { None };
         match self.tail.admit(&summary, marker, end, state, waiter.cause()).map_err(|error| error.code())? {
             SequenceCheck::Duplicate { base_offset, timestamp } => {
@@ -100,11 +103,13 @@ impl Replica {
                 let log_append_time =
                     (summary.timestamp_type == TimestampType::LogAppendTime).then_some(summary.max_timestamp);
                 self.waiters.wait(end, acks, waiter, Ok(Acked { base_offset, log_append_time, is_duplicate: false }));
+
                 let leader_epoch = self.leader_epoch();
                 let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
                 effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
             }
         }
+
         Ok(())
     }
 
@@ -113,11 +118,13 @@ impl Replica {
         if self.is_reopening() {
             return Err(ErrorCode::KafkaStorageError);
         }
+
         // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
         // duplicate one of them, which cannot be detected until they are written.
         if self.tail.oldest().is_some_and(|oldest| oldest.is_fetched) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+
         // Clients refresh their metadata after this error. Not all of them do after a timeout.
         if acks == Acks::All && self.is_isolated() {
             return Err(ErrorCode::NotLeaderOrFollower);
@@ -125,6 +132,7 @@ impl Replica {
         if acks == Acks::All && !self.has_min_isr() {
             return Err(ErrorCode::NotEnoughReplicas);
         }
+
         Ok(())
     }
 
@@ -150,14 +158,17 @@ impl Replica {
             self.on_violation("storage-mismatch", detail, done, events);
             return Advance::default();
         }
+
         self.tail.on_written(now.mono);
         if !append.is_fetched {
             self.write_rate.record(report.size_bytes, now.mono);
         }
         self.report_append(&append, report, events);
+
         let needs_flush = self.flusher.is_required(append.end, &self.config.log);
         self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes: report.size_bytes, needs_flush });
         self.flush_if_due(now, effects);
+
         let cause = Cause::Event(self.last_append_event);
         let advance = self.advance_offsets(cause, now, done, effects, events);
         Advance { written_bytes: report.size_bytes, ..advance }
@@ -171,6 +182,7 @@ impl Replica {
                 segment: report.segment_base,
             });
         }
+
         self.last_append_event = events.report(append.cause, || EventKind::LogAppended {
             part: self.name.clone(),
             node: self.role.node(),

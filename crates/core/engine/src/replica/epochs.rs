@@ -26,17 +26,20 @@ impl Replica {
         if from < self.log_start_offset() || (from > self.log_end_offset() && !self.is_leader()) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
+
         if let Some(last_epoch) = last_epoch {
             let found = if self.is_leader() {
                 self.end_offset_for(last_epoch)
             } else {
                 self.derived.with_epochs(|epochs| epochs.end_offset_for(last_epoch, self.log_end_offset()))
             };
+
             let found = found.ok_or(ErrorCode::OffsetOutOfRange)?;
             if found.leader_epoch < last_epoch || found.end_offset < from {
                 return Ok(Some(found));
             }
         }
+
         if from > self.log_end_offset() { Err(ErrorCode::OffsetOutOfRange) } else { Ok(None) }
     }
 
@@ -58,11 +61,13 @@ impl Replica {
         let mut epochs = self.derived.with_epochs(EpochCache::clone);
         epochs.truncate_start(self.log_start_offset());
         epochs.truncate_end(self.log_end_offset());
+
         if let Some(last) = epochs.latest()
             && let Some(found) = epochs.end_offset_for(requested.min(last), self.log_end_offset())
         {
             return (Some(found.leader_epoch), found.end_offset);
         }
+
         (None, self.log_end_offset())
     }
 

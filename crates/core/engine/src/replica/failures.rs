@@ -27,10 +27,12 @@ impl Replica {
         if !self.availability.fail(reason) {
             return;
         }
+
         self.tail.abandon();
         self.watermarks.abandon();
         self.flusher.cancel_deadline();
         self.fail_waiting(ErrorCode::KafkaStorageError, done);
+
         let part = self.name.clone();
         events.report(cause, || EventKind::PartitionOffline { part, reason: reason.into() });
     }
@@ -124,6 +126,7 @@ impl Replica {
             );
             self.on_violation("storage-mismatch", detail, done, events);
         }
+
         awaited
     }
 

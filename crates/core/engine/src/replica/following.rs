@@ -50,6 +50,7 @@ impl Replica {
             && !self.is_reopening()
             && !self.awaits_restart()
             && !self.flusher.delays_truncation();
+
         is_ready.then(|| FetchPosition {
             from: self.next_offset(),
             last_epoch: self.last_epoch(),
@@ -80,6 +81,7 @@ impl Replica {
     pub(crate) fn append_fetched(&mut self, bytes: &Bytes, now: Now, effects: &mut Effects) -> Result<(), String> {
         let mut end = self.next_offset();
         let mut pending = Vec::new();
+
         let mut size_bytes = 0;
         let mut new_start = None;
         for batch in batches(bytes) {
@@ -87,14 +89,17 @@ impl Replica {
                 Err(BatchError::Incomplete { .. }) => break,
                 batch => batch.map_err(|error| error.to_string())?,
             };
+
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
             let header = batch.header();
             let base_offset = header.base_offset;
+
             let next = header.next_offset();
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
             if leader_epoch > self.leader_epoch() {
                 break;
             }
+
             if base_offset < end {
                 let is_empty = pending.is_empty() && self.log_start_offset() == self.log_end_offset();
                 // The local log must be damaged, because it ends inside one of the leader's batches. Truncate the log,
@@ -102,17 +107,21 @@ impl Replica {
                 if !is_empty && pending.is_empty() && next > end {
                     self.truncate(base_offset.max(self.log_start_offset()), effects);
                 }
+
                 if !is_empty || next <= end {
                     return Err(format!(
                         "a fetched batch starts at offset {base_offset}, below the next expected offset {end}"
                     ));
                 }
+
                 new_start = Some(base_offset);
             }
+
             end = next;
             size_bytes += summary.size_bytes;
             pending.push(PendingBatch { bytes: bytes.slice_ref(batch.bytes()), summary, base_offset, leader_epoch });
         }
+
         let Some(first) = pending.first() else { return Ok(()) };
         let base = first.base_offset;
         if let Some(start) = new_start {
@@ -121,6 +130,7 @@ impl Replica {
             }
             self.truncate_fully_and_start_at(start, effects);
         }
+
         let cause = self.leader().map_or(Cause::Node, Cause::Leader);
         self.tail.push(InFlight { base, end, size_bytes, producer_id: None, is_fetched: true, cause });
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches: pending, now: now.wall })));
@@ -156,6 +166,7 @@ impl Replica {
         if to >= end {
             return false;
         }
+
         self.truncate(to, effects);
         true
     }

@@ -33,10 +33,12 @@ impl Replica {
         if self.has_min_isr() {
             return lowest;
         }
+
         if self.may_have_successor(may_be_fenced) {
             return Offset::ZERO;
         }
         let Some(partition) = partition else { return lowest };
+
         // The metadata may not have the latest ISR shrink yet.
         let electable = partition.isr.iter().chain(partition.eligible_leader_replicas.iter());
         electable.filter_map(|node| leadership.log_start_of(*node)).fold(lowest, Offset::min)
@@ -75,6 +77,7 @@ impl Replica {
         if !self.expect_log_start(start, done, events) {
             return;
         }
+
         if start > self.bounds.start() {
             events.report(Cause::Node, || self.expiry_event(start, ExpiryReason::DeleteRecords, 0));
         }
@@ -103,6 +106,7 @@ impl Replica {
         if !self.expect_log_start(start, done, events) {
             return;
         }
+
         events.report(Cause::Timer, || self.expiry_event(start, pass.reason.into(), pass.segments));
         self.advance_bounds(BoundsReport::Removed { start, local_start: pass.local_log_start_offset }, done, events);
     }
@@ -114,6 +118,7 @@ impl Replica {
     fn advance_bounds(&mut self, report: BoundsReport, done: &mut impl Extend<Completion>, events: &mut Events<'_>) {
         let previous_start = self.bounds.start();
         self.update_bounds(report);
+
         if self.bounds.start() > previous_start {
             self.watermarks.on_log_start_advanced(self.bounds.start(), &self.derived);
         }

@@ -171,14 +171,17 @@ impl Replica {
         if !self.role.apply(hosted, self.next_offset(), now.mono) {
             return Advance::default();
         }
+
         if self.leader_epoch() > previous_epoch {
             // Drop the pending transaction verifications when the leader epoch changes. As a follower, this replica may
             // fetch the marker that ends a transaction, and a fetched marker does not invalidate the verification.
             self.verifications.clear();
         }
+
         if !self.is_leader() {
             self.fail_waiting(ErrorCode::NotLeaderOrFollower, done);
         }
+
         self.maybe_advance_high_watermark(now, done, effects, events)
     }
 
@@ -205,11 +208,13 @@ impl Replica {
         if has_failed || self.availability.is_awaiting_space() {
             return Err(ErrorCode::KafkaStorageError);
         }
+
         match current_leader_epoch {
             Some(epoch) if epoch < self.leader_epoch() => return Err(ErrorCode::FencedLeaderEpoch),
             Some(epoch) if epoch > self.leader_epoch() => return Err(ErrorCode::UnknownLeaderEpoch),
             Some(_) | None => {}
         }
+
         // A new leader must not serve records that it is about to truncate.
         let is_ready = self.is_online() && !(self.is_leader() && self.is_truncating()) && !self.awaits_tier();
         if is_ready && !self.role.has_resigned() { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }

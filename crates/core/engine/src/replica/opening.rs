@@ -47,9 +47,11 @@ impl Replica {
         self.availability.on_opened();
         self.log_dir = Some(state.log_dir);
         self.derived = state.derived.clone();
+
         let is_alone = self.isr() == [self.role.node()] && self.has_min_isr();
         self.adopt_offsets(&state, if is_alone { state.log_end_offset } else { state.high_watermark });
         self.role.raise_epoch_start(state.log_end_offset);
+
         if state.truncated_bytes > 0 {
             events.report(Cause::Node, || EventKind::LogTruncated {
                 part: self.name.clone(),
@@ -58,12 +60,14 @@ impl Replica {
                 bytes: state.truncated_bytes,
             });
         }
+
         for kept_in in state.kept_files {
             let part = self.name.clone();
             let node = self.role.node();
             let change = DamageChange::Cut { kept_in };
             events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
         }
+
         if let Some(expected) = state.lost_below {
             events.report(Cause::Storage, || EventKind::LossDetected {
                 part: self.name.clone(),
@@ -72,6 +76,7 @@ impl Replica {
                 got: self.log_end_offset(),
             });
         }
+
         events.report(Cause::Node, || EventKind::PartitionOnline {
             part: self.name.clone(),
             epoch: self.leader_epoch(),
@@ -96,10 +101,12 @@ impl Replica {
         if self.is_reopening() {
             return None;
         }
+
         let oldest = self.tail.oldest();
         let append = self.expect_report(oldest, format_args!("an append found the disk full"), done, events)?;
         self.tail.abandon();
         self.availability.begin_reopen(ReopenReason::DiskFull);
+
         let failure = AppendError { code: ErrorCode::KafkaStorageError, detail: Some(error.detail.as_str().into()) };
         self.waiters.fail_beyond(self.log_end_offset(), &failure, done);
         effects.push(Effect::Disk(DiskJob::Open(self.to_open())));
@@ -135,6 +142,7 @@ impl Replica {
     ) -> Advance {
         let was_truncating = self.is_truncating();
         self.availability.on_opened();
+
         if was_truncating {
             self.on_truncated(state, events);
             self.flush_if_due(now, effects);
@@ -151,6 +159,7 @@ impl Replica {
             self.on_violation("storage-mismatch", detail, done, events);
             return Advance::default();
         }
+
         self.role.limit_epoch_start(self.next_offset());
         self.advance_offsets(Cause::Node, now, done, effects, events)
     }
@@ -168,6 +177,7 @@ impl Replica {
         let was_empty = self.log_start_offset() == previous_end;
         let end = state.log_end_offset;
         self.adopt_offsets(state, visible.min(end).max(state.local_log_start_offset));
+
         self.tier.on_truncated(end);
         self.role.raise_epoch_start(state.local_log_start_offset);
         events.report(Cause::Node, || EventKind::LogTruncated {
@@ -176,6 +186,7 @@ impl Replica {
             to: end,
             bytes: 0,
         });
+
         // Report the loss if committed records were truncated, for example after an unclean leader election.
         if end < visible && !was_empty {
             let expected = visible;
@@ -190,6 +201,7 @@ impl Replica {
         let start = state.log_start_offset;
         let end = state.log_end_offset;
         self.tail.reset(end);
+
         let next_offset = self.next_offset();
         self.update_bounds(BoundsReport::Opened { start, local_start: state.local_log_start_offset, next_offset });
         self.flusher.reset(state.recovery_point, end);

@@ -45,10 +45,12 @@ impl ParkedReads {
             let gain = advance.of(read.isolation).min(*credit);
             *credit -= gain;
             read.missing_bytes = read.missing_bytes.saturating_sub(gain);
+
             if read.missing_bytes == 0 {
                 ready.push(*id);
             }
         }
+
         ready
     }
 
@@ -67,6 +69,7 @@ impl ParkedReads {
                 }
             }
         }
+
         true
     }
 }

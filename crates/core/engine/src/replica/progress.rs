@@ -83,10 +83,12 @@ impl Replica {
             return Advance::default();
         }
         let Some(visible_bytes) = self.watermarks.commit(self.replicated_end(now)) else { return Advance::default() };
+
         let to = self.high_watermark();
         let part = self.name.clone();
         let seq = events.report(cause, || EventKind::HighWatermarkAdvanced { part, from, to });
         effects.push(Effect::Disk(DiskJob::UpdateHighWatermark(self.log, to)));
+
         Advance {
             written_bytes: 0,
             visible_bytes,
@@ -105,6 +107,7 @@ impl Replica {
     fn advance_last_stable_offset(&mut self, cause: Cause, events: &mut Events<'_>) -> u64 {
         let from = self.last_stable_offset();
         let Some(stable_bytes) = self.watermarks.stabilize(self.bounds.start(), &self.derived) else { return 0 };
+
         let to = self.last_stable_offset();
         let part = self.name.clone();
         events.report(cause, || EventKind::LastStableOffsetAdvanced { part, from, to });
@@ -176,6 +179,7 @@ impl Replica {
         if self.expect_report(requested, format_args!("a flush reached {}", report.up_to), done, events).is_none() {
             return Advance::default();
         }
+
         // A flush may cover appends whose completion the storage has not reported yet. Count those appends as flushed
         // too, so that they need no further flush when their reports arrive.
         let up_to = report.up_to.min(self.next_offset());
@@ -186,6 +190,7 @@ impl Replica {
                 up_to,
             });
         }
+
         self.flush_if_due(now, effects);
         self.advance_offsets(Cause::Event(self.last_append_event), now, done, effects, events)
     }

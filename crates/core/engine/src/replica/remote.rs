@@ -57,6 +57,7 @@ impl Replica {
         if last < self.log_start_offset() {
             return None;
         }
+
         let is_uploaded = self.lineage()?.contiguous_from(last).next().is_some();
         is_uploaded.then_some(last)
     }
@@ -92,6 +93,7 @@ impl Replica {
         if !self.is_tiered() {
             return Effect::Disk(DiskJob::FindOffset(ticket, search));
         }
+
         let lineage = self.lineage().cloned().unwrap_or_default();
         Effect::Remote(ticket, Box::new(RemoteJob::FindOffset(search, lineage)))
     }
@@ -130,11 +132,13 @@ impl Replica {
         if leader_epoch != self.leader_epoch() || !self.awaits_restart() {
             return false;
         }
+
         self.tier.end_restart();
         let Some((log_start_offset, prefix)) = prefix else { return false };
         if prefix.end_offset <= self.next_offset() {
             return false;
         }
+
         let restart = LogRestart { log: self.log, log_start_offset, prefix };
         self.start_truncation(DiskJob::Restart(Box::new(restart)), effects);
         self.is_truncating()

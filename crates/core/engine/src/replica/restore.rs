@@ -42,15 +42,18 @@ impl Replica {
             let detail = format!("the log ends at offset {}, before offset {previous_end}", self.next_offset());
             return Err(AppendError { code: ErrorCode::OffsetOutOfRange, detail: Some(detail.into()) });
         }
+
         let (batches, end) = self
             .missing_batches(bytes, previous_end)
             .map_err(|reason| AppendError { code: ErrorCode::InvalidRecord, detail: Some(reason.into()) })?;
         let acked = Acked { base_offset: previous_end, log_append_time: None, is_duplicate: batches.is_empty() };
         self.waiters.wait(end, Acks::All, waiter, Ok(acked));
+
         let Some(first) = batches.first() else {
             self.acknowledge(done);
             return Ok(());
         };
+
         self.tail.push(InFlight {
             base: first.base_offset,
             end,
@@ -59,6 +62,7 @@ impl Replica {
             is_fetched: false,
             cause: waiter.cause(),
         });
+
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
         Ok(())
     }
@@ -70,15 +74,18 @@ impl Replica {
         for batch in batches(bytes) {
             let batch = batch.map_err(|error| error.to_string())?;
             batch.check_crc().map_err(|error| error.to_string())?;
+
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
             let base_offset = batch.header().base_offset;
             if base_offset < end {
                 return Err(format!("a batch starts at offset {base_offset}, but the previous one ends at {end}"));
             }
+
             end = batch.header().next_offset();
             if end > MAX_END_OFFSET {
                 return Err(format!("offset {end} is too high"));
             }
+
             if base_offset >= self.next_offset() {
                 let bytes = bytes.slice_ref(batch.bytes());
                 missing.push(PendingBatch { bytes, summary, base_offset, leader_epoch: self.leader_epoch() });
@@ -86,6 +93,7 @@ impl Replica {
                 return Err(format!("the log ends inside the batch at offset {base_offset}"));
             }
         }
+
         Ok((missing, end))
     }
 }

@@ -43,6 +43,7 @@ impl Replica {
         if self.offline_reason().is_some() {
             return None;
         }
+
         let ackable_offset = self.watermarks.ackable_offset();
         let pending = if self.is_opening() {
             Some(PendingJob::Open)

@@ -20,6 +20,7 @@ impl WriteRate {
             self.current_bytes = 0;
             self.window_start = now;
         }
+
         self.current_bytes += bytes;
     }
 

@@ -154,6 +154,7 @@ impl Source {
         let old = self.image.topics.by_name(REMOTE_LOG_METADATA_TOPIC).map(|topic| topic.id);
         let old =
             old.ok_or_else(|| format!("the metadata lacks {REMOTE_LOG_METADATA_TOPIC}; choose an earlier time"))?;
+
         let mut image = Image::default();
         for mut record in self.image.to_records() {
             #[expect(clippy::wildcard_enum_match_arm, reason = "no other record of a snapshot has a topic id")]
@@ -162,8 +163,10 @@ impl Source {
                 MetadataRecord::PartitionRecord(partition) if partition.topic_id == old => partition.topic_id = new,
                 _ => {}
             }
+
             image.replay(&record).map_err(|error| error.to_string())?;
         }
+
         Ok(Self { image })
     }
 
@@ -175,14 +178,17 @@ impl Source {
         if self.image.topics.by_name(name).is_some() {
             return Ok(());
         }
+
         let records = [
             TopicRecord { name: name.into(), topic_id, ..Default::default() }.into(),
             PartitionRecord { partition_id: 0, topic_id, replicas: [0].into(), ..Default::default() }.into(),
         ];
+
         let configs = RegistryConfig::TOPIC_CONFIGS.map(|(key, value)| set(ConfigResource::topic(name), key, value));
         for record in records.iter().chain(&configs) {
             self.image.replay(record).map_err(|error| error.to_string())?;
         }
+
         Ok(())
     }
 
@@ -202,6 +208,7 @@ impl Source {
         let broker_id = target.node.get();
         let broker_epoch = BROKER_EPOCH;
         let others = self.other_brokers(target.node, target.brokers);
+
         let mut records = self.image.to_records();
         let mut position = 0;
         #[expect(clippy::wildcard_enum_match_arm, reason = "whatever does not refer to a node is restored unchanged")]
@@ -217,13 +224,16 @@ impl Source {
             }
             _ => true,
         });
+
         let log_dirs = target.log_dirs.clone();
         records.push(
             RegisterBrokerRecord { broker_id, broker_epoch, fenced: true, log_dirs, ..Default::default() }.into(),
         );
+
         let next_producer_id = target.issued.first_producer_id();
         records.push(ProducerIdsRecord { broker_id, broker_epoch, next_producer_id, ..Default::default() }.into());
         records.push(set(ConfigResource::cluster(), REMOTE_STORAGE_READ_ONLY, &target.is_read_only.to_string()));
+
         let records: Vec<_> = records.into_iter().map(VersionedRecord::of).collect();
         let quorum = Voters::standalone(ReplicaKey { id: target.node, directory: target.metadata_log_dir }, Vec::new());
         let snapshot = snapshot_file::write(SNAPSHOT, quorum.to_controls(), &records, now, now);
@@ -261,6 +271,7 @@ fn assign(source: &PartitionRecord, target: &Target<'_>, others: &[i32], positio
     let followers = others.iter().copied().cycle().skip(position / count % others.len().max(1)).take(count - 1);
     let mut replicas: Vec<i32> = [node].into_iter().chain(followers).collect();
     replicas.rotate_left(position % count);
+
     PartitionRecord {
         topic_id,
         partition_id,

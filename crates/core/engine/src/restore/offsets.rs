@@ -35,6 +35,7 @@ impl Source {
         if view.header().attributes.is_control() || view.header().record_count == 0 {
             return Ok(batch);
         }
+
         let body = view.decompressed(u32::MAX.into()).map_err(|error| error.to_string())?;
         rebuild_batch(view.header(), &body, view.header().delete_horizon(), &mut |record| {
             let key = Bytes::copy_from_slice(record.key.unwrap_or_default());
@@ -43,10 +44,12 @@ impl Source {
                 OFFSETS_TOPIC => self.limit_commit(key, value, logs),
                 _ => limit_share_state(key, value, logs),
             };
+
             let value = match limited {
                 Some(limited) => Some(Vec::from(limited).into()),
                 None => record.value.map(Into::into),
             };
+
             // Every record stays, including tombstones.
             Some(value)
         })
@@ -56,18 +59,21 @@ impl Source {
     #[expect(clippy::wildcard_enum_match_arm, reason = "only commits have offsets")]
     fn limit_commit(&self, key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<Bytes> {
         let Ok(Some(mut record)) = GroupRecord::from_key_value(key, value) else { return None };
+
         let end_of = |name: &str, id: TopicId, partition| {
             let Some(topic) = self.image.topics.by_name(name) else { return 0 };
             // A commit without a topic id applies to whichever topic has the name.
             let is_same_topic = id == Uuid::ZERO || id == topic.id;
             if is_same_topic { end_offset(logs, topic.id, partition) } else { 0 }
         };
+
         match &mut record {
             GroupRecord::OffsetCommit(key, Some(value)) => {
                 let end = end_of(&key.topic, value.topic_id, key.partition);
                 if value.offset <= end {
                     return None;
                 }
+
                 value.offset = end;
                 value.leader_epoch = -1;
             }
@@ -76,6 +82,7 @@ impl Source {
             }
             _ => return None,
         }
+
         let (_, limited) = record.to_key_value().ok()?;
         limited
     }
@@ -97,12 +104,14 @@ fn limit_share_state(key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<By
             }
         }};
     }
+
     let Ok(Some(mut record)) = ShareStateRecord::from_key_value(key, value) else { return None };
     match &mut record {
         ShareStateRecord::Snapshot(key, Some(value)) => limit!(key, value),
         ShareStateRecord::Update(key, Some(value)) => limit!(key, value),
         ShareStateRecord::Snapshot(_, None) | ShareStateRecord::Update(_, None) => return None,
     }
+
     let (_, limited) = record.to_key_value().ok()?;
     limited
 }

@@ -39,11 +39,13 @@ impl ShareGroups {
             let Ok(Some(GroupRecord::SharePartitions(key, value))) = GroupRecord::from_key_value(key, value) else {
                 return;
             };
+
             let mut logs = Vec::new();
             for topic in value.iter().flat_map(|value| &value.initialized_topics) {
                 let topic_id = topic.topic_id;
                 logs.extend(topic.partitions.iter().map(|it| LogId { topic_id, partition: PartitionId::new(*it) }));
             }
+
             self.initialized.insert(key.group_id, logs);
         } else if let Ok(Some(ShareStateRecord::Snapshot(key, value))) = ShareStateRecord::from_key_value(key, value) {
             let log = LogId { topic_id: key.topic_id, partition: PartitionId::new(key.partition) };
@@ -67,10 +69,12 @@ impl ShareGroups {
             let (key, value) = ShareStateRecord::Snapshot(key, value).to_key_value().ok()?;
             Some((to, key, value))
         };
+
         let mut expected = OrdSet::new();
         for (group, logs) in &self.initialized {
             expected.extend(logs.iter().map(|log| SharePartitionKey { group: group.as_str().into(), log: *log }));
         }
+
         let empty = ShareSnapshotValue {
             start_offset: -1,
             delivery_complete_count: -1,
@@ -78,15 +82,18 @@ impl ShareGroups {
             write_timestamp: now.get(),
             ..Default::default()
         };
+
         let mut records = Vec::new();
         for missing in expected.difference(&self.states) {
             if image.partition(missing.log).is_some() {
                 records.extend(encode(missing, Some(empty.clone())));
             }
         }
+
         for unexpected in self.states.difference(&expected) {
             records.extend(encode(unexpected, None));
         }
+
         records
     }
 }

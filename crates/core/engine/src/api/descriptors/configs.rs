@@ -68,10 +68,12 @@ fn drop_unknown_keys(resource: &mut DescribeConfigsResource) {
         // Only the driver knows the loggers, and they are few.
         return keys.clear();
     }
+
     let known: OrdSet<&str> = config::names().collect();
     let unknown = keys.iter().find(|key| !known.contains(key.as_str())).cloned();
     let kept: OrdSet<String> = core::mem::take(keys).into_iter().filter(|key| known.contains(key.as_str())).collect();
     keys.extend(kept);
+
     if keys.is_empty() {
         keys.extend(unknown);
     }

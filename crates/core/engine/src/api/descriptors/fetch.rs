@@ -47,6 +47,7 @@ impl Api for FetchRequest {
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();
+
         // As in Kafka, return only a top-level error if it is a session error or if this version uses topic ids.
         // Otherwise, set the error on each requested partition.
         let is_session_error =
@@ -54,6 +55,7 @@ impl Api for FetchRequest {
         if is_session_error || version >= FIRST_VERSION_WITH_IDS {
             return FetchResponse { error_code, ..Default::default() };
         }
+
         // librdkafka cannot parse a response with null records.
         let failed =
             PartitionData { error_code, high_watermark: -1, records: Some(Records::EMPTY), ..Default::default() };
@@ -64,6 +66,7 @@ impl Api for FetchRequest {
             partitions: topic.partitions.iter().map(|it| failed(it.partition)).collect(),
             ..Default::default()
         });
+
         let error_code = if version >= FIRST_VERSION_WITH_SESSIONS { error_code } else { 0 };
         FetchResponse { error_code, responses: topics.collect(), ..Default::default() }
     }
@@ -75,17 +78,21 @@ fn split(mut request: FetchRequest, options: SplitOptions) -> Plan {
         // The error makes the client fall back from an incremental fetch to a full fetch, which can be split.
         return Plan::reject(&request, options, &ErrorCode::FetchSessionIdNotFound.into());
     }
+
     let budget = Remaining {
         // A Fetch returns its first batch even if `max_bytes` is 0. Start with at least 1, because a budget of 0 counts
         // as used up, and `charge` would drop that batch.
         bytes: u64::try_from(request.max_bytes).unwrap_or(0).max(1),
         wait_ms: request.max_wait_ms.min(MAX_WAIT_MS),
     };
+
     request.forgotten_topics_data = Vec::new();
     request.session_epoch = -1;
+
     let mut parts = by_partition(request, |it| &mut it.topics, |topic| &mut topic.partitions);
     // Only the first part closes the session that the request replaces.
     parts.iter_mut().skip(1).for_each(|part| part.body.session_id = 0);
+
     Plan::serve_within(budget, parts, |whole, part, continues| {
         append_topics(&mut whole.responses, part.responses, continues, |topic| &mut topic.partitions);
         part.node_endpoints.into_iter().for_each(|endpoint| push_unique(&mut whole.node_endpoints, endpoint));
@@ -114,8 +121,10 @@ impl Budget<FetchRequest> for Remaining {
                 // as a whole may exceed the limit only once.
                 data.records = Some(Records::EMPTY);
             }
+
             let size_bytes = data.records.as_ref().map_or(0, |records| records.size_bytes() as u64);
             self.bytes = self.bytes.saturating_sub(size_bytes);
+
             if size_bytes > 0 || data.error_code != 0 {
                 self.wait_ms = 0;
             }

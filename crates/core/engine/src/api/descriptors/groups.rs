@@ -103,6 +103,7 @@ impl Api for LeaveGroupRequest {
         if version < 3 || error.code != ErrorCode::UnknownMemberId {
             return Self::Response { error_code, ..Default::default() };
         }
+
         let members = self.members.iter().map(|member| MemberResponse {
             member_id: member.member_id.clone(),
             group_instance_id: member.group_instance_id.clone(),

@@ -51,6 +51,7 @@ impl Budget<DescribeLogDirsRequest> for Requested {
                 });
                 topic.name = key.0;
             }
+
             result.topics.retain(|topic| !topic.partitions.is_empty());
         }
     }
@@ -80,6 +81,7 @@ pub(crate) fn map_replica_moves(
             targets.entry(&topic.name).or_default().extend(paths);
         }
     }
+
     let mut results = Vec::new();
     for (topic, paths) in targets {
         let partitions = paths.into_iter().map(|(partition_index, path)| AlterReplicaLogDirPartitionResult {
@@ -90,5 +92,6 @@ pub(crate) fn map_replica_moves(
         let partitions = partitions.collect();
         results.push(AlterReplicaLogDirTopicResult { topic_name: topic.into(), partitions, ..Default::default() });
     }
+
     AlterReplicaLogDirsResponse { results, ..Default::default() }
 }

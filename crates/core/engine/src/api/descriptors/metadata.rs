@@ -61,6 +61,7 @@ fn split_metadata(mut request: MetadataRequest, options: SplitOptions) -> Plan {
     if is_invalid_metadata_request(&request, options.version) {
         return Plan::reject(&request, options, &ErrorCode::InvalidRequest.into());
     }
+
     let topics = request.topics.get_or_insert_default();
     if options.version >= 12 && topics.iter().any(|topic| !topic.topic_id.is_zero()) {
         topics.retain(|topic| !topic.topic_id.is_zero());
@@ -70,6 +71,7 @@ fn split_metadata(mut request: MetadataRequest, options: SplitOptions) -> Plan {
         topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         topics.dedup_by(|one, other| one.name == other.name);
     }
+
     let parts = by_item(request, |it| it.topics.get_or_insert_default(), |_| 1);
     let budget = AutoCreateParts(MAX_AUTO_CREATE_PARTS);
     Plan::serve_within(budget, parts, |whole, part, _| whole.topics.extend(part.topics))
@@ -85,7 +87,9 @@ impl Budget<MetadataRequest> for AutoCreateParts {
             self.0 = remaining;
             return version;
         }
+
         part.allow_auto_topic_creation = false;
+
         // Versions before 4 cannot disable auto-creation, so serve such a part as version 4. The response is otherwise
         // the same.
         version.max(4)
@@ -118,15 +122,19 @@ fn split_page(mut request: DescribeTopicPartitionsRequest, options: SplitOptions
     if has_invalid_cursor(&request) {
         return Plan::reject(&request, options, &ErrorCode::InvalidRequest.into());
     }
+
     let max = usize::try_from(options.max_page_partitions).unwrap_or(usize::MAX).max(1);
     let budget = PagePartitions(usize::try_from(request.response_partition_limit).unwrap_or(1).clamp(1, max));
     request.topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     request.topics.dedup_by(|one, other| one.name == other.name);
+
     if let Some(cursor) = &request.cursor {
         request.topics.retain(|topic| topic.name >= cursor.topic_name);
     }
+
     let mut parts = by_item(request, |it| &mut it.topics, |_| 1);
     parts.iter_mut().skip(1).for_each(|part| part.body.cursor = None);
+
     Plan::serve_within(budget, parts, |whole, part, _| {
         whole.topics.extend(part.topics);
         whole.next_cursor = part.next_cursor;
@@ -171,6 +179,7 @@ impl Api for FindCoordinatorRequest {
         if version < FIRST_VERSION_WITH_KEYS {
             return Self::Response { error_code, error_message, node_id: -1, port: -1, ..Default::default() };
         }
+
         let failed = Coordinator { error_code, error_message, node_id: -1, port: -1, ..Default::default() };
         let coordinators = self.coordinator_keys.iter().map(|key| Coordinator { key: key.clone(), ..failed.clone() });
         Self::Response { coordinators: coordinators.collect(), ..Default::default() }

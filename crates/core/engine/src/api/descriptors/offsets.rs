@@ -88,6 +88,7 @@ impl Api for OffsetFetchRequest {
         if version >= FIRST_VERSION_WITH_GROUPS {
             return OffsetFetchResponse { groups: self.groups.iter().map(failed).collect(), ..Default::default() };
         }
+
         let group = to_batched_group(self.clone());
         single_group_offsets(&group, failed(&group), version)
     }
@@ -103,6 +104,7 @@ fn split(mut request: OffsetFetchRequest) -> Vec<Part<OffsetFetchRequest>> {
     if request.topics.as_ref().is_some_and(|topics| !topics.is_empty()) {
         return by_partition(request, |it| it.topics.get_or_insert_default(), |topic| &mut topic.partition_indexes);
     }
+
     let mut groups = core::mem::take(&mut request.groups).into_iter().peekable();
     let with_groups = |groups| OffsetFetchRequest { groups, ..request.clone() };
     let mut parts = Vec::new();
@@ -111,6 +113,7 @@ fn split(mut request: OffsetFetchRequest) -> Vec<Part<OffsetFetchRequest>> {
         if !small.is_empty() {
             parts.extend(by_item(with_groups(small), |it| &mut it.groups, |group| group_cost(group).max(1)));
         }
+
         let Some(large) = groups.next() else { break };
         let pieces = by_partition(large, |it| it.topics.get_or_insert_default(), |it| &mut it.partition_indexes);
         parts.extend(pieces.into_iter().enumerate().map(|(index, Part { body, continues })| Part {
@@ -118,6 +121,7 @@ fn split(mut request: OffsetFetchRequest) -> Vec<Part<OffsetFetchRequest>> {
             continues: if index > 0 && continues == Continues::Nothing { Continues::Group } else { continues },
         }));
     }
+
     parts
 }
 
@@ -128,9 +132,11 @@ fn merge(whole: &mut OffsetFetchResponse, part: OffsetFetchResponse, continues: 
         whole.error_code = part.error_code;
         append_topics(&mut whole.topics, part.topics, continues, |topic| &mut topic.partitions);
     }
+
     if whole.error_code != 0 {
         whole.topics.clear();
     }
+
     let mut groups = part.groups.into_iter();
     if continues != Continues::Nothing
         && let Some(last) = whole.groups.last_mut()
@@ -143,6 +149,7 @@ fn merge(whole: &mut OffsetFetchResponse, part: OffsetFetchResponse, continues: 
             *last = more;
         }
     }
+
     whole.groups.extend(groups);
 }
 
@@ -194,6 +201,7 @@ pub(crate) fn single_group_offsets(
             error_code,
             ..Default::default()
         };
+
         let topics = requested.topics.iter().flatten().map(|topic| OffsetFetchResponseTopic {
             name: topic.name.clone(),
             partitions: topic.partition_indexes.iter().map(failed).collect(),
@@ -201,6 +209,7 @@ pub(crate) fn single_group_offsets(
         });
         return OffsetFetchResponse { topics: topics.collect(), ..Default::default() };
     }
+
     let partition = |partition: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
         partition_index: partition.partition_index,
         committed_offset: partition.committed_offset,
@@ -209,6 +218,7 @@ pub(crate) fn single_group_offsets(
         error_code: partition.error_code,
         ..Default::default()
     };
+
     let topics = group.topics.into_iter().map(|topic| OffsetFetchResponseTopic {
         name: topic.name,
         partitions: topic.partitions.into_iter().map(partition).collect(),

@@ -21,6 +21,7 @@ impl Api for ListOffsetsRequest {
         cost: |request| nested(request.topics.iter().map(|topic| topic.partitions.len())),
         split: |mut request, _| {
             request.topics.iter_mut().for_each(|topic| pair_duplicates(&mut topic.partitions));
+
             let parts = by_partition_keeping_pairs(
                 request,
                 |it| &mut it.topics,
@@ -53,6 +54,7 @@ fn pair_duplicates(partitions: &mut Vec<ListOffsetsPartition>) {
     for partition in &*partitions {
         *times.entry(partition.partition_index).or_default() += 1;
     }
+
     for partition in core::mem::take(partitions) {
         match times.remove(&partition.partition_index) {
             Some(1) => partitions.push(partition),
@@ -102,6 +104,7 @@ impl Api for DescribeProducersRequest {
             error_message: error.to_message(),
             ..Default::default()
         };
+
         let topics = self.topics.iter().map(|topic| TopicResponse {
             name: topic.name.clone(),
             partitions: topic.partition_indexes.iter().map(failed).collect(),
@@ -129,6 +132,7 @@ impl Api for DeleteRecordsRequest {
             error_code: error.code.code(),
             ..Default::default()
         };
+
         let topics = self.topics.iter().map(|topic| DeleteRecordsTopicResult {
             name: topic.name.clone(),
             partitions: topic.partitions.iter().map(|it| failed(it.partition_index)).collect(),

@@ -32,6 +32,7 @@ impl Api for ProduceRequest {
             base_offset: -1,
             ..Default::default()
         };
+
         let topics = self.topic_data.iter().map(|topic| TopicProduceResponse {
             name: topic.name.clone(),
             topic_id: topic.topic_id,

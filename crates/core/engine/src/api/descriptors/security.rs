@@ -94,6 +94,7 @@ impl Api for AlterClientQuotasRequest {
                 entity_name: part.entity_name.clone(),
                 ..Default::default()
             });
+
             let error_code = error.code.code();
             let error_message = error.to_message();
             EntryData { error_code, error_message, entity: entity.collect(), ..Default::default() }

@@ -58,10 +58,12 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
     if nested(request.topics.iter().map(listed_changes)) > MAX_RECORDS_PER_OPERATION {
         return Plan::reject(&request, options, &too_many_partitions());
     }
+
     let mut times = OrdMap::<&str, u32>::new();
     for topic in &request.topics {
         *times.entry(&topic.name).or_default() += 1;
     }
+
     let twice: OrdSet<String> = times.into_iter().filter(|(_, n)| *n > 1).map(|(name, _)| name.into()).collect();
     let bare = |name: &str| CreatableTopic { name: name.into(), ..Default::default() };
     let mut seen = OrdSet::new();
@@ -72,12 +74,14 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
         }
         !is_repeated || seen.insert(topic.name.clone())
     });
+
     let cost = |topic: &CreatableTopic| creation_cost(topic) * (1 + usize::from(twice.contains(&topic.name)));
     let mut parts = by_item(request, |it| &mut it.topics, cost);
     for topics in parts.iter_mut().map(|part| &mut part.body.topics) {
         let duplicates: Vec<_> = topics.iter().filter(|it| twice.contains(&it.name)).cloned().collect();
         topics.extend(duplicates);
     }
+
     let budget = RemainingRecords { count: MAX_RECORDS_PER_OPERATION, requested: OrdMap::new() };
     Plan::serve_within(budget, parts, |whole, part, _| {
         whole.throttle_time_ms = whole.throttle_time_ms.max(part.throttle_time_ms);
@@ -119,6 +123,7 @@ impl Api for DeleteTopicsRequest {
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let states = if version >= 6 { self.topics.as_slice() } else { &[] };
         let by_state = states.iter().map(|state| (state.name.clone(), state.topic_id));
+
         let by_name = self.topic_names.iter().map(|name| (Some(name.clone()), Default::default()));
         let responses = by_state.chain(by_name).map(|(name, topic_id)| DeletableTopicResult {
             name,
@@ -162,11 +167,13 @@ impl Api for ElectLeadersRequest {
             error_message: error.to_message(),
             ..Default::default()
         };
+
         let results = self.topic_partitions.iter().flatten().map(|topic| ReplicaElectionResult {
             topic: topic.topic.clone(),
             partition_result: topic.partitions.iter().map(failed).collect(),
             ..Default::default()
         });
+
         // Version 0 has no top-level error code.
         let error_code = if version == 0 { 0 } else { error.code.code() };
         Self::Response { error_code, replica_election_results: results.collect(), ..Default::default() }
@@ -190,6 +197,7 @@ impl Api for AlterPartitionReassignmentsRequest {
             error_message: error.to_message(),
             ..Default::default()
         };
+
         let responses = self.topics.iter().map(|topic| ReassignableTopicResponse {
             name: topic.name.clone(),
             partitions: topic.partitions.iter().map(|it| failed(it.partition_index)).collect(),

@@ -141,6 +141,7 @@ impl Api for WriteTxnMarkersRequest {
             error_code: error.code.code(),
             ..Default::default()
         };
+
         let markers = self.markers.iter().map(|marker| {
             let topics = marker.topics.iter().map(|topic| WritableTxnMarkerTopicResult {
                 name: topic.name.clone(),

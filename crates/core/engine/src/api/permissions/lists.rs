@@ -27,6 +27,7 @@ impl<E> Denied<E> {
             denied.extend(result);
             is_allowed
         });
+
         Self(denied)
     }
 
@@ -39,11 +40,13 @@ impl<E> Denied<E> {
         if self.is_empty() {
             return;
         }
+
         let mut served = take(results).into_iter();
         for (position, result) in self.0 {
             results.extend(served.by_ref().take(position.saturating_sub(results.len())));
             results.push(result);
         }
+
         results.extend(served);
     }
 }
@@ -64,13 +67,16 @@ pub(super) fn remove_denied<A: Api, T: Clone, E>(
         let result = results(&mut request.error_response(check.version, &code.into())).pop();
         Some(result.expect("an error response has a result for each entry of this list"))
     });
+
     let is_nothing_left = allowed.is_empty();
     *entries(request) = allowed;
+
     if is_nothing_left {
         let mut response = request.error_response(check.version, &ErrorCode::None.into());
         denied.merge_into(results(&mut response));
         return Err(Rejection::Response(response));
     }
+
     Ok(denied)
 }
 

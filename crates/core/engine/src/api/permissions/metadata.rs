@@ -20,15 +20,19 @@ impl Authorize for MetadataRequest {
         if is_invalid_metadata_request(self, check.version) {
             return Err(ErrorCode::InvalidRequest.into());
         }
+
         let may_auto_create = check.auto_creates_topics && (check.version < 4 || self.allow_auto_topic_creation);
         let mut all = alloc::vec::Vec::new();
         let topics = self.topics.as_mut().unwrap_or(&mut all);
+
         // As in Kafka, names are ignored if any topic is identified by id.
         if topics.iter().any(|topic| !topic.topic_id.is_zero()) {
             topics.retain(|topic| !topic.topic_id.is_zero());
         }
+
         topics.sort_unstable_by(|one, other| (one.topic_id, &one.name).cmp(&(other.topic_id, &other.name)));
         topics.dedup();
+
         let denied = Denied::extract(topics, |topic| deny_topic(&mut check.guard, topic, may_auto_create));
         // If all requested topics were denied, the list is now empty. In version 0, an empty list selects all topics,
         // so discard every topic that the handler returns.
@@ -39,6 +43,7 @@ impl Authorize for MetadataRequest {
                 access.restrict_operations(&mut topic.topic_authorized_operations, ResourceType::Topic, name);
                 !is_nothing_left && access.may_describe_topic(name)
             });
+
             denied.merge_into(&mut response.topics);
             restrict_cluster_operations(&mut response.cluster_authorized_operations, access);
         })
@@ -58,6 +63,7 @@ fn deny_topic(
         let created = name.filter(|name| auto_creates && guard.access.image.topics.by_name(name).is_none())?;
         if guard.access.may_on_cluster(Create) { None } else { guard.on_topic(Create, created).err() }
     })?;
+
     let name = name.map(Into::into);
     let topic_id = topic.topic_id;
     Some(MetadataResponseTopic { error_code: code.code(), name, topic_id, ..Default::default() })
@@ -78,6 +84,7 @@ impl Authorize for DescribeTopicPartitionsRequest {
             // Checked here only for the audit log.
             let _ = check.guard.on_topic(Describe, &topic.name);
         }
+
         amend(|response: &mut Self::Response, access| {
             for topic in &mut response.topics {
                 let name = topic.name.as_deref().unwrap_or_default();
@@ -92,6 +99,7 @@ impl Authorize for DescribeClusterRequest {
         if check.listener == ListenerType::Controller {
             check.guard.on_cluster(Alter)?;
         }
+
         amend(|response: &mut Self::Response, access| {
             restrict_cluster_operations(&mut response.cluster_authorized_operations, access)
         })
@@ -110,6 +118,7 @@ impl Authorize for FindCoordinatorRequest {
             require(&mut check.guard, &self.key)?;
             return Ok(None);
         }
+
         each(self, check, (|it| &mut it.coordinator_keys, |it| &mut it.coordinators), |guard, key| require(guard, key))
     }
 }

@@ -30,6 +30,7 @@ impl Authorize for TxnOffsetCommitRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         check.guard.on_transactional_id(Write, &self.transactional_id)?;
         check.guard.on_group(Read, &self.group_id)?;
+
         let version = check.version;
         each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, topic| {
             guard.on_topic_ref(Read, TopicIds::TXN_OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id))
@@ -40,6 +41,7 @@ impl Authorize for TxnOffsetCommitRequest {
 impl Authorize for OffsetDeleteRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         check.guard.on_group(Delete, &self.group_id)?;
+
         let denied = Denied::extract(&mut self.topics, |topic| {
             let error_code = check.guard.on_topic(Read, &topic.name).err()?.code();
             let failed =
@@ -47,6 +49,7 @@ impl Authorize for OffsetDeleteRequest {
             let partitions = topic.partitions.iter().map(|it| failed(it.partition_index)).collect();
             Some(OffsetDeleteResponseTopic { name: topic.name.clone(), partitions, ..Default::default() })
         });
+
         amend(|response: &mut Self::Response, _| {
             if response.error_code == 0 {
                 denied.merge_into(&mut response.topics);
@@ -72,9 +75,11 @@ impl Authorize for OffsetFetchRequest {
         if version < 8 {
             return authorize_single_group(self, &mut check.guard);
         }
+
         let denied_groups = remove_denied(self, check, (|it| &mut it.groups, |it| &mut it.groups), |guard, group| {
             guard.on_group(Describe, &group.group_id)
         })?;
+
         let denied_topics: Vec<_> = self.groups.iter_mut().map(|group| remove_denied_topics(group, check)).collect();
         amend(move |response: &mut Self::Response, access| {
             for (group, denied) in response.groups.iter_mut().zip(denied_topics).filter(|(it, _)| it.error_code == 0) {
@@ -84,6 +89,7 @@ impl Authorize for OffsetFetchRequest {
                 });
                 denied.merge_into(&mut group.topics);
             }
+
             denied_groups.merge_into(&mut response.groups);
         })
     }
@@ -104,6 +110,7 @@ fn remove_denied_topics(
 
 fn authorize_single_group(request: &mut OffsetFetchRequest, guard: &mut Guard<'_>) -> Verdict<OffsetFetchRequest> {
     guard.on_group(Describe, &request.group_id)?;
+
     let denied = Denied::extract(request.topics.as_mut().unwrap_or(&mut Vec::new()), |topic| {
         let code = guard.on_topic(Describe, &topic.name).err()?;
         let partitions = failed_partitions!(OffsetFetchResponsePartition, topic, code);

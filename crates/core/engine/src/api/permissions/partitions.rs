@@ -26,6 +26,7 @@ impl Authorize for ProduceRequest {
             // Clear the id, so that the handler rejects any transactional batch that this check has missed.
             self.transactional_id = None;
         }
+
         let version = check.version;
         each(self, check, (|it| &mut it.topic_data, |it| &mut it.responses), |guard, topic| {
             let topic = TopicIds::PRODUCE.topic(version, &topic.name, topic.topic_id);

@@ -213,6 +213,7 @@ impl AuthorizeReport for ClientsRequest {
                 report.failed_logins.clear();
                 report.clients.retain(|client| client.user == reader.origin.principal.as_str());
             }
+
             for client in &mut report.clients {
                 redact_client(client, reader);
             }

@@ -49,6 +49,7 @@ impl Authorize for ShareGroupDescribeRequest {
                     };
                 }
             }
+
             denied.merge_into(&mut response.groups);
         })
     }
@@ -59,6 +60,7 @@ impl Authorize for DescribeShareGroupOffsetsRequest {
         let denied_groups = remove_denied(self, check, (|it| &mut it.groups, |it| &mut it.groups), |guard, group| {
             guard.on_group(Describe, &group.group_id)
         })?;
+
         let mut deny = |topic: &DescribeShareGroupOffsetsRequestTopic| {
             let error_code = check.guard.on_topic(Describe, &topic.topic_name).err()?.code();
             let partitions = topic.partitions.iter().map(|index| DescribeShareGroupOffsetsResponsePartition {
@@ -67,10 +69,12 @@ impl Authorize for DescribeShareGroupOffsetsRequest {
                 error_code,
                 ..Default::default()
             });
+
             let topic_name = topic.topic_name.clone();
             let partitions = partitions.collect();
             Some(DescribeShareGroupOffsetsResponseTopic { topic_name, partitions, ..Default::default() })
         };
+
         let groups = self.groups.iter_mut();
         let denied_topics: Vec<_> =
             groups.map(|it| Denied::extract(it.topics.as_mut().unwrap_or(&mut Vec::new()), &mut deny)).collect();
@@ -87,6 +91,7 @@ impl Authorize for DescribeShareGroupOffsetsRequest {
 impl Authorize for AlterShareGroupOffsetsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         check.guard.on_group(Read, &self.group_id)?;
+
         let denied = Denied::extract(&mut self.topics, |topic| {
             let error_code = check.guard.on_topic(Read, &topic.topic_name).err()?.code();
             let partitions = topic.partitions.iter().map(|partition| AlterShareGroupOffsetsResponsePartition {
@@ -94,10 +99,12 @@ impl Authorize for AlterShareGroupOffsetsRequest {
                 error_code,
                 ..Default::default()
             });
+
             let topic_name = topic.topic_name.clone();
             let partitions = partitions.collect();
             Some(AlterShareGroupOffsetsResponseTopic { topic_name, partitions, ..Default::default() })
         });
+
         amend(|response: &mut Self::Response, _| {
             if response.error_code == 0 {
                 denied.merge_into(&mut response.responses);
@@ -109,6 +116,7 @@ impl Authorize for AlterShareGroupOffsetsRequest {
 impl Authorize for DeleteShareGroupOffsetsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         check.guard.on_group(Delete, &self.group_id)?;
+
         let denied = Denied::extract(&mut self.topics, |topic| {
             let error_code = check.guard.on_topic(Read, &topic.topic_name).err()?.code();
             Some(DeleteShareGroupOffsetsResponseTopic {
@@ -117,6 +125,7 @@ impl Authorize for DeleteShareGroupOffsetsRequest {
                 ..Default::default()
             })
         });
+
         amend(|response: &mut Self::Response, _| {
             if response.error_code == 0 {
                 denied.merge_into(&mut response.responses);

@@ -49,6 +49,7 @@ impl Authorize for StreamsGroupDescribeRequest {
 /// Hides the whole group if its topology has a topic that the client may not describe.
 fn restrict_description(group: &mut DescribedGroup, access: Access<'_>) {
     access.restrict_operations(&mut group.authorized_operations, Group, &group.group_id);
+
     let is_visible = group.topology.iter().flat_map(|topology| &topology.subtopologies).flatten().all(|subtopology| {
         let internal = subtopology
             .repartition_source_topics
@@ -62,6 +63,7 @@ fn restrict_description(group: &mut DescribedGroup, access: Access<'_>) {
             .chain(internal)
             .all(|name| access.may_describe_topic(name))
     });
+
     if !is_visible {
         *group = DescribedGroup {
             group_id: core::mem::take(&mut group.group_id),

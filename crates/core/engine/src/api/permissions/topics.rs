@@ -23,11 +23,13 @@ impl Authorize for CreateTopicsRequest {
             // Fail before there is a topic that the restore may not fill.
             check.guard.on_cluster(Alter)?;
         }
+
         let access = check.guard.access;
         // A broker auto-creates topics under its own principal, so accept CLUSTER_ACTION in place of CREATE. This
         // grants nothing new, because CLUSTER_ACTION already allows sending an Envelope with any principal.
         let is_broker = check.listener == ListenerType::Controller && access.may_on_cluster(ClusterAction);
         let may_create_any = is_broker || access.may_on_cluster(Create);
+
         let duplicates = duplicates(self.topics.iter().map(|topic| &topic.name));
         let denied = remove_denied(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, topic| {
             let is_invalid = duplicates.contains(&topic.name) || topic.name == "__cluster_metadata";
@@ -41,6 +43,7 @@ impl Authorize for CreateTopicsRequest {
                 topic.replication_factor = -1;
                 topic.configs = Some(Vec::new());
             }
+
             denied.merge_into(&mut response.topics);
         })
     }
@@ -67,6 +70,7 @@ impl Authorize for DeleteTopicsRequest {
         if guard.access.may_on_cluster(Delete) {
             return Ok(None);
         }
+
         let by_name = Denied::extract(&mut self.topic_names, |name| deny_deletion_by_name(guard, name));
         let by_name_or_id = Denied::extract(&mut self.topics, |topic| match (&topic.name, topic.topic_id.is_zero()) {
             (Some(name), true) => deny_deletion_by_name(guard, name),
@@ -75,6 +79,7 @@ impl Authorize for DeleteTopicsRequest {
                 Some(failure(topic.name.clone(), topic.topic_id, ErrorCode::InvalidRequest))
             }
         });
+
         let merge = |response: &mut Self::Response| {
             by_name.merge_into(&mut response.responses);
             by_name_or_id.merge_into(&mut response.responses);
@@ -84,6 +89,7 @@ impl Authorize for DeleteTopicsRequest {
             merge(&mut response);
             return Err(Rejection::Response(response));
         }
+
         amend(|response, _| merge(response))
     }
 }

@@ -32,17 +32,20 @@ impl Authorize for AddPartitionsToTxnRequest {
             guard.on_cluster(ClusterAction)?;
             return Ok(None);
         }
+
         guard.on_transactional_id(Write, &self.v3_and_below_transactional_id)?;
         let names = self.v3_and_below_topics.iter().map(|topic| topic.name.as_str());
         let denied: OrdSet<&str> = names.filter(|name| guard.on_topic(Write, name).is_err()).collect();
         if denied.is_empty() {
             return Ok(None);
         }
+
         // If one partition is denied, none is added.
         let results_by_topic_v3_and_below = add_partitions_results(&self.v3_and_below_topics, |name, partition| {
             if denied.contains(name) {
                 return ErrorCode::TopicAuthorizationFailed;
             }
+
             locate(guard.access.image, TopicRef::Name(name), partition)
                 .err()
                 .unwrap_or(ErrorCode::OperationNotAttempted)

@@ -41,9 +41,11 @@ impl Cleaner {
     pub(in crate::broker) fn start_jobs(&mut self, shared: &Shared, cx: &mut Context<'_>) {
         let rate = cx.config.log_cleaner_io_max_bytes_per_second;
         self.throttle.set_rate(rate);
+
         if shared.is_stopping() || self.wait_for_throttle(cx.now.mono, cx.timers) {
             return;
         }
+
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is clamped")]
         let max_io_bytes = (rate * JOB_SECONDS).clamp(*JOB_BYTES.start(), *JOB_BYTES.end()) as u64;
         let threads = cx.config.log_cleaner_threads;
@@ -72,11 +74,13 @@ impl Cleaner {
             Err(error) => return self.on_job_failed(log, error, replicas, cx),
         };
         self.throttle.record(cx.now.mono, report.io_bytes);
+
         if report.is_paused {
             self.paused.push_back(log);
         } else {
             self.end(log);
         }
+
         if let Some((cleaned, replica)) = report.cleaned.as_ref().zip(replicas.get(log)) {
             cx.events.report(Cause::Timer, || EventKind::LogCompacted {
                 part: replica.name.clone(),
@@ -87,10 +91,12 @@ impl Cleaner {
                 bytes_before: cleaned.size_bytes_before,
                 bytes_after: cleaned.size_bytes_after,
             });
+
             // Apply retention now, because the periodic retention check skips a log that is being cleaned, and
             // throttled cleaning rounds can run back to back for hours.
             retention::apply_to(log, replicas, cx);
         }
+
         if let Some(delay_ms) = report.next_check_in_ms {
             self.schedule_in(log, delay_ms, replicas, cx);
         }

@@ -53,6 +53,7 @@ impl Cleaner {
         if self.uncleanable.contains(&log) || self.scheduled.get(&log).is_some_and(|earlier| *earlier <= at) {
             return;
         }
+
         if let Some(later) = self.scheduled.insert(log, at) {
             timers.cancel(later, Timer::Clean(log));
         }
@@ -90,6 +91,7 @@ impl Cleaner {
         if self.running.len() >= max_running {
             return None;
         }
+
         loop {
             let at = self.queue.iter().position(|log| !self.running.contains(log))?;
             let log = self.queue.remove(at)?;

@@ -86,9 +86,11 @@ impl Coordinators {
         self.transactions.reclaim_ids(cx);
         self.transactions.send_queued_markers(cx);
         self.groups.send_lag_queries(cx);
+
         // Only for the order: flushing a coordinator again does nothing.
         self.transactions.flush(replicas, cx);
         each!(self, |it| it.flush(replicas, cx));
+
         for (log, to) in self.share_state.take_prunable() {
             if let Some(replica) = replicas.get_mut(log) {
                 replica.propose_log_start(Proposer::Pruning, to, cx.effects);

@@ -30,6 +30,7 @@ impl Coordinators {
         if let Some(id) = &body.transactional_id {
             return self.transactions.init_producer_id(request, id, body, &shared.replicas, cx);
         }
+
         match self.transactions.shared.producer_ids.take() {
             Some(id) => cx.respond(request.id, response(Ok(id))),
             // The broker is not registered yet. Every client retries this error.
@@ -55,6 +56,7 @@ impl Coordinators {
                 let first = allocation.producer_id_start;
                 let pool = &mut self.transactions.shared.producer_ids;
                 pool.add_block(first..first + i64::from(allocation.producer_id_len));
+
                 while let Some(request) = self.awaiting_producer_id.front().copied()
                     && let Some(id) = pool.take()
                 {

@@ -158,6 +158,7 @@ impl Fetchers {
             fetcher.partitions.remove(&log);
             fetcher.changed.insert(log);
         }
+
         if let Some(leader) = leader {
             let id = FetcherId { leader, index: fetcher_index(log, self.per_leader) };
             self.followed.insert(log, id);
@@ -241,6 +242,7 @@ impl Fetchers {
         let (Some(leader), Some(position)) = (replica.leader(), replica.fetch_position()) else { return };
         let id = FetcherId { leader, index: LOG_START_FETCHER };
         let queries = &mut self.by_id.entry(id).or_default().queries;
+
         // Keep the queue sorted, so that it has no duplicates while the leader is unreachable.
         if queries.last().is_none_or(|last| last.log < log) {
             queries.push(BoundQuery { log, bound: LogBound::Earliest, position });
@@ -260,6 +262,7 @@ impl Fetchers {
         let Self { by_id, throttle, last_call, .. } = self;
         let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
         while fetcher.queries.pop_if(|query| shared.replicas.get(query.log).is_none()).is_some() {}
+
         let may_probe = cx.config.replication.has_stall_failover;
         let awaits_return = fetcher.probes.awaits_return(id.leader, cx.image);
         let may_be_missed = awaits_return || fetcher.probes.is_link_in_doubt();
@@ -270,6 +273,7 @@ impl Fetchers {
             }
             return;
         }
+
         let backoff = fetcher.backoff.until;
         let leader = if backoff <= cx.now.mono { cx.image.brokers.get(&id.leader) } else { None };
         let Some(listener) = leader.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
@@ -282,10 +286,12 @@ impl Fetchers {
             cx.timers.set(retry_at, Timer::Fetcher(id));
             return;
         };
+
         let body = match fetcher.queries.last() {
             Some(query) => query.to_request(cx.config.node_id, &shared.replicas),
             None => fetcher.next_fetch(id, (cx.config.node_id, epoch), &mut shared.replicas, throttle, cx),
         };
+
         let call = CallId { link: Link::Replicas(id.index), number: *last_call + 1 };
         let (in_flight, body, timeout_ms) = if let Some(body) = body {
             let in_flight = match fetcher.queries.pop() {
@@ -300,6 +306,7 @@ impl Fetchers {
         } else {
             return;
         };
+
         *last_call += 1;
         fetcher.in_flight = Some(in_flight);
         fetcher.probes.on_sent(cx.now.mono);
@@ -321,6 +328,7 @@ impl BoundQuery {
             },
             ..Default::default()
         };
+
         let topic = ListOffsetsTopic {
             name: (*replica.name.topic).into(),
             partitions: Vec::from([partition]),
@@ -335,6 +343,7 @@ impl BoundQuery {
 fn fetcher_index(log: LogId, count: u32) -> u32 {
     /// 2^64 divided by the golden ratio, for Fibonacci hashing.
     const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+
     let hash = |hash: u64, part: u64| hash.wrapping_add(part).wrapping_mul(MULTIPLIER);
     let topic = log.topic_id.to_bytes().into_iter().map(u64::from).fold(0, hash);
     let fraction = hash(topic, log.partition.get().unsigned_abs().into()) >> 32;

@@ -29,29 +29,36 @@ impl Fetcher {
             self.retries.pop_first();
             self.changed.insert(log);
         }
+
         if throttle.is_exceeded(now) {
             self.changed.append(&mut self.throttled);
         }
+
         while let Some(log) = self.changed.pop_first() {
             let position = self.evaluate(log, replicas, throttle, cx);
             self.session.set(log, position);
         }
+
         if self.stalls.is_in_grace_period(now) {
             if let Some(at) = self.stalls.next_timer(now) {
                 cx.timers.set(at, Timer::Fetcher(id));
             }
             return None;
         }
+
         if let Some((at, _)) = self.retries.first() {
             cx.timers.set(*at, Timer::Fetcher(id));
         }
+
         let mut request = self.session.request(follower, &cx.config.replication)?;
         request.max_wait_ms = self.stalls.on_fetch(now, request.max_wait_ms);
+
         if let Some((at, _)) = self.retries.first() {
             // End this fetch by the next retry time, because a partition can rejoin the session only in a new request.
             let retry_ms = i32::try_from(at.since_us(now).div_ceil(1000)).unwrap_or(i32::MAX);
             request.max_wait_ms = request.max_wait_ms.min(retry_ms);
         }
+
         Some(request.into())
     }
 
@@ -65,10 +72,12 @@ impl Fetcher {
     ) -> Option<FetchPosition> {
         let now = cx.now.mono;
         self.throttled.remove(&log);
+
         let Some((backoff, replica)) = self.partitions.get(&log).zip(replicas.get(log)) else {
             self.stalls.remove(log);
             return None;
         };
+
         let is_throttled = is_throttled(replica, cx);
         let retry_at = backoff.until.max(if is_throttled { throttle.available_at(now) } else { now });
         if retry_at > now {
@@ -76,18 +85,22 @@ impl Fetcher {
             self.stalls.remove(log);
             return None;
         }
+
         if is_throttled {
             self.throttled.insert(log);
         }
+
         let position = replica.fetch_position();
         match position {
             Some(_) => self.stalls.remove(log),
             None => self.stalls.add(log, self.session.sent_position(log).is_some(), now),
         }
+
         // Retry saving the log start offset if the last attempt failed.
         if replica.is_log_start_due() {
             replicas.get_mut(log)?.save_log_start(cx.effects);
         }
+
         position
     }
 
@@ -100,6 +113,7 @@ impl Fetcher {
             let replica = if self.partitions.contains_key(&log) { replicas.get(log) } else { None };
             let actual = replica.and_then(Replica::fetch_position);
             let planned = self.session.next_position(log);
+
             // Tolerate a missing `last_epoch`: the storage drops the epochs of deleted records before it reports the
             // deletion (ADR 0006). A missed report is still detected, because the log start offsets then differ.
             // A scan or a repair likewise corrects an epoch before it is reported.

@@ -43,6 +43,7 @@ impl Fetchers {
         cx.events.set_cause(Cause::Leader(id.leader));
         self.due.insert(id);
         fetcher.probes.on_result(response.is_some(), cx);
+
         match (fetcher.in_flight.take(), response) {
             // A probe is not part of the session.
             (Some(InFlight::Probe(_)), _) => {}
@@ -59,6 +60,7 @@ impl Fetchers {
                 fetcher.backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }
         }
+
         None
     }
 
@@ -75,6 +77,7 @@ impl Fetchers {
         let sent = fetcher.session.sent_position(log)?;
         let backoff = fetcher.partitions.get_mut(&log)?;
         let replica = replicas.get_mut(log)?;
+
         // Discard stale data: the leader, its epoch or the local log end offset may have changed since the request.
         if !replica.fetch_position().is_some_and(|position| position.has_same_offset_and_epoch(&sent)) {
             if data.error_code == 0 {
@@ -82,6 +85,7 @@ impl Fetchers {
             }
             return None;
         }
+
         let now = cx.now;
         let max_backoff_ms = cx.config.replication.fetch_backoff_ms;
         let code = ErrorCode::from_code(data.error_code);
@@ -89,6 +93,7 @@ impl Fetchers {
             fetcher.queries.push(BoundQuery { log, bound: LogBound::Latest, position: sent });
             return None;
         }
+
         if code == Some(ErrorCode::OffsetMovedToTieredStorage)
             || (code == Some(ErrorCode::None) && may_skip(replica, data, backoff, cx))
         {
@@ -96,24 +101,29 @@ impl Fetchers {
             fetcher.queries.push(BoundQuery { log, bound: LogBound::LatestTiered, position: sent });
             return None;
         }
+
         if code == Some(ErrorCode::CorruptMessage) {
             let part = replica.name.clone();
             let leader = id.leader;
             let reason = "a batch is corrupt".into();
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
         }
+
         if code != Some(ErrorCode::None) {
             backoff.record_failure(now.mono, max_backoff_ms);
+
             // An Ottla leader that cannot read its log has still compared it with this one, and sends its offsets.
             let is_damaged = matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::KafkaStorageError));
             let is_verified = Offset::from_wire(data.log_start_offset).is_some_and(|start| start < sent.from);
             if !is_damaged || !is_verified {
                 return None;
             }
+
             let high_watermark = Offset::from_wire(data.high_watermark)?;
             coverage::FOLLOWER_HAS_DAMAGED_LEADER.hit();
             return Some(LeaderProgress { high_watermark, is_served: false });
         }
+
         if let Some(end_offset) = Offset::from_wire(data.diverging_epoch.end_offset) {
             coverage::FOLLOWER_HAS_DIVERGED.hit();
             let leader_epoch = LeaderEpoch::new(data.diverging_epoch.epoch);
@@ -122,6 +132,7 @@ impl Fetchers {
             }
             return None;
         }
+
         let log_start_offset = Offset::from_wire(data.log_start_offset).unwrap_or_default();
         if replica.reset_if_unverifiable(log_start_offset, cx.effects) {
             // The log is being reset, so this response's high watermark cannot be applied. Rejoin the session to make
@@ -130,18 +141,21 @@ impl Fetchers {
             fetcher.session.rejoin(log);
             return None;
         }
+
         let bytes: Bytes = data.records.as_ref().and_then(|records| records.in_memory().cloned()).unwrap_or_default();
         if is_throttled(replica, cx) {
             self.throttle.record(now.mono, bytes.len() as u64);
         } else if replica.is_follower_throttled() {
             self.throttle.record_exempt(now.mono, bytes.len() as u64);
         }
+
         if let Err(reason) = replica.append_fetched(&bytes, now, cx.effects) {
             backoff.record_failure(now.mono, max_backoff_ms);
             let part = replica.name.clone();
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader: id.leader, reason });
             return None;
         }
+
         backoff.failures = 0;
         replica.propose_log_start(Proposer::Leader, log_start_offset, cx.effects);
         Some(LeaderProgress { high_watermark: Offset::from_wire(data.high_watermark)?, is_served: true })
@@ -160,13 +174,16 @@ impl Fetchers {
         let BoundQuery { log, bound, position } = query;
         let fetcher = self.by_id.get_mut(&id).expect("a response never removes its fetcher");
         let Some(replica) = replicas.get_mut(log) else { return };
+
         // Ignore a stale response: a new leader may have records that the previous leader lacked.
         if !replica.fetch_position().is_some_and(|now| now.has_same_offset_and_epoch(&position)) {
             return;
         }
+
         let found = response.topics.first().and_then(|topic| topic.partitions.first());
         let found = found.filter(|found| found.error_code == 0);
         let epoch = LeaderEpoch::new(found.map_or(-1, |found| found.leader_epoch));
+
         let found = found.and_then(|found| Offset::from_wire(found.offset));
         let Some(found) = found.filter(|found| bound != LogBound::LatestTiered || *found >= position.from) else {
             if let Some(backoff) = fetcher.partitions.get_mut(&log) {
@@ -175,6 +192,7 @@ impl Fetchers {
             }
             return;
         };
+
         match bound {
             LogBound::LatestTiered => {
                 coverage::FOLLOWER_SKIPS_REMOTE_RECORDS.hit();
@@ -217,12 +235,15 @@ impl Fetcher {
                         | ErrorCode::FetchSessionTopicIdError
                 )
             );
+
             self.session.restart();
             if !is_session_error {
                 self.backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }
+
             return false;
         }
+
         self.backoff = Default::default();
         self.session.on_response(response.session_id);
         true

@@ -110,6 +110,7 @@ impl Session {
         if removes_all && self.additions.is_empty() {
             return None;
         }
+
         let updates = self.take_updates();
         let is_complete = self.changes.is_empty() && self.additions.is_empty();
         let mut request = FetchRequest {
@@ -125,9 +126,11 @@ impl Session {
             session_epoch: self.epoch,
             ..Default::default()
         };
+
         for updates in updates.chunk_by(|(one, _), (next, _)| one.topic_id == next.topic_id) {
             add_topic(&mut request, updates, config.fetch_max_bytes);
         }
+
         Some(request)
     }
 
@@ -140,6 +143,7 @@ impl Session {
             self.additions.extend(wanted);
             (self.sent, self.changes, self.rejoining) = Default::default();
         }
+
         let limit = if self.declines > 0 { usize::MAX } else { MAX_PARTITIONS_PER_FETCH };
         let added = core::iter::from_fn(|| self.additions.pop_first()).map(|(log, position)| (log, Some(position)));
         let mut updates: Vec<Update> =
@@ -151,12 +155,14 @@ impl Session {
             }
             updates.push((log, position));
         }
+
         for (log, position) in &updates {
             match position {
                 Some(position) => self.sent.insert(*log, *position),
                 None => self.sent.remove(log),
             };
         }
+
         updates.sort_unstable_by_key(|(log, _)| *log);
         updates
     }
@@ -191,6 +197,7 @@ fn add_topic(request: &mut FetchRequest, updates: &[Update], partition_max_bytes
             None => forgotten.push(log.partition.get()),
         }
     }
+
     if !partitions.is_empty() {
         request.topics.push(FetchTopic { topic_id, partitions, ..Default::default() });
     }

@@ -74,6 +74,7 @@ impl Stalls {
         while let Some(log) = self.busy.pop_first() {
             self.since.insert(log, now);
         }
+
         let Some(latest) = self.since.values().max() else { return max_wait_ms };
         let stalled_ms = now.since_us(*latest) / 1000 + GRACE_MS.unsigned_abs();
         i32::try_from(stalled_ms / POLL_DIVISOR).map_or(max_wait_ms, |wait_ms| wait_ms.min(max_wait_ms))

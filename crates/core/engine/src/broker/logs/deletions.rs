@@ -37,6 +37,7 @@ impl Deletions {
             *next = None;
             return false;
         }
+
         self.by_name.insert(name.clone(), (log, None));
         self.names.insert(log, name.clone());
         true

@@ -87,6 +87,7 @@ impl Logs {
         if !self.opening.remove(&log) {
             return false;
         }
+
         let is_due = |reply: &mut DelayedResponse| {
             // Pop logs that are open, so that later calls do not check them again. This keeps the total work linear in
             // the number of logs.
@@ -96,6 +97,7 @@ impl Logs {
         for reply in self.delayed_responses.extract_if(.., is_due) {
             cx.respond(reply.request, reply.body);
         }
+
         self.opening.is_empty()
     }
 
@@ -108,6 +110,7 @@ impl Logs {
         if self.opening.is_empty() {
             return Vec::new();
         }
+
         let topics = names.iter().filter_map(|name| cx.image.topics.by_name(name));
         let hosted = topics
             .flat_map(|topic| topic.iter().filter_map(|(id, _)| HostedPartition::of(topic, id, cx.config.node_id)));

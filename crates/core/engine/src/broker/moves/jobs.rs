@@ -24,6 +24,7 @@ impl Moves {
     pub(in crate::broker) fn start_jobs(&mut self, max_jobs: usize, shared: &Shared, cx: &mut Context<'_>) {
         let rate = cx.config.replication.log_dir_move_rate;
         self.throttle.set_rate(rate as f64);
+
         while self.running_jobs < max_jobs
             && !shared.is_stopping()
             && let Some(log) = self.urgent.pop_first().or_else(|| self.take_turn(cx))
@@ -40,6 +41,7 @@ impl Moves {
                     unreachable!("a move that waits for the controller is not queued")
                 }
             };
+
             dir_move.running = Some(step);
             self.running_jobs += 1;
             cx.effects.push(Effect::Disk(DiskJob::Move(LogMove { log, target: dir_move.target.id, step, max_bytes })));
@@ -55,10 +57,12 @@ impl Moves {
             self.last_turn = Some(next);
             return self.ready.take(&next);
         }
+
         if self.throttle_timer.is_none_or(|at| at <= now) {
             let at = *self.throttle_timer.insert(self.throttle.available_at(now));
             cx.timers.set(at, Timer::MoveThrottle);
         }
+
         None
     }
 
@@ -78,11 +82,13 @@ impl Moves {
         let dir_move = self.moves.get_mut(&log).expect("a move is not removed while its job is in flight");
         let step = dir_move.running.take();
         self.running_jobs -= 1;
+
         if let Ok(MoveReport::Copied(progress) | MoveReport::Swapped { progress, .. }) = result {
             self.throttle.record(cx.now.mono, progress.copied_bytes);
             dir_move.progress = *progress;
             dir_move.is_paused = false;
         }
+
         match (result, replicas.get(log).filter(|replica| replica.is_online())) {
             // A future log that could not be deleted is found again at the next start.
             _ if step == Some(MoveStep::Discard) => self.end(log, replicas, cx),
@@ -107,6 +113,7 @@ impl Moves {
             }
             (Err(error), Some(_)) => self.fail(log, error, replicas, cx),
         }
+
         self.advance(log, replicas, cx);
     }
 

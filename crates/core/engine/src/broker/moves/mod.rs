@@ -120,6 +120,7 @@ impl Moves {
                 Some(replica) => self.begin(replica, target, cx),
                 None => drop(self.moves.insert(log, Move::new(target, Phase::Discarding))),
             }
+
             self.advance(log, replicas, cx);
         }
     }
@@ -147,8 +148,10 @@ impl Moves {
             (Phase::Copying, Some(_)) if dir_move.progress.is_caught_up => Phase::Assigning,
             (_, Some(_)) => previous,
         };
+
         self.urgent.remove(&log);
         self.ready.remove(&log);
+
         let is_online = replicas.get(log).is_some_and(Replica::is_online);
         match dir_move.phase {
             Phase::Assigning | Phase::Reverting => self.unreported.extend((dir_move.phase != previous).then_some(log)),
@@ -182,6 +185,7 @@ impl Moves {
             dir_move.requested = None;
             dir_move.report(replica, MoveChange::Failed { reason: error.detail.clone() }, cx);
         }
+
         self.advance(log, replicas, cx);
     }
 
@@ -212,6 +216,7 @@ impl Moves {
         if directory != LOST_DIRECTORY && self.directory_to_report(log, replicas) != Some(directory) {
             return;
         }
+
         let Some((dir_move, replica)) = self.moves.get_mut(&log).zip(replicas.get(log)) else { return };
         dir_move.phase = match dir_move.phase {
             Phase::Assigning => Phase::Assigned,
@@ -232,6 +237,7 @@ impl Moves {
         self.moves.iter().filter_map(|(log, dir_move)| {
             let replica = replicas.get(*log)?;
             let log_dir = dir_move.requested.as_ref()?.id;
+
             let is_copying = !dir_move.is_cancelled() && dir_move.phase != Phase::Discarding;
             let progress = if is_copying { dir_move.progress } else { MoveProgress::default() };
             let end_offset = progress.end_offset.max(replica.log_start_offset());

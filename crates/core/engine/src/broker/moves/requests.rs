@@ -35,17 +35,21 @@ impl Moves {
             if format!("{topic}-{partition}").len() > MAX_NAME_BYTES {
                 return Err(ErrorCode::InvalidTopicException);
             }
+
             let is_target = |dir: &&LogDirUsage| dir.path.trim_end_matches('/') == path.trim_end_matches('/');
             let target = log_dirs.iter().find(is_target).ok_or(ErrorCode::LogDirNotFound)?;
             if !target.is_online {
                 return Err(ErrorCode::KafkaStorageError);
             }
+
             let log = locate_for(Viewer::Broker, cx.image, TopicRef::Name(topic), partition);
             let replica = log.ok().and_then(|log| shared.replicas.get(log));
+
             // A replica may stay in a cordoned directory, which is also how a move out of it is cancelled.
             if cordoned.contains(&target.id) && replica.is_none_or(|it| it.log_dir() != Some(target.id)) {
                 return Err(ErrorCode::InvalidReplicaAssignment);
             }
+
             let Some(replica) = replica else {
                 // Until the broker has opened its logs, the replica may already have a log, in another directory.
                 if shared.state == BrokerState::Serving {
@@ -54,9 +58,11 @@ impl Moves {
                         target.id,
                     );
                 }
+
                 // Tools retry on `REPLICA_NOT_AVAILABLE` until the reassignment has created the replica.
                 return log.and(Err(ErrorCode::ReplicaNotAvailable));
             };
+
             if !replica.is_online() {
                 return Err(if replica.is_opening() {
                     ErrorCode::ReplicaNotAvailable
@@ -64,18 +70,22 @@ impl Moves {
                     ErrorCode::KafkaStorageError
                 });
             }
+
             let known = self.moves.get_mut(&replica.log);
             let is_there = replica.log_dir() == Some(target.id);
             let target = Directory { id: target.id, path: target.path.as_str().into() };
+
             // As in Apache Kafka, because the offline directory may have a future log that cannot be discarded.
             if has_offline_dir && !is_there && known.as_ref().is_none_or(|it| it.requested.as_ref() != Some(&target)) {
                 return Err(ErrorCode::KafkaStorageError);
             }
+
             match known {
                 Some(it) => it.requested = Some(target),
                 None if is_there => {}
                 None => self.begin(replica, target, cx),
             }
+
             self.advance(replica.log, &shared.replicas, cx);
             Ok(())
         })

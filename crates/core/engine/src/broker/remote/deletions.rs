@@ -57,14 +57,17 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
     if !replica.config.log.cleanup_policy.delete {
         return;
     }
+
     let config = &replica.config.log;
     let start = replica.log_start_offset();
+
     let uploaded_end = replica.uploaded_end();
     let Some(lineage) = replica.lineage() else { return };
     let uploaded = lineage.from(start).iter().take_while(|link| link.offsets.end <= uploaded_end);
     let size_bytes = uploaded.clone().map(Link::size_bytes).sum::<u64>() + local_bytes;
     let mut excess_bytes = config.retention_bytes.map_or(0, |bytes| size_bytes.saturating_sub(bytes));
     let mut expired_end = None;
+
     // Missing records expire with the segment after them, so that a gap does not stop retention.
     for link in uploaded {
         let is_excess = excess_bytes > 0 && link.size_bytes() <= excess_bytes;
@@ -73,9 +76,11 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
         if !is_excess && !is_too_old {
             break;
         }
+
         excess_bytes = excess_bytes.saturating_sub(link.size_bytes());
         expired_end = Some(link.offsets.end);
     }
+
     if let Some(end) = expired_end
         && let Some(replica) = replicas.get_mut(log)
     {
@@ -103,10 +108,13 @@ impl Remote {
             }
             return;
         };
+
         let task = self.tasks.get_mut(&log).expect("the caller has created the task");
+
         // The partition's last leader may have crashed, and Apache Kafka deletes only what it has led itself.
         let leads_records =
             || self.topic.partition_of(log).and_then(|it| cx.image.partition(it)?.leader) == Some(cx.config.node_id);
+
         let is_deleted = segments.is_topic_deleted(log, cx.image);
         let is_sweep = is_deleted && !self.is_read_only && (task.is_led || leads_records());
         if let Some(deletion) = &mut task.deletion {
@@ -121,27 +129,34 @@ impl Remote {
                 Stage::Starting | Stage::Queued | Stage::Running(_) | Stage::Ending => {}
             }
         }
+
         if is_deleted && task.deletion.is_none() && segments.iter().next().is_none() {
             return self.topic.segments.remove(log);
         }
+
         let low_watermark = leader.map_or(Offset::ZERO, |it| low_watermark(it, cx));
         if leader.is_some_and(|leader| low_watermark < leader.log_start_offset()) {
             self.lagging_low_watermarks.insert(log, low_watermark);
         }
+
         let is_due = |(segment, state): &&(Arc<RemoteSegment>, SegmentState)| {
             if is_sweep {
                 return true;
             }
             let Some(leader) = leader else { return false };
+
             let is_being_uploaded = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
             *state == SegmentState::DeleteStarted
                 || (!is_being_uploaded && is_obsolete(segment, *state, leader, low_watermark))
         };
+
         let due: Vec<_> = segments.iter().filter(is_due).collect();
         task.expired_segments = due.len();
+
         if task.deletion.is_some() || due.is_empty() {
             return;
         }
+
         let is_sweep = is_sweep && due.len() <= MAX_SEGMENTS;
         let due: Vec<_> = due.into_iter().take(MAX_SEGMENTS).cloned().collect();
         let mut stage = Stage::Queued;
@@ -151,6 +166,7 @@ impl Remote {
                 stage = Stage::Starting;
             }
         }
+
         task.deletion =
             Some(Deletion { segments: due.into_iter().map(|(segment, _)| segment).collect(), stage, is_sweep });
         self.deletions.push(log);
@@ -163,6 +179,7 @@ impl Remote {
             if deletion.stage != Stage::Queued || self.is_read_only {
                 continue;
             }
+
             let job = self.ids.deletion(deletion.segments.clone(), deletion.is_sweep, cx);
             deletion.stage = Stage::Running(start(job, cx));
             self.deletions.on_started();
@@ -180,10 +197,12 @@ impl Remote {
         let deletion = deletion.filter(|it| it.stage == Stage::Running(ticket)).expect("a running deletion stays");
         self.deletions.on_ended(has_store_failed(result), cx);
         self.touched.insert(log);
+
         if result.is_err() {
             deletion.stage = Stage::Queued;
             return self.deletions.push(log);
         }
+
         for segment in &deletion.segments {
             self.topic.write(segment, SegmentState::DeleteFinished, cx);
         }
@@ -204,14 +223,17 @@ fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica, l
     if segment.offsets.end <= low_watermark {
         return true;
     }
+
     // A successor may still need the records that only this replica has deleted.
     if segment.offsets.start.max(low_watermark) < leader.log_start_offset() {
         return false;
     }
+
     let offsets = segment.offsets.start.max(leader.log_start_offset())..segment.offsets.end;
     if state != SegmentState::CopyStarted || offsets.is_empty() {
         return false;
     }
+
     // An unfinished upload can go once finished ones have the same records.
     let is_covered = leader.lineage().is_some_and(|lineage| lineage.uploaded_end(offsets.start) >= offsets.end);
     is_covered

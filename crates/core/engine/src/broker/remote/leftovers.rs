@@ -38,6 +38,7 @@ impl Leftovers {
         if self.running.is_some() || cx.config.remote_storage.is_read_only {
             return;
         }
+
         let due = self.waiting.iter().take(MAX_SEGMENTS).take_while(|(at, _)| *at <= cx.now.mono).count();
         if due > 0 {
             let segments = self.waiting.drain(..due).map(|(_, segment)| segment).collect();
@@ -50,6 +51,7 @@ impl Leftovers {
         if self.running != Some(report.ticket) {
             return false;
         }
+
         self.running = None;
         if report.result.is_err()
             && let RemoteJob::Delete(job) = &report.job
@@ -58,6 +60,7 @@ impl Leftovers {
                 self.push(Arc::clone(segment), cx);
             }
         }
+
         true
     }
 }

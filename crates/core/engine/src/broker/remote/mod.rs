@@ -197,6 +197,7 @@ impl Remote {
         if cfg!(target_family = "wasm") || self.backups.deleted.is_empty() {
             return;
         }
+
         if backups::interval_ms(cx).is_none() {
             self.backups.deleted.release_all(cx);
         } else if log_dirs.has_full() {
@@ -226,13 +227,16 @@ impl Remote {
                 upload.is_listed |= upload.segment.id == segment.id;
             }
         }
+
         self.touched
             .extend(changes.logs.into_iter().filter(|log| self.topic.is_loaded(*log) || self.tasks.contains_key(log)));
+
         if !changes.loaded.is_empty() {
             let is_loaded =
                 |log: &LogId| self.topic.partition_of(*log).is_some_and(|it| changes.loaded.contains(&it.partition));
             self.touched.extend(self.tasks.keys().copied().chain(self.topic.segments.logs()).filter(is_loaded));
         }
+
         changes.malformed.into_iter().for_each(|reason| warn(None, reason.into(), cx));
     }
 
@@ -240,6 +244,7 @@ impl Remote {
         if self.leftovers.on_report(report, cx) {
             return self.health.on_leftovers_deleted(&report.result);
         }
+
         self.health.on_report(report, replicas, cx);
         let RemoteReport { ticket, job, result } = report;
         match job {
@@ -259,31 +264,38 @@ impl Remote {
         let was_read_only = core::mem::replace(&mut self.is_read_only, cx.config.remote_storage.is_read_only);
         if self.topic.follow(cx.image) {
             self.ids.follow(cx.image);
+
             // The records of the work in progress will never be read back.
             for task in self.tasks.values_mut() {
                 task.upload.take_if(|upload| !upload.is_copying());
                 task.deletion.take_if(|deletion| !deletion.is_running());
             }
+
             self.touched.extend(self.tasks.keys().copied());
         } else if was_read_only != self.is_read_only {
             self.touched.extend(self.tasks.keys().copied());
             self.health.request_check();
         }
+
         for _ in 0..PARTITIONS_PER_STEP {
             let Some(log) = self.touched.pop_first() else { break };
             self.advance(log, replicas, cx);
         }
+
         if !self.touched.is_empty() {
             cx.timers.set(cx.now.mono.plus_ms(1), Timer::Remote(RemoteTimer::Jobs));
         }
+
         self.health.check_store(cx);
         self.start_lookups(replicas, cx);
+
         // The backup comes first, because an upload uses the quota up as soon as it starts.
         self.flush_backup(replicas, cx);
         self.start_uploads(cx);
         self.start_probes(replicas, cx);
         self.start_deletions(cx);
         self.leftovers.flush(&self.ids, cx);
+
         if self.ids.history().is_none()
             && backups::interval_ms(cx).is_some()
             && !self.topic_backoff.is_running(cx.now.mono)
@@ -291,6 +303,7 @@ impl Remote {
             self.needs_topic = true;
             self.topic_backoff.start(RemoteTimer::Jobs, cx);
         }
+
         self.topic.send(cx);
     }
 
@@ -303,30 +316,37 @@ impl Remote {
         {
             self.update_replica(log, replicas, cx);
         }
+
         let replica = replicas.get(log).filter(|replica| replica.is_online());
         let is_hosted = replica.is_some_and(|replica| replica.is_tiered() || self.topic.segments.get(log).is_some());
         let is_orphan = self.topic.segments.get(log).is_some() && cx.image.topics.by_id(log.topic_id).is_none();
         if !is_hosted && !is_orphan && !self.tasks.contains_key(&log) {
             return self.health.forget(log);
         }
+
         let task = self.tasks.entry(log).or_default();
         task.is_led = replica.map_or(task.is_led && is_orphan, Replica::is_leader);
+
         let leader = replica.filter(|replica| replica.is_leader() && !self.is_read_only);
         self.advance_upload(log, leader, cx);
         self.advance_deletion(log, leader, cx);
+
         let task = self.tasks.get_mut(&log).expect("the task was just inserted");
         let is_idle = task.upload.is_none() && task.deletion.is_none();
         if is_idle && !is_hosted && self.topic.segments.get(log).is_none_or(|_| !is_orphan) {
             self.tasks.remove(&log);
             return self.health.forget(log);
         }
+
         if !task.is_led {
             task.backlog = UploadBacklog::default();
             self.health.clear(log, Operation::Upload);
         }
+
         if !task.is_led || task.deletion.is_none() {
             self.health.clear(log, Operation::Delete);
         }
+
         // Without the topic's records, nothing else would touch the partition soon.
         let is_waiting = !self.topic.is_loaded(log) || !is_idle || replica.is_some_and(Replica::awaits_tier);
         if is_waiting
@@ -337,9 +357,11 @@ impl Remote {
         } else {
             self.health.clear(log, Operation::Metadata);
         }
+
         if is_waiting || is_orphan {
             task.backoff.start(RemoteTimer::Partition(log), cx);
         }
+
         self.needs_topic |=
             replica.is_some_and(|it| it.is_tiered() && it.is_leader()) && self.topic.partition_of(log).is_none();
     }

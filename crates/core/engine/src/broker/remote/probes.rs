@@ -58,8 +58,10 @@ impl Remote {
     ) {
         let log = segments[0].log;
         self.probes.on_ended(has_store_failed(result), cx);
+
         let Some(task) = self.tasks.get_mut(&log) else { return };
         task.is_probing = false;
+
         let Some(replica) = replicas.get_mut(log) else { return };
         match result {
             Ok(_) => {

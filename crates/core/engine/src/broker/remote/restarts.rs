@@ -42,6 +42,7 @@ impl Remote {
             self.restarts.insert(start(RemoteJob::LoadPrefix(Arc::clone(segment)), cx), replica.leader_epoch());
             return true;
         }
+
         replica.end_restart(replica.leader_epoch(), None, cx.effects)
     }
 
@@ -60,9 +61,11 @@ impl Remote {
         if replica.awaits_restart() || (self.topic.partition_of(log).is_some() && !self.topic.is_loaded(log)) {
             return;
         }
+
         let segments = self.topic.segments.get(log);
         let finished = segments.into_iter().flat_map(|it| it.in_state(SegmentState::CopyFinished));
         let deleted_end = segments.map_or(Offset::ZERO, |it| it.deleted_end);
+
         let epochs = replica.committed_epoch()..Some(replica.leader_epoch());
         let later = finished.filter(|segment| {
             segment.offsets.end > replica.next_offset().max(deleted_end) && epochs.contains(&segment.epochs.latest())
@@ -88,11 +91,13 @@ impl Remote {
         let leader_epoch = self.restarts.remove(&ticket).expect("only `restart_after` starts this job");
         let prefix = if let Ok(RemoteOutcome::Prefix(prefix)) = result { Some(prefix) } else { None };
         let Some(replica) = replicas.get_mut(log) else { return };
+
         let backoff = &mut self.tasks.entry(log).or_default().restart_backoff;
         match prefix {
             Some(_) => *backoff = Backoff::default(),
             None => backoff.start(RemoteTimer::Partition(log), cx),
         }
+
         // A follower has learned the log start offset from its leader.
         let mut log_start = replica.log_start_offset();
         if replica.is_leader()
@@ -102,10 +107,12 @@ impl Remote {
         {
             log_start = log_start.max(first.offsets.start).max(segments.deleted_end);
         }
+
         let restart = match prefix {
             Some(prefix) if log_start < prefix.end_offset => Some((log_start, prefix.clone())),
             Some(_) | None => None,
         };
+
         let is_restarting = replica.end_restart(leader_epoch, restart, cx.effects);
         if is_restarting && let Some(prefix) = prefix {
             report(log, RemoteChange::Skipped { to: prefix.end_offset }, replicas, cx);

@@ -81,10 +81,12 @@ impl Segments {
                 let own = self.logs.entry(log).or_default();
                 let seen_at = image.topics.by_id(log.topic_id).map(|_| image.end_offset);
                 own.metadata_offset = [own.metadata_offset, metadata_offset, seen_at].into_iter().flatten().min();
+
                 if !own.starts.contains_key(&segment.id) && !own.deleted_ids.contains(&segment.id) {
                     own.starts.insert(segment.id, segment.offsets.start);
                     own.by_start.insert(key, (segment, SegmentState::CopyStarted));
                 }
+
                 log
             }
             RemoteRecord::Updated { log, id, state, is_topic_deleted } => {
@@ -120,10 +122,12 @@ impl LogSegments {
         if *state >= to {
             return;
         }
+
         if *state == SegmentState::CopyFinished {
             self.deleted_end = self.deleted_end.max(segment.offsets.end);
         }
         *state = to;
+
         if to == SegmentState::DeleteFinished {
             self.by_start.remove(&key);
             self.starts.remove(&id);

@@ -130,6 +130,7 @@ impl Health {
         cx: &mut Context<'_>,
     ) {
         let Some(replica) = replicas.get(log) else { return };
+
         let reason: Arc<str> = match operation {
             Operation::Metadata | Operation::Lineage | Operation::Read => reason.into(),
             Operation::Upload => format!("cannot upload a segment: {reason}").into(),
@@ -137,6 +138,7 @@ impl Health {
             Operation::Delete => format!("cannot delete remote segments: {reason}").into(),
             Operation::Restart => format!("cannot continue after the remote records: {reason}").into(),
         };
+
         if self.failures.insert((log, operation), Arc::clone(&reason)).is_none() {
             warn(Some(replica.name.clone()), reason, cx);
         }
@@ -158,6 +160,7 @@ impl Health {
             }
             None => {}
         }
+
         if is_in_sync {
             self.clear(log, Operation::Restart);
         }
@@ -177,6 +180,7 @@ impl Health {
     ) {
         // Whether the store as a whole fails is decided by a check, because a job also fails if the node is busy.
         self.is_checked &= !has_store_failed(result);
+
         let RemoteStatus { uploads, reads, deletions, restarts, backups, .. } = &mut self.status;
         let (counters, subject) = match job {
             RemoteJob::Check { .. } => return self.on_checked(result, cx),
@@ -187,8 +191,10 @@ impl Health {
             RemoteJob::Read(..) | RemoteJob::FindOffset(..) => (reads, None),
             RemoteJob::BackUp(_) | RemoteJob::FindBackup(_) | RemoteJob::Heartbeat { .. } => (backups, None),
         };
+
         counters.jobs += 1;
         counters.errors += u64::from(result.is_err());
+
         match (job, result) {
             (RemoteJob::Upload(segment, _), Ok(_)) => {
                 counters.bytes += u64::from(segment.size_bytes);
@@ -235,6 +241,7 @@ impl Health {
             }
             _ => {}
         }
+
         match (subject, result) {
             (Some((log, operation)), Ok(_)) => self.clear(log, operation),
             // The local log has changed, which the next attempt takes into account.
@@ -254,11 +261,13 @@ impl Health {
         self.is_checking = false;
         let was_failing = self.store_error.is_some();
         self.store_error = result.as_ref().err().map(|error| error.detail.as_str().into());
+
         match &self.store_error {
             Some(reason) if !was_failing => warn(None, Arc::clone(reason), cx),
             Some(_) => {}
             None => self.check_backoff = Backoff::default(),
         }
+
         // Also after a success, or each failed read would cause a check.
         self.check_backoff.start(RemoteTimer::Jobs, cx);
     }
@@ -274,6 +283,7 @@ impl Remote {
         } else {
             self.backups.health.problem()
         };
+
         let overdue = problem.map(NodeProblem::BackupOverdue);
         let undo = self.backups.health.undo_problem().map(NodeProblem::DeletedTopicIncomplete);
         [failing, overdue, undo, self.is_read_only.then_some(NodeProblem::RemoteStorageReadOnly)].into_iter().flatten()
@@ -299,6 +309,7 @@ impl Remote {
                 expired_segments: task.expired_segments,
             })
         });
+
         RemoteStatus {
             partitions: partitions.collect(),
             backup: self.backups.health.status(),

@@ -88,6 +88,7 @@ impl MetadataTopic {
         let Some(LogId { partition, .. }) = self.partition_of(log) else {
             return Some(format!("{REMOTE_LOG_METADATA_TOPIC} has not been created"));
         };
+
         let code =
             [Link::RemoteLogReads, Link::RemoteLogWrites].iter().find_map(|it| self.errors.get(&(partition, *it)))?;
         let is_denied = *code == ErrorCode::TopicAuthorizationFailed;
@@ -101,14 +102,17 @@ impl MetadataTopic {
         if topic == self.topic {
             return false;
         }
+
         // Keep the call ids, so that late responses match no new call.
         let mut reads = core::mem::take(&mut self.reads);
         let mut writes = core::mem::take(&mut self.writes);
         drop((reads.remove_where(|_| true), writes.remove_where(|_| true)));
+
         for (topic_id, count) in topic.iter().copied() {
             let partitions = (0..).take(count).map(|it| LogId { topic_id, partition: PartitionId::new(it) });
             partitions.for_each(|log| reads.push(Position(log, Some(Offset::ZERO))));
         }
+
         *self = Self { topic, reads, writes, ..Self::default() };
         true
     }
@@ -147,8 +151,10 @@ impl MetadataTopic {
                     self.writes.retry(write, cx);
                 }
             }
+
             return changes;
         }
+
         for Position(log, from) in self.reads.complete(call) {
             let (code, next) = match (body, from) {
                 (Some(ResponseBody::Fetch(response)), Some(from)) => {
@@ -172,12 +178,14 @@ impl MetadataTopic {
                 }
                 _ => (None, from),
             };
+
             if self.record_result(log, call.link, code) {
                 self.reads.push(Position(log, next));
             } else {
                 self.reads.retry(Position(log, next), cx);
             }
         }
+
         changes
     }
 
@@ -208,12 +216,14 @@ impl MetadataTopic {
             changes.logs.extend(self.segments.remove_where(|it| metadata_partition(it, count) == log.partition));
             return None;
         }
+
         let bytes = data.records.as_ref().and_then(|records| records.in_memory()).map_or(&[][..], |bytes| bytes);
         for batch in batches(bytes).map_while(Result::ok) {
             from = from.max(batch.header().next_offset());
             if batch.header().attributes.is_control() {
                 continue;
             }
+
             let body = batch.decompressed(MAX_DECOMPRESSED_BYTES).unwrap_or_default();
             for record in RecordIter::new(batch.header(), &body) {
                 let record = record
@@ -237,9 +247,11 @@ impl MetadataTopic {
                 }
             }
         }
+
         if data.error_code == 0 && from.get() >= data.high_watermark && self.loaded.insert(log.partition) {
             changes.loaded.push(log.partition);
         }
+
         Some(from)
     }
 }
@@ -268,12 +280,14 @@ impl CallItem for Position {
     fn request(batch: &[Self]) -> RequestBody {
         let topic = String::from(REMOTE_LOG_METADATA_TOPIC);
         let topic_id = batch[0].0.topic_id;
+
         if batch[0].1.is_none() {
             let lookup = |query: &Self| ListOffsetsPartition {
                 partition_index: query.0.partition.get(),
                 timestamp: EARLIEST_TIMESTAMP,
                 ..Default::default()
             };
+
             let topics = [ListOffsetsTopic {
                 name: topic,
                 partitions: batch.iter().map(lookup).collect(),
@@ -282,12 +296,14 @@ impl CallItem for Position {
             return ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, topics: topics.into(), ..Default::default() }
                 .into();
         }
+
         let fetch = |Self(log, from): &Self| FetchPartition {
             partition: log.partition.get(),
             fetch_offset: from.unwrap_or_default().get(),
             partition_max_bytes: MAX_BYTES,
             ..Default::default()
         };
+
         let topics =
             [FetchTopic { topic, topic_id, partitions: batch.iter().map(fetch).collect(), ..Default::default() }];
         FetchRequest {
@@ -320,6 +336,7 @@ impl CallItem for Write {
             size_bytes += write.2.len();
             size_bytes - write.2.len() < MAX_BYTES as usize
         };
+
         let count = queue.iter().take_while(fits).count();
         queue.drain(..count).collect()
     }
@@ -330,11 +347,13 @@ impl CallItem for Write {
             let record = NewRecord { timestamp: *timestamp, key: None, value: Some(value), headers: &[] };
             batches.entry(log.partition).or_default().push(&record);
         }
+
         let data = |(partition, batch): (PartitionId, BatchBuilder)| PartitionProduceData {
             index: partition.get(),
             records: Some(batch.build().into()),
             ..Default::default()
         };
+
         let topic = TopicProduceData {
             name: REMOTE_LOG_METADATA_TOPIC.into(),
             topic_id: batch[0].0.topic_id,

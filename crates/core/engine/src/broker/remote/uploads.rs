@@ -73,6 +73,7 @@ impl Remote {
                 (Stage::Starting | Stage::Ending, _) => task.upload = None,
             }
         }
+
         if task.is_led {
             self.lookups.push(log);
         }
@@ -83,6 +84,7 @@ impl Remote {
         while let Some(log) = self.lookups.pop(MAX_LOOKUPS, cx.now.mono) {
             let is_ready = |it: &&Replica| it.is_tiered() && it.lineage().is_some() && it.check_leader(None).is_ok();
             let Some(replica) = replicas.get(log).filter(is_ready) else { continue };
+
             let ticket = cx.tickets.next();
             let from = replica.uploaded_end();
             let upper = replica.last_stable_offset();
@@ -104,13 +106,16 @@ impl Remote {
         if !self.is_enabled() {
             return;
         }
+
         self.lookups.on_ended(false, cx);
+
         let (Some(replica), Some(task)) = (replicas.get(log), self.tasks.get_mut(&log)) else { return self.touch(log) };
         let is_current =
             replica.check_leader(None).is_ok() && replica.lineage().is_some() && replica.uploaded_end() == from;
         if !is_current {
             return self.touch(log);
         }
+
         let mut backlog = match result {
             Ok(backlog) if is_copying(replica) => backlog,
             Ok(UploadBacklog { size_bytes, .. }) => UploadBacklog { size_bytes, ..UploadBacklog::default() },
@@ -119,6 +124,7 @@ impl Remote {
                 return self.health.fail(log, Operation::Upload, &error.detail, replicas, cx);
             }
         };
+
         // After a failure of the local log, the next attempt waits for the partition's own backoff.
         let may_start = task.upload.is_none() && !self.is_read_only && task.retry_at <= cx.now.mono;
         match backlog.next.take() {
@@ -136,6 +142,7 @@ impl Remote {
                     offsets: next.offsets,
                 };
                 self.topic.write(&segment, SegmentState::CopyStarted, cx);
+
                 let earlier = replica.lineage().and_then(|lineage| lineage.from(replica.log_start_offset()).last());
                 let earlier = earlier.map(|link| Arc::clone(&link.segment));
                 task.upload =
@@ -151,6 +158,7 @@ impl Remote {
                 }
             }
         }
+
         task.backlog = backlog;
         expire(log, task.backlog.size_bytes, replicas, cx);
     }
@@ -167,11 +175,13 @@ impl Remote {
             if !is_started || self.is_read_only {
                 continue;
             }
+
             upload.stage = Stage::Copying;
             self.throttle.record(now, upload.segment.size_bytes.into());
             self.uploads.on_started();
             start(RemoteJob::Upload(Arc::clone(&upload.segment), upload.earlier.clone()), cx);
         }
+
         if !self.uploads.is_empty() && self.quota_timer <= now && self.throttle.is_exceeded(now) {
             self.quota_timer = self.throttle.available_at(now);
             cx.timers.set(self.quota_timer, Timer::Remote(RemoteTimer::Jobs));
@@ -187,8 +197,10 @@ impl Remote {
     ) {
         self.uploads.on_ended(has_store_failed(result), cx);
         self.touch(segment.log);
+
         let task = self.tasks.get_mut(&segment.log).expect("a task stays while its upload runs");
         task.upload = None;
+
         let exists = cx.image.topics.by_id(segment.log.topic_id).is_some();
         if exists && self.topic.segments.state(segment) == Some(SegmentState::CopyStarted) {
             let state = if result.is_ok() { SegmentState::CopyFinished } else { SegmentState::DeleteStarted };
@@ -198,6 +210,7 @@ impl Remote {
         } else {
             self.leftovers.push(Arc::clone(segment), cx);
         }
+
         match result {
             Ok(_) => task.backoff = Backoff::default(),
             Err(_) if has_store_failed(result) => {}

@@ -56,6 +56,7 @@ pub(super) struct Attempt {
 impl Repairs {
     pub(super) fn start_attempt(&mut self, log: LogId, range: DamagedRange, shared: &mut Shared, cx: &mut Context<'_>) {
         let Some((partition, replica)) = cx.image.partition(log).zip(shared.replicas.get(log)) else { return };
+
         let mut attempt = Attempt {
             log,
             range,
@@ -66,6 +67,7 @@ impl Repairs {
             is_lacking: true,
             given_up: None,
         };
+
         let offsets = &attempt.range.offsets;
         if offsets.end <= offsets.start.max(replica.log_start_offset()) || offsets.start >= replica.log_end_offset() {
             // No record has to be fetched, so the storage only removes the damaged bytes.
@@ -73,6 +75,7 @@ impl Repairs {
             attempt.is_lacking = false;
             return self.write_repair(attempt, Bytes::new(), cx);
         }
+
         // A follower's uncommitted records may have diverged, and must not be mixed with committed ones.
         if replica.is_leader() || offsets.end <= replica.high_watermark() {
             attempt.sources.extend(partition.replicas.iter().filter(|node| **node != cx.config.node_id));
@@ -88,6 +91,7 @@ impl Repairs {
                 attempt.is_lacking = false;
                 continue;
             };
+
             self.last_call += 1;
             let id = CallId { link: Link::Repair, number: self.last_call };
             let body = fetch_request(replica, &attempt.range, shared.epoch.map_or(0, BrokerEpoch::get)).into();
@@ -95,6 +99,7 @@ impl Repairs {
             self.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
             return;
         }
+
         if attempt.remote_read.is_none()
             && let Some(replica) = shared.replicas.get(attempt.log)
             && let Some(read) = remote_read(replica, &attempt.range)
@@ -105,6 +110,7 @@ impl Repairs {
             self.attempt = Some(Attempt { source: None, call: None, remote_read: Some(ticket), ..attempt });
             return;
         }
+
         // A new leader may have missed a deletion that its followers have applied.
         if let Some(replica) = shared.replicas.get_mut(attempt.log)
             && attempt.is_lacking
@@ -114,6 +120,7 @@ impl Repairs {
             replica.propose_log_start(Proposer::Repair, start, cx.effects);
             return;
         }
+
         if attempt.is_lacking
             && let Some((source, batch)) = attempt.given_up.take()
         {
@@ -137,12 +144,14 @@ impl Repairs {
             _ => None,
         };
         let records = data.and_then(|data| data.records.as_ref()?.in_memory()).filter(|records| !records.is_empty());
+
         // The replica may have become a follower during the fetch, and a replacement log has other damage.
         let is_current = self.is_damaged(attempt.log)
             && shared
                 .replicas
                 .get(attempt.log)
                 .is_some_and(|replica| replica.is_leader() || attempt.range.offsets.end <= replica.high_watermark());
+
         match records {
             _ if !is_current => {}
             Some(records) => self.on_batches_fetched(attempt, records, shared, cx),
@@ -152,6 +161,7 @@ impl Repairs {
                 self.ask_next_source(attempt, shared, cx);
             }
         }
+
         self.resume(shared, cx);
     }
 
@@ -172,6 +182,7 @@ impl Repairs {
             Some(records) => self.write_repair(attempt, records.clone(), cx),
             None => self.ask_next_source(Attempt { is_lacking: false, ..attempt }, shared, cx),
         }
+
         self.resume(shared, cx);
     }
 
@@ -215,6 +226,7 @@ impl Repairs {
         let attempt = self.attempt.take_if(|attempt| attempt.call.is_none())?;
         let log = attempt.log;
         let offsets = attempt.range.offsets.clone();
+
         let ranges = shared.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
         let rest = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
         let repaired_to: Offset = rest.map_or(offsets.end, |rest| rest.min(offsets.end));
@@ -227,6 +239,7 @@ impl Repairs {
             Ok(_) => self.ask_next_source(attempt, shared, cx),
             Err(_) => {}
         }
+
         Some(log)
     }
 }
@@ -237,6 +250,7 @@ fn remote_read(replica: &Replica, range: &DamagedRange) -> Option<LogRead> {
     let from = range.offsets.start.max(replica.log_start_offset());
     let upper = range.offsets.end;
     replica.lineage()?.contiguous_from(from).next()?;
+
     let max_bytes = u32::try_from(MAX_FETCH_BYTES).expect("the constant is small");
     Some(LogRead {
         log,
@@ -259,6 +273,7 @@ fn fetch_request(replica: &Replica, range: &DamagedRange, replica_epoch: i64) ->
         partition_max_bytes: max_bytes,
         ..Default::default()
     };
+
     FetchRequest {
         replica_state: ReplicaState { replica_id: DEBUGGING_REPLICA_ID, replica_epoch, ..Default::default() },
         max_bytes,

@@ -108,6 +108,7 @@ impl Repairs {
             let Some(replica) = replicas.get(*log).filter(|replica| replica.is_online()) else { return };
             let end = if outlook == Outlook::Lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
             let offsets = offsets.start.max(replica.log_start_offset())..end;
+
             let name = replica.name.clone();
             let is_leader = replica.is_leader();
             let log_dir = replica.log_dir().map(&path_of);
@@ -115,20 +116,24 @@ impl Repairs {
                 problems.push(DamageProblem { name, is_leader, offsets, outlook, log_dir });
             }
         };
+
         for (log, DamagedLog { damage, unrepairable, .. }) in &self.logs {
             for range in &damage.ranges {
                 let is_unrepairable = unrepairable.contains(&range.offsets.start);
                 report(log, &range.offsets, if is_unrepairable { Outlook::Unrepairable } else { Outlook::Repairing });
             }
+
             if damage.ranges.is_empty()
                 && let Some(from) = damage.rebuild_from
             {
                 report(log, &(from..Offset::new(i64::MAX)), Outlook::Repairing);
             }
         }
+
         for (log, (offsets, _)) in self.missing_ends.iter().filter(|(_, (_, is_lost))| *is_lost) {
             report(log, offsets, Outlook::Lost);
         }
+
         problems
     }
 
@@ -140,6 +145,7 @@ impl Repairs {
         if damage.is_empty() {
             return if self.logs.remove(&log).is_some() { Finding::Repaired } else { Finding::Intact };
         }
+
         let now = cx.now.mono;
         let damaged = self.logs.entry(log).or_insert_with(|| {
             cx.timers.set(now.plus_ms(HANDOVER_MS), Timer::Repair(log));
@@ -147,19 +153,23 @@ impl Repairs {
             let damage = LogDamage::default();
             DamagedLog { damage, found_at: now, round_at: Offset::ZERO, next_round_at: now, lacking, unrepairable }
         });
+
         let known = core::mem::replace(&mut damaged.damage, damage.clone()).ranges;
         let exists = |start: &Offset| damage.ranges.iter().any(|range| range.offsets.start == *start);
         damaged.lacking.retain(exists);
         damaged.unrepairable.retain(exists);
+
         let is_within =
             |outer: &Range<Offset>, inner: &Range<Offset>| outer.start <= inner.start && inner.end <= outer.end;
         let is_rebuild_due = damage.ranges.is_empty();
+
         for range in
             damage.ranges.into_iter().filter(|range| !known.iter().any(|old| is_within(&old.offsets, &range.offsets)))
         {
             report_damage(log, DamageChange::Found { offsets: range.offsets, reason: range.detail }, replicas, cx);
             self.start_round(log);
         }
+
         self.update_unrepairable_flag(log, replicas);
         Finding::Damaged { is_rebuild_due }
     }
@@ -205,6 +215,7 @@ impl Repairs {
                 self.start_attempt(log, range, shared, cx);
                 continue;
             }
+
             let delay_ms = if damaged.is_all_unrepairable() { UNREPAIRABLE_RETRY_MS } else { RETRY_MS };
             damaged.next_round_at = cx.now.mono.plus_ms(delay_ms);
             cx.timers.set(damaged.next_round_at, Timer::Repair(log));
@@ -230,12 +241,14 @@ impl Repairs {
         {
             report_damage(log, DamageChange::Unrepairable { offsets }, replicas, cx);
         }
+
         self.update_unrepairable_flag(log, replicas);
     }
 
     pub(super) fn update_unrepairable_flag(&self, log: LogId, replicas: &mut Replicas) {
         let damaged = self.logs.get(&log);
         let is_any = damaged.is_some_and(|damaged| !damaged.unrepairable.is_empty());
+
         let is_all = damaged.is_some_and(DamagedLog::is_all_unrepairable);
         let differs = |it: &Replica| it.has_unrepairable_damage != is_any || it.is_all_damage_unrepairable != is_all;
         if replicas.get(log).is_some_and(differs)

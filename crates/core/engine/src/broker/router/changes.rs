@@ -38,6 +38,7 @@ impl Broker {
                 self.check_low_watermark(hosted.log, cx);
                 self.withdrawals().advance(hosted.log, cx);
                 self.reject_if_tiered(hosted.log, cx);
+
                 // A broker in controlled shutdown cannot rejoin an ISR, so fetching would only add load (KIP-841).
                 let is_shutting_down =
                     self.shared.state == BrokerState::ControlledShutdown && !cx.image.is_active(cx.config.node_id);
@@ -50,6 +51,7 @@ impl Broker {
                 for log in logs {
                     self.delete(log, Removal::TopicDeleted, cx);
                 }
+
                 self.coordinators.groups.on_topic_deleted(&name, topic_id, cx);
                 self.coordinators.share_state.on_topic_deleted(cx);
                 self.remote.on_topic_deleted(topic_id);
@@ -79,6 +81,7 @@ impl Broker {
                 if self.shared.replicas.get(hosted.log).is_none() {
                     let mut replica = self.logs.new_replica(hosted, config.clone(), cx);
                     let preferred = self.moves.take_preferred(&replica.name);
+
                     // An Apache Kafka controller leaves the directory of a new replica unassigned.
                     // No controller knows which directories hang.
                     let hung = self.stalls.hung_log_dirs();
@@ -87,9 +90,11 @@ impl Broker {
                     if let Some(log_dir) = self.log_dirs.choose(preferred, is_unassigned, &hung, cx) {
                         replica.set_log_dir(log_dir);
                     }
+
                     if !tiered::lacks_store(&replica, cx) {
                         self.logs.open(&replica, cx);
                     }
+
                     self.shared.replicas.insert(replica);
                     self.reject_if_tiered(hosted.log, cx);
                 }
@@ -104,17 +109,21 @@ impl Broker {
         if let Some(leader) = replica.evicting_leader(hosted) {
             self.stalls.on_evicted(log, leader);
         }
+
         // The controller unassigns a missing log directory when an operator gives up the partition's records.
         let has_remote_leader = hosted.leader.is_some_and(|leader| leader != cx.config.node_id);
         if (has_remote_leader || hosted.log_dir.is_none()) && self.logs.clear_log_dir_missing(log) {
             self.shared.replicas.remove(log);
             return self.open(slice::from_ref(hosted), cx);
         }
+
         self.with_replica_metadata(log, cx, |replica, done, cx| {
             replica.on_state_changed(hosted, cx.now, done, cx.effects, &mut cx.events)
         });
+
         // A reassignment may have added the partition's first follower.
         self.isr.schedule_check(log, &self.shared.replicas, cx);
+
         let replica = self.shared.replicas.get(log).expect("only metadata changes remove a replica");
         if replica.is_leader()
             && !replica.has_min_isr()
@@ -124,10 +133,12 @@ impl Broker {
             let in_sync = replica.isr().len();
             cx.events.report(Cause::Node, || EventKind::UnderMinIsr { part, in_sync });
         }
+
         if (replica.leader(), replica.leader_epoch()) == previous {
             // The replica set may have grown, so a parked fetch from a new follower may now be valid.
             return self.serve_early_followers(log, cx);
         }
+
         self.on_leader_changed(log, cx);
     }
 
@@ -137,14 +148,17 @@ impl Broker {
         self.repairs.forget(log);
         self.remote.touch(log);
         self.remove_log(log, removal, cx);
+
         if let Some(mut replica) = self.shared.replicas.remove(log) {
             let mut done = Vec::new();
             replica.fail_waiting(cx.image.deleted_replica_error(log), &mut done);
             self.complete(done, cx);
         }
+
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
         self.shares.on_partition_changed(log, &self.shared.replicas);
         self.fetches.on_log_deleted(log);
+
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);
         self.follow_leader(log);
@@ -158,6 +172,7 @@ impl Broker {
     fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.stalls.on_broker_changed(node, cx);
         self.fetchers.on_broker_changed(node);
+
         let led: Vec<LogId> = self.shared.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
         for log in led {
             self.with_replica_metadata(log, cx, |replica, done, cx| {
@@ -208,22 +223,27 @@ impl Broker {
             if self.shared.replicas.get(log).is_some_and(|replica| replica.config == *config) {
                 continue;
             }
+
             let was_restoring = self.shared.replicas.get(log).is_some_and(|replica| replica.config.is_restoring);
             if let Some(settings) =
                 self.shared.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone()))
             {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, settings)));
+
                 // A backup can have values that compaction had removed. They must not stay until the next roll.
                 if was_restoring && config.log.cleanup_policy.compact {
                     cx.effects.push(Effect::Disk(DiskJob::Roll(log)));
                 }
+
                 self.reject_if_tiered(log, cx);
                 self.remote.touch(log);
                 self.cleaner.schedule(log, &self.shared.replicas, cx);
+
                 // An operator may have shortened the retention to free the disk.
                 if self.log_dirs.has_full() {
                     retention::apply_as(log, RetentionBy::Replica, &mut self.shared.replicas, cx);
                 }
+
                 // A lower `min.insync.replicas` may let the high watermark advance.
                 self.maybe_advance_high_watermark(log, cx);
             }

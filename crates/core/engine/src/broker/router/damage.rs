@@ -21,6 +21,7 @@ impl Broker {
                     report_damage(log, DamageChange::Rebuilt { files }, &self.shared.replicas, cx);
                     self.cleaner.clear_uncleanable(log);
                 }
+
                 if !self.repairs.is_damaged(log) {
                     self.resume_after_damage(log, cx);
                 }
@@ -33,9 +34,11 @@ impl Broker {
                         self.update_damage(log, cx);
                     }
                 }
+
                 self.on_storage_error(&error, cx);
             }
         }
+
         self.scrubber.resume(&self.shared, cx);
     }
 
@@ -44,6 +47,7 @@ impl Broker {
         if let Err(error) = result {
             self.on_storage_error(&error, cx);
         }
+
         self.update_damage(log, cx);
         self.repairs.resume(&mut self.shared, cx);
     }

@@ -168,6 +168,7 @@ impl Broker {
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
         self.coordinators.tick(&self.shared.replicas, cx);
         self.shares.tick(cx);
+
         while let Some(timer) = cx.timers.take_due(cx.now.mono) {
             match timer {
                 Timer::Retention => {
@@ -242,6 +243,7 @@ impl Broker {
                 WriteRequest::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
             }
         }
+
         coordinators.groups.submit_to(&mut self.persister);
         loop {
             self.shares.flush(replicas, &mut self.persister, cx);
@@ -254,16 +256,19 @@ impl Broker {
                 StateRequester::Offsets(entry) => coordinators.groups.on_state_summary(entry, outcome, cx),
             }
         }
+
         coordinators.flush(replicas, cx);
         for (slot, result) in coordinators.groups.take_marker_results() {
             self.markers.on_written(slot, result, cx);
         }
+
         if coordinators.transactions.shared.producer_ids.take_need() {
             request_producer_ids(&mut self.shared, cx);
         }
         if self.persister.take_need_for_topic() {
             self.auto_create.create_internal(CoordinatorTopic::ShareState, &self.static_config, &mut self.shared, cx);
         }
+
         while let Some(name) = self.shares.pop_topic_to_create() {
             self.auto_create.create_dead_letter_topic(&name, &self.static_config, &mut self.shared, cx);
         }
@@ -279,11 +284,14 @@ impl Broker {
         if !self.is_stopping() {
             self.retention.check_producers(&mut self.shared.replicas, &self.log_dirs, cx);
         }
+
         self.propagate_replica_changes();
         self.fetchers.send_requests(&mut self.shared, cx);
+
         if let Some(jobs) = metadata_jobs {
             self.stalls.on_metadata_progress(jobs);
         }
+
         let has_reads = self.fetches.has_reads_in_flight() || self.coordinators.logs_being_read().next().is_some();
         self.stalls.schedule(has_reads, cx);
     }

@@ -29,6 +29,7 @@ impl Broker {
                 self.moves.on_request(&request, &dirs, &cordoned, &self.shared, cx).into()
             }
         };
+
         cx.respond(id, response);
         self.continue_moves(cx);
     }
@@ -38,6 +39,7 @@ impl Broker {
         if let Err(error) = result {
             self.on_storage_error(error, cx);
         }
+
         self.moves.on_job_done(log, result, &mut self.shared.replicas, cx);
         if let Ok(MoveReport::Swapped { error: Some(error), .. }) = result {
             self.on_storage_error(error, cx);
@@ -59,6 +61,7 @@ impl Broker {
             unreported.into_iter().for_each(|log| self.dir_assignments.queue(log));
             self.withdrawals().send_assignments(cx);
         }
+
         self.moves.start_jobs(self.log_dirs.online().len(), &self.shared, cx);
     }
 }

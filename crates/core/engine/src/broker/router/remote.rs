@@ -20,6 +20,7 @@ impl Broker {
         if !self.remote.is_enabled() {
             return;
         }
+
         // Local retention may have deleted records that the job needed, and that its lineage did not list yet.
         if report.result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Remote)
             && let RemoteJob::Read(LogRead { log, .. }, lineage) | RemoteJob::FindOffset(LogSearch { log, .. }, lineage) =
@@ -28,7 +29,9 @@ impl Broker {
         {
             return cx.effects.push(Effect::Remote(report.ticket, Box::new(report.job)));
         }
+
         self.remote.on_report(&report, &mut self.shared.replicas, cx);
+
         let RemoteReport { ticket, job, result } = report;
         let error = result.as_ref().err().cloned();
         match job {
@@ -62,6 +65,7 @@ impl Broker {
                 }
             }
         }
+
         error.iter().for_each(|error| self.on_storage_error(error, cx));
     }
 

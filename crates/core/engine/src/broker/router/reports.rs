@@ -61,6 +61,7 @@ impl Broker {
             DiskReport::Read(ticket, results) => {
                 self.stalls.on_read_done(ReadId::Fetch(ticket));
                 errors = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
+
                 if self.shares.is_reading(ticket) {
                     self.shares.on_read_done(ticket, results, &self.shared.replicas, cx);
                 } else {
@@ -97,6 +98,7 @@ impl Broker {
             DiskReport::Deleted(log, result) => {
                 self.stalls.on_log_deleted(log);
                 self.remote.deleted().on_closed(log, result.is_ok());
+
                 if let Some(abandoned) = self.logs.on_deleted(log, &self.shared.replicas, cx) {
                     self.finish_opening(abandoned, cx);
                 }
@@ -123,6 +125,7 @@ impl Broker {
                 unreachable!("the node routes these reports to the Raft layer")
             }
         }
+
         for error in &errors {
             self.on_storage_error(error, cx);
         }
@@ -132,14 +135,17 @@ impl Broker {
         if self.withdrawals.is_replacing(log) {
             self.adopt_replacement(log, &result, cx);
         }
+
         if self.shared.replicas.get(log).is_some_and(Replica::is_reopening) {
             return self.on_log_reopened(log, result, cx);
         }
+
         let Some(replica) = self.shared.replicas.get_mut(log).filter(|replica| replica.is_opening()) else {
             // The replica has failed or was deleted in the meantime. It must not block startup or the response to
             // CreateTopics.
             return self.finish_opening(log, cx);
         };
+
         match result.and_then(|state| check_epochs(replica, state)) {
             Err(error) if error.kind == StorageErrorKind::Full => {
                 replica.on_open_disk_full();
@@ -152,6 +158,7 @@ impl Broker {
                 if let Some(end) = state.lost_below {
                     self.repairs.on_end_missing(log, state.log_end_offset..end);
                 }
+
                 let needs_examination = state.needs_examination;
                 replica.on_opened(state, &mut cx.events);
                 cx.effects.push(Effect::Disk(DiskJob::UpdateHighWatermark(log, replica.high_watermark())));
@@ -159,9 +166,11 @@ impl Broker {
                 self.cleaner.schedule(log, &self.shared.replicas, cx);
                 self.follow_leader(log);
                 self.isr.schedule_check(log, &self.shared.replicas, cx);
+
                 if may_lack_records {
                     self.lifecycle.retract_clean_shutdown(log, &self.log_dirs, &mut self.shared, cx);
                 }
+
                 self.on_state_reported(log, needs_examination, cx);
                 self.dir_assignments.queue(log);
                 self.withdrawals().advance(log, cx);
@@ -174,14 +183,17 @@ impl Broker {
                 } else {
                     replica.on_storage_error(&error, &mut Vec::new(), &mut cx.events);
                 }
+
                 if error.kind == StorageErrorKind::Corrupt {
                     // As the only ISR member, this replica would keep the intact ones from rejoining.
                     self.lifecycle.retract_clean_shutdown(log, &self.log_dirs, &mut self.shared, cx);
                 }
+
                 self.withdrawals().on_replica_failed(log, cx);
                 self.on_storage_error(&error, cx);
             }
         }
+
         self.advance_move(log, cx);
         self.serve_early_followers(log, cx);
         self.finish_opening(log, cx);
@@ -199,6 +211,7 @@ impl Broker {
             None
         };
         self.withdrawals().on_replacement_opened(log, replica.is_some(), cx);
+
         if let Some(replica) = replica {
             cx.effects.push(Effect::Disk(DiskJob::Configure(log, replica.config.log.clone())));
             self.cleaner.forget(log, cx.timers);
@@ -225,6 +238,7 @@ impl Broker {
                 (Advance::default(), Some(error))
             }
         });
+
         if let Some((append, error)) = failed {
             self.fetchers.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
             self.log_dirs.on_disk_full(&error, append, cx);
@@ -232,6 +246,7 @@ impl Broker {
         } else if let Some(size_bytes) = size_bytes {
             self.log_dirs.on_log_written(log, size_bytes, &self.shared.replicas, cx);
         }
+
         if has_rolled {
             self.cleaner.schedule(log, &self.shared.replicas, cx);
             self.remote.touch(log);
@@ -254,6 +269,7 @@ impl Broker {
             }
         });
         self.serve_early_followers(log, cx);
+
         // A coordinator that is loading this partition may be waiting for records that the truncation removed, so let
         // it check again.
         self.coordinators.continue_loading(log, &self.shared.replicas, cx);
@@ -264,6 +280,7 @@ impl Broker {
     fn on_state_reported(&mut self, log: LogId, needs_examination: bool, cx: &mut Context<'_>) {
         self.update_damage(log, cx);
         self.remote.touch(log);
+
         if needs_examination {
             self.scrubber.examine_suspects(&self.shared, cx);
         }
@@ -287,8 +304,10 @@ impl Broker {
             replica.on_log_start_saved(start, done, &mut cx.events);
             (Advance::default(), None)
         });
+
         self.remote.touch(log);
         self.check_low_watermark(log, cx);
+
         // A follower would otherwise keep expired segments for up to one check interval longer than its leader.
         if self.shared.replicas.get(log).is_some_and(|replica| !replica.is_leader()) {
             retention::apply_to(log, &mut self.shared.replicas, cx);
@@ -299,6 +318,7 @@ impl Broker {
         // `with_replica` would retry at once, which is a busy loop on a full disk.
         let Some(replica) = self.shared.replicas.get_mut(log) else { return };
         replica.on_log_start_save_failed();
+
         let is_missing = error.kind == StorageErrorKind::Missing;
         let code = if is_missing { cx.image.deleted_replica_error(log) } else { ErrorCode::KafkaStorageError };
         self.queries.fail_unsaved_deletions(log, code, cx);
@@ -332,6 +352,7 @@ fn check_epochs(replica: &Replica, state: LogState) -> Result<LogState, StorageE
     let Some(latest) = latest.filter(|it| *it > replica.leader_epoch() && replica.replica_count() > 1) else {
         return Ok(state);
     };
+
     let detail = alloc::format!(
         "the log of {} ends with leader epoch {latest}, but the partition is in epoch {}. The log is replicated again \
          once another replica leads",

@@ -37,6 +37,7 @@ impl Broker {
             Route::Groups => {
                 let body = GroupBody::of(take_body()).expect(SAME_ROUTE);
                 self.coordinators.groups.handle(&request, body, &mut self.shared.replicas, &mut self.verifier, cx);
+
                 if let Some((group, topics)) = self.coordinators.groups.take_topics_to_create() {
                     let body = CreateTopicsRequest { topics, ..Default::default() };
                     self.shared.channel.send(Purpose::StreamsTopics(group), cause_of(&request), body);
@@ -128,6 +129,7 @@ impl Broker {
             replica.append(marker, Acks::All, Waiter::Marker(slot), cx.now, &mut done, cx.effects);
             self.complete(done, cx);
         }
+
         Ok(())
     }
 
@@ -151,6 +153,7 @@ impl Broker {
                 self.stalls.on_follower_fetch(follower);
                 self.heartbeats.on_follower_fetch(follower);
             }
+
             self.serve_fetch(id, cx);
         }
     }
@@ -170,11 +173,13 @@ impl Broker {
                 let cause = Cause::Follower(position.node);
                 (replica.on_follower_fetch(position, cause, cx.now, done, cx.effects, &mut cx.events), None)
             });
+
             self.check_low_watermark(log, cx);
             if !is_in_sync {
                 self.isr.maybe_propose(log, &mut self.shared, cx);
             }
         }
+
         self.fetches.serve(id, &self.shared.replicas, cx);
     }
 
@@ -198,6 +203,7 @@ impl Broker {
         if after_open.is_empty() && describe::try_defer(request, &self.static_config, cx) {
             return;
         }
+
         let view = View { image: cx.image, config: &self.static_config, request, loggers: cx.events.loggers() };
         let body = describe::handle_read_request(view).expect(SAME_ROUTE);
         self.logs.respond_after_open(request.id, body, after_open, cx);

@@ -39,6 +39,7 @@ impl Broker {
                 unreachable!("responses to other nodes bypass the broker")
             }
         };
+
         let purpose = self.shared.channel.take_purpose(number);
         match (purpose, response.body) {
             (Some(Purpose::Registration), ResponseBody::BrokerRegistration(response)) => {
@@ -62,6 +63,7 @@ impl Broker {
                     });
                     self.check_low_watermark(log, cx);
                 }
+
                 self.isr.retry_unresolved(&mut self.shared, cx);
             }
             (Some(Purpose::Directories), ResponseBody::AssignReplicasToDirs(response)) => {
@@ -91,6 +93,7 @@ impl Broker {
             }
             _ => Vec::new(),
         };
+
         let after_open = self.logs.opening_logs_of(&names, cx);
         self.logs.respond_after_open(request, body, after_open, cx);
     }
@@ -103,6 +106,7 @@ impl Broker {
             }
             self.moves.on_directory_accepted(log, directory, &self.shared.replicas, cx);
         }
+
         self.continue_moves(cx);
         self.dir_assignments.schedule_retry(cx);
         self.withdrawals().send_assignments(cx);
@@ -117,6 +121,7 @@ impl Broker {
             replica.resign(done);
             (Advance::default(), None)
         });
+
         self.on_leader_changed(log, cx);
         if reason == Reason::Corrupt {
             self.withdrawals().advance(log, cx);
@@ -128,6 +133,7 @@ impl Broker {
         let Some((fetcher, response)) = self.fetchers.on_response(call, body, &mut self.shared.replicas, cx) else {
             return;
         };
+
         for topic in &response.responses {
             for data in &topic.partitions {
                 let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(data.partition_index) };
@@ -145,6 +151,7 @@ impl Broker {
         self.with_replica(log, cx, |replica, done, cx| {
             (replica.on_leader_high_watermark(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
         });
+
         if is_served {
             self.withdrawals().restore_if_caught_up(log, high_watermark, cx);
             self.repairs.on_end_decided(log, false);

@@ -31,22 +31,27 @@ impl Broker {
         for log in self.coordinators.logs_being_read() {
             reads.push(ReadInFlight { id: ReadId::Load(log), job: PendingJob::Load, logs: vec![log], follower: None });
         }
+
         let verdict = self.stalls.sample(reads, &self.shared, &self.fetchers, &self.log_dirs, cx);
         // The response would otherwise keep a follower or a consumer from its other partitions.
         for ticket in verdict.obsolete_reads {
             self.fetches.abandon_read(ticket, &self.shared.replicas, cx);
         }
+
         if let Some(followers) = verdict.lost_followers {
             self.update_isolation(&followers, cx);
         }
+
         if self.is_stopping() {
             return;
         }
+
         let has_failover = cx.config.replication.has_stall_failover;
         for (log, followers) in verdict.exclusions {
             self.exclude_followers(log, if has_failover { followers } else { Vec::new() }, cx);
         }
         self.restore_recovered_replicas(cx);
+
         // Without a controller, a handover would take effect at some later time, when the stall may be over.
         if has_failover && self.stalls.is_stalled() && !cx.may_be_fenced {
             self.hand_over_stalled_leaders(cx);
@@ -56,10 +61,12 @@ impl Broker {
 
     fn exclude_followers(&mut self, log: LogId, mut followers: Vec<NodeId>, cx: &mut Context<'_>) {
         let Some(replica) = self.shared.replicas.get(log) else { return };
+
         // A leader without a controller is itself the suspect. Its request could still arrive, and remove a replica
         // that the partition needs once this broker has been fenced.
         let may_remove = |node| !cx.may_be_fenced && !self.stalls.needs_for_handover(node);
         followers.retain(|node| may_remove(*node) || !replica.isr().contains(node));
+
         let has_member_to_remove = followers.iter().any(|node| replica.isr().contains(node));
         if !replica.excluded_followers().eq(followers.iter().copied()) {
             self.with_replica(log, cx, |replica, done, cx| {
@@ -67,6 +74,7 @@ impl Broker {
             });
             self.check_low_watermark(log, cx);
         }
+
         if has_member_to_remove {
             self.isr.maybe_propose(log, &mut self.shared, cx);
         }
@@ -83,6 +91,7 @@ impl Broker {
                 changes.push((replica.log, is_isolated));
             }
         }
+
         for (log, is_isolated) in changes {
             self.with_replica(log, cx, |replica, done, _| {
                 replica.set_isolated(is_isolated, done);
@@ -100,6 +109,7 @@ impl Broker {
                 handovers.push((leader.log, kind, min_remaining));
             }
         }
+
         for (log, kind, min_remaining) in handovers {
             self.withdrawals().hand_over_stalled_replica(log, kind, min_remaining, cx);
         }
@@ -115,12 +125,14 @@ impl Broker {
             let Some(log_dir) = replica.log_dir() else { continue };
             let is_held =
                 cx.config.replication.has_stall_failover && self.stalls.is_held_down(kind, log_dir, cx.now.mono);
+
             // A hung replica could rejoin the ISR of an idle partition, and would then block the next write.
             let is_needed = partition.isr.len() < replica.min_isr_without_one() && !self.stalls.is_hung(log_dir);
             if !is_held || is_needed {
                 recovered.push(log);
             }
         }
+
         for log in recovered {
             self.withdrawals().restore(log, cx);
         }

@@ -85,6 +85,7 @@ impl Broker {
     /// Returns whether a member's client has recently received records from a partition.
     pub(crate) fn fetch_activity(&self, log: LogId, client_id: &str, host: &str, now: Mono) -> Fetching {
         let last = self.fetches.last_delivery(log, client_id, host);
+
         // With follower fetching (KIP-392) even the leader does not see every consumer.
         let sees_all = !self.static_config.replication.has_rack_aware_selector
             && self.shared.replicas.get(log).is_some_and(Replica::is_leader);

@@ -54,6 +54,7 @@ impl Broker {
         {
             return;
         }
+
         cx.events.report(Cause::Node, || EventKind::BrokerStopping { node: cx.config.node_id });
         let state = self.lifecycle.stop(self.shared.state, &self.heartbeats, cx);
         // Only a leader backs a partition up, and some partitions may get no other one.
@@ -61,6 +62,7 @@ impl Broker {
             self.remote.begin_last_backup(cx);
             self.is_stop_deferred = self.remote.awaits_last_backup();
         }
+
         if !self.is_stop_deferred {
             self.enter(state, cx);
         }
@@ -136,6 +138,7 @@ impl Broker {
                 self.remote.begin_last_backup(cx);
                 self.fetchers.stop();
                 self.queries.stop(cx);
+
                 // Requests that have arrived in the same step as the shutdown would otherwise fail.
                 self.coordinators.flush(&mut self.shared.replicas, cx);
                 self.verifier.stop();
@@ -143,6 +146,7 @@ impl Broker {
                 self.coordinators.stop(cx);
                 self.shares.stop();
                 self.fetches.wake_all(&self.shared.replicas, cx);
+
                 // Close the connections instead of waiting: these requests need a controller, which may be unavailable.
                 for waiting in self.auto_create.take_waiting().chain(self.coordinators.take_awaiting_producer_id()) {
                     cx.complete(waiting, Response::close("the node is stopping"));
@@ -180,10 +184,12 @@ impl Broker {
         if self.shared.state != BrokerState::ControlledShutdown {
             return;
         }
+
         let deadline = self.lifecycle.controlled_shutdown_deadline(&self.heartbeats, cx);
         if cx.now.mono < deadline {
             return cx.timers.set(deadline, Timer::ControlledShutdown);
         }
+
         cx.events.report(Cause::Timer, || EventKind::ControlledShutdownFailed { node: cx.config.node_id });
         self.enter(BrokerState::Stopping, cx);
     }

@@ -33,9 +33,11 @@ impl Update {
         let mut done = Vec::new();
         let (advance, error) = action(replica, &mut done, cx);
         replica.save_log_start(cx.effects);
+
         if let Some(due) = replica.flush_due() {
             cx.timers.set(due, Timer::Flush(log));
         }
+
         Some(Self { done, advance, error, went_offline: was_online && !replica.is_online() })
     }
 }
@@ -79,12 +81,14 @@ impl Broker {
         self.complete(done, cx);
         self.propagate_replica_changes();
         self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
+
         if advance != Advance::default() {
             self.shares.on_log_advanced(log);
         }
         if advance.visible_bytes > 0 {
             self.coordinators.continue_loading(log, &self.shared.replicas, cx);
         }
+
         if went_offline {
             self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
             self.shares.on_partition_changed(log, &self.shared.replicas);
@@ -94,6 +98,7 @@ impl Broker {
             self.withdrawals().on_replica_failed(log, cx);
             self.advance_move(log, cx);
         }
+
         if let Some(error) = error {
             self.on_storage_error(&error, cx);
         }
@@ -135,6 +140,7 @@ impl Broker {
             self.logs.on_replica_changed(log, &self.shared.replicas);
             self.stalls.on_replica_changed(log, &self.shared);
         }
+
         while let Some(fetch) = self.fetches.pop_idle_fetch() {
             self.shared.replicas.record_idle_fetch(fetch);
         }
@@ -147,6 +153,7 @@ impl Broker {
         } else {
             self.queries.on_leadership_lost(log, cx);
         }
+
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.shares.on_partition_changed(log, &self.shared.replicas);
@@ -180,6 +187,7 @@ impl Broker {
         if !error.log_dir.is_some_and(|log_dir| self.log_dirs.fail(log_dir)) {
             return;
         }
+
         let affected = self.shared.replicas.iter().filter(|replica| replica.log_dir() == error.log_dir);
         for log in affected.map(|replica| replica.log).collect::<Vec<_>>() {
             self.with_replica(log, cx, |replica, done, cx| {
@@ -189,14 +197,17 @@ impl Broker {
                 (Advance::default(), None)
             });
         }
+
         // Report where these replicas really are before the heartbeat makes the controller take them offline.
         self.moves.on_log_dir_failed(error, &self.shared.replicas, cx);
         self.continue_moves(cx);
+
         if self.log_dirs.online().is_empty() {
             cx.effects.push(Effect::Fatal(
                 "all log directories have failed; fix the storage errors logged above and restart the node".to_string(),
             ));
         }
+
         self.maybe_send_heartbeat(cx);
     }
 }

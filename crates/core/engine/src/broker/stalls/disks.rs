@@ -121,6 +121,7 @@ impl Disks {
             if watch.is_some_and(|it| it.progress == progress) {
                 continue;
             }
+
             if watch.is_some() {
                 self.completed_at.insert((progress.log_dir, JobClass::Writes), next);
             }
@@ -162,16 +163,19 @@ impl Disks {
             }
             progress.pending.is_some()
         });
+
         for ReadInFlight { id, job, logs, .. } in reads {
             let logs = logs.into_iter().filter_map(|log| Some((log, progress_of(log)?.log_dir))).collect();
             self.reads.entry(id).or_insert(PendingRead { job, logs, since: sample.number });
         }
+
         let hung = self.find_hung(sample.number);
         for (log_dir, hang) in &mut self.hangs {
             if !hung.contains_key(log_dir) {
                 hang.samples = 0;
             }
         }
+
         for (log_dir, job) in hung {
             let hang = self.hangs.entry(log_dir).or_insert(Hang { job, samples: 0, hold_down: HoldDown::default() });
             hang.job = job;
@@ -189,10 +193,12 @@ impl Disks {
             if self.is_overdue(job, progress.log_dir, *since, now) {
                 hung.insert(progress.log_dir, job);
             }
+
             if now - since >= SUSPECT_SAMPLES && !waiting_dirs.contains(&progress.log_dir) {
                 waiting_dirs.push(progress.log_dir);
             }
         }
+
         for read in self.reads.values() {
             // One job reads from several log directories. If the writes to one of them wait too, it is the cause.
             let is_explained = read.logs.iter().any(|(_, log_dir)| waiting_dirs.contains(log_dir));
@@ -203,9 +209,11 @@ impl Disks {
                 }
             }
         }
+
         for log_dir in self.stuck_deletions.values() {
             hung.entry(*log_dir).or_insert(PendingJob::Write);
         }
+
         hung
     }
 
@@ -215,6 +223,7 @@ impl Disks {
         if class == JobClass::Opens {
             completed_at = completed_at.max(self.deleted_at);
         }
+
         // Disks can fail together, and a follower reads from the second only after the first has been handed over.
         let has_other_hung = self.hangs.iter().any(|(other, hang)| *other != log_dir && hang.samples > 0);
         let timeout_samples = if self.is_saturated && !self.is_hung(log_dir) {
@@ -224,6 +233,7 @@ impl Disks {
         } else {
             SAMPLES_PER_TIMEOUT
         };
+
         now - since.max(completed_at) >= without_progress * timeout_samples
             || absolute.is_some_and(|timeouts| now - since >= timeouts * timeout_samples)
     }
@@ -271,6 +281,7 @@ impl Disks {
                 tickets.push(*ticket);
             }
         }
+
         tickets
     }
 }

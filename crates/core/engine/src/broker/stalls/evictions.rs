@@ -63,9 +63,11 @@ impl Evictions {
             }
             true
         });
+
         let min_leaders = if is_often_delayed { 1 } else { 2 };
         self.is_slow = evidence.leaders.len() >= min_leaders;
         self.only_leader = if self.is_slow { None } else { evidence.leaders.first().copied() };
+
         if self.is_slow {
             self.evidence = evidence;
             self.hold_down.restart(sample.now, sample.timeout_ms);

@@ -53,6 +53,7 @@ impl Findings {
             }
             self.0.insert(key, stall);
         }
+
         for stall in previous.into_values() {
             cx.events.report(Cause::Timer, || EventKind::StallEnded { node, stall });
         }
@@ -69,6 +70,7 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
                 PendingJob::Open => "the creation of a log",
                 PendingJob::FollowerRead | PendingJob::ConsumerRead | PendingJob::Load => "a read",
             };
+
             let detail = format!("{operation} in {} hangs", log_dirs.path(log_dir, cx.config));
             ((StallKind::HungLogDir, Some(log_dir), None), detail, is_current)
         }

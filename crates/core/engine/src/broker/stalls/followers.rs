@@ -140,6 +140,7 @@ impl Followers {
     ) -> Vec<(LogId, Vec<NodeId>)> {
         let mut exclusions = Vec::new();
         let mut stalled = OrdSet::new();
+
         let suspects = self.held_down(sample);
         let brokers = Brokers {
             silent_since: &self.silent_since,
@@ -153,13 +154,16 @@ impl Followers {
             partition.judge(&progress, &brokers, sample);
             exclusions.push((*log, partition.excluded(&progress, is_leader_working, sample)));
             stalled.extend(partition.followers.iter().filter(|(_, it)| it.stalled_samples > 0).map(|(node, _)| *node));
+
             let is_remembered =
                 |it: &Follower| it.lateness > 0 || !it.hold_down.is_forgotten(sample.now, sample.timeout_ms);
             progress.high_watermark < progress.log_end_offset || partition.followers.values().any(is_remembered)
         });
+
         for node in &stalled {
             self.silent_since.entry(*node).or_insert(sample.number);
         }
+
         let before = core::mem::take(&mut self.disconnected);
         for (node, since) in &self.silent_since {
             let samples = sample.number - since;
@@ -168,9 +172,11 @@ impl Followers {
                 self.disconnected.push(*node);
             }
         }
+
         if self.disconnected.len() < 2 {
             self.disconnected.clear();
         }
+
         // After a handover, no partition waits for the disconnected brokers.
         self.silent_since.retain(|node, since| {
             self.disconnected.contains(node) || (stalled.contains(node) && sample.number - *since < MAX_SILENT_SAMPLES)
@@ -191,6 +197,7 @@ impl Followers {
             *brokers.entry(*node).or_default() |=
                 follower.is_late && is_following && has_fetched && !waiting.contains(node);
         }
+
         2 * brokers.values().filter(|is_late| **is_late).count() > brokers.len()
     }
 
@@ -219,15 +226,18 @@ impl Partition {
         let mut previous = core::mem::take(&mut self.followers);
         for position in &progress.followers {
             let mut follower = previous.remove(&position.node).unwrap_or_default();
+
             // A follower that has not fetched in this leader epoch has at least the committed records.
             let is_late = position.log_end_offset.unwrap_or(progress.high_watermark) < target;
             follower.is_late = is_late;
+
             if position.is_in_sync || follower.hold_down.is_running(sample.now) {
                 // The first request in a leader epoch shows only where the follower is.
                 let has_advanced =
                     follower.log_end_offset.is_some() && position.log_end_offset != follower.log_end_offset;
                 let is_stalled = is_late && !has_advanced;
                 follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
+
                 // Under full load, the backlog collects at the slowest follower, however small the difference. That
                 // follower is always late, but keeps advancing.
                 follower.lateness = if is_stalled {
@@ -239,6 +249,7 @@ impl Partition {
                 follower.stalled_samples = 0;
                 follower.lateness = 0;
             }
+
             follower.log_end_offset = position.log_end_offset;
             self.followers.insert(position.node, follower);
         }
@@ -250,16 +261,19 @@ impl Partition {
         for position in &progress.followers {
             let others = || progress.in_sync().filter(|node| *node != position.node).map(|node| &self.followers[&node]);
             let follower = &self.followers[&position.node];
+
             // A follower whose disk hangs sends a probe every half stall timeout.
             let silent_samples = silent_since.get(&position.node).map_or(0, |since| sample.number - since);
             let is_silent = silent_samples > CONNECTED_SAMPLES;
             if *is_leader_saturated && !is_silent {
                 continue;
             }
+
             // If the link is broken both ways, only the broker with the lower id must evict the other.
             let delay_samples = if is_silent && position.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
             let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT + delay_samples;
             let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|other| other.lateness <= NORMAL_LATENESS);
+
             // If the other followers are stalled too, the cause is more likely at the leader.
             // One that has all records may have fallen silent too, without anything to show it in this partition.
             let is_connected = |node| fetched_at.get(&node).is_some_and(|at| sample.number - at <= CONNECTED_SAMPLES);
@@ -267,6 +281,7 @@ impl Partition {
             let working = progress.in_sync().filter(|node| *node != position.node).filter(is_working);
             let is_dispensable = 1 + working.count() >= progress.min_kept_isr;
             let is_held = follower.hold_down.is_running(sample.now);
+
             // Otherwise a transaction would wait for a whole stall timeout at each partition that it gets to.
             let is_known_fault = !is_held
                 && follower.stalled_samples >= SUSPECT_SAMPLES
@@ -276,6 +291,7 @@ impl Partition {
             if !(is_stalled || is_slow || known_symptom.is_some()) || !(is_held || is_dispensable) {
                 continue;
             }
+
             let follower = self.followers.get_mut(&position.node).expect("every follower has been measured");
             if is_stalled && is_silent {
                 follower.symptom = Symptom::Silent;
@@ -284,6 +300,7 @@ impl Partition {
             } else if !is_held {
                 follower.symptom = known_symptom.copied().unwrap_or(Symptom::Slow);
             }
+
             follower.hold_down.restart(sample.now, sample.timeout_ms);
         }
     }

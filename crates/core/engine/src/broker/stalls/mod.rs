@@ -89,6 +89,7 @@ impl Stalls {
         {
             self.disks.watch(log, progress, self.next);
         }
+
         if replica.has_followers()
             && replica.high_watermark() < replica.log_end_offset()
             && !self.followers.is_watching(log)
@@ -145,6 +146,7 @@ impl Stalls {
         if self.due_at.is_some() {
             return;
         }
+
         let is_idle =
             self.disks.is_idle() && self.followers.is_idle() && self.evictions.is_idle() && self.saturation.is_idle();
         if has_reads || !is_idle || self.has_lost_followers || !self.findings.is_empty() {
@@ -167,30 +169,39 @@ impl Stalls {
         let timeout_ms = cx.config.replication.stall_timeout_ms;
         let sample = Sample { number: self.next, now: cx.now.mono, timeout_ms };
         self.next += 1;
+
         let was_paused = self.due_at.take().is_some_and(|at| at.plus_ms(sample::interval_ms(timeout_ms)) < sample.now);
+
         // A truncation that has failed on a full disk stays pending between its retries.
         let awaits_space = |it: &DiskProgress| it.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
         let progress_of = |log| disk_progress(shared.replicas.get(log)?, shared).filter(|it| !awaits_space(it));
+
         // A follower cannot send its next request while this broker's disk holds up the previous one.
         let waiting = Vec::from_iter(reads.iter().filter_map(|read| read.follower));
         for follower in &waiting {
             self.followers.end_silence(*follower);
         }
+
         self.disks.sample(sample, progress_of, reads);
         self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
+
         let exclusions = self.sample_followers(sample, shared, cx);
         let may_be_deposed = self.disks.is_metadata_log_late(sample.number);
+
         // A node that gets no CPU makes its followers late too.
         let are_followers_late = !was_paused && self.followers.are_most_late(sample, &waiting, may_be_deposed);
         self.saturation.sample(self.disks.has_late_write(sample.number), was_paused, are_followers_late);
         self.disks.is_saturated = self.saturation.is_shared();
         self.followers.is_leader_saturated = self.saturation.is_local();
         self.sample_evictions(sample, shared, cx);
+
         let is_cut_off =
             |leader: &NodeId| fetchers.has_lost_contact(*leader, cx) && !evicts_others(*leader, shared, cx);
         self.link.sample(sample, self.evictions.only_leader.filter(is_cut_off));
+
         let found = self.find_stalls(sample, |leader| fetchers.has_lost_contact(leader, cx));
         self.findings.update(found, log_dirs, cx);
+
         let has_moved = |log| !shared.replicas.get(log).is_some_and(Replica::is_leader);
         let obsolete_reads = self.disks.obsolete_reads(sample.number, has_moved);
         Verdict { exclusions, obsolete_reads, lost_followers: self.find_lost_followers(sample, cx) }
@@ -209,6 +220,7 @@ impl Stalls {
             let is_hung = replica.log_dir().is_some_and(|log_dir| self.disks.is_hung(log_dir));
             Some((replica.replication_progress()?, !is_hung && !self.evictions.is_slow))
         };
+
         // The followers of a broker that has been fenced fall silent too.
         let silence_limit = (!cx.may_be_fenced).then(|| silence_limit(cx.config));
         let exclusions = self.followers.sample(sample, progress_of, silence_limit);
@@ -216,6 +228,7 @@ impl Stalls {
             self.unreachable.0 = self.followers.disconnected().to_vec();
             self.unreachable.1.restart(sample.now, sample.timeout_ms);
         }
+
         exclusions
     }
 
@@ -229,6 +242,7 @@ impl Stalls {
             let is_behind = partition.leader.is_some() && !partition.isr.contains(&node) && !partition.is_lost(node);
             (is_behind && !has_hung && cx.image.is_active(node)).then_some(log_dir)
         };
+
         // A hung disk is no reason to give up the other disks.
         let is_inconclusive = |log| self.disks.may_hang(log, sample.number) || self.saturation.is_shared();
         self.evictions.sample(sample, log_dir_of, is_inconclusive, self.saturation.is_often_delayed());
@@ -240,6 +254,7 @@ impl Stalls {
         for (log_dir, hang) in self.disks.hangs().iter().filter(|(_, it)| it.hold_down.is_running(sample.now)) {
             found.push(Subject::HungLogDir { log_dir: *log_dir, job: hang.job, is_current: hang.samples > 0 });
         }
+
         let Evictions { is_slow, evidence, .. } = &self.evictions;
         if *is_slow && evidence.leaders.iter().copied().all(has_lost_contact) {
             found.push(Subject::BrokenLink { peers: evidence.leaders.iter().copied().collect(), is_current: true });
@@ -251,11 +266,13 @@ impl Stalls {
                 is_current: self.link.is_current(),
             });
         }
+
         let (disconnected, hold_down) = &self.unreachable;
         if hold_down.is_running(sample.now) {
             let is_current = !self.followers.disconnected().is_empty();
             found.push(Subject::Unreachable { from: disconnected.clone(), is_current });
         }
+
         found.extend(self.followers.held_down(sample).into_iter().map(|(node, it)| Subject::Follower(node, it)));
         found
     }

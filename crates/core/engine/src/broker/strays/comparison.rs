@@ -71,6 +71,7 @@ impl Query {
                     leader_epoch,
                     ..Default::default()
                 }];
+
                 let topics = vec![OffsetForLeaderTopic { topic: topic.into(), partitions, ..Default::default() }];
                 OffsetForLeaderEpochRequest { replica_id: DEBUGGING_REPLICA_ID, topics, ..Default::default() }.into()
             }
@@ -83,6 +84,7 @@ impl Query {
                     partition_max_bytes: 1,
                     ..Default::default()
                 }];
+
                 let topics = vec![FetchTopic { topic_id: log.topic_id, partitions, ..Default::default() }];
                 let replica_state = ReplicaState {
                     replica_id: DEBUGGING_REPLICA_ID,

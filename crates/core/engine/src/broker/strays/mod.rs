@@ -61,6 +61,7 @@ impl Strays {
             self.next_inspected = StrayId(stray.id.0 + 1);
             self.undecided.insert(stray.id, stray);
         }
+
         self.advance(shared, cx);
     }
 

@@ -126,17 +126,21 @@ impl Withdrawals {
                 min_remaining: Some(*min_remaining),
             });
         }
+
         let is_withdrawn = self.is_withdrawn(log);
         if is_withdrawn || replica.is_some_and(|replica| tiered::must_withdraw(replica, cx)) {
             // The periodic check decides whether to retry a withdrawal.
             let is_retried = !is_withdrawn || moved.is_some();
             return Some(Assignment { directory: LOST_DIRECTORY, is_retried, min_remaining: None });
         }
+
         if let Some(directory) = moved {
             return Some(Assignment::to(directory));
         }
+
         let directory = replica.filter(|replica| replica.is_online())?.log_dir()?;
         let known = cx.image.partition(log)?.directory_of(cx.config.node_id);
+
         // Report a restored replica regardless of the local metadata, which is stale if the metadata log is on the same
         // full disk.
         let is_restoring = self.states.get(&log) == Some(&State::Restoring);

@@ -107,6 +107,7 @@ impl WithdrawalHandle<'_> {
                 if partition.leader.is_none() || partition.isr == [node] {
                     return;
                 }
+
                 let is_electable = partition.isr.contains(&node) || partition.eligible_leader_replicas.contains(&node);
                 if !is_accepted || is_electable {
                     self.report_directory(log, cx);
@@ -151,6 +152,7 @@ impl WithdrawalHandle<'_> {
         if self.shared.is_stopping() {
             return;
         }
+
         let is_request_pending = self.shared.channel.is_in_flight(&Purpose::Directories);
         let states: Vec<_> = self.withdrawals.states.iter().map(|(log, state)| (*log, *state)).collect();
         for (log, state) in states {
@@ -158,6 +160,7 @@ impl WithdrawalHandle<'_> {
             if self.withdrawals.is_awaiting_space(log) {
                 self.fetchers.query_leader_log_start(log, &self.shared.replicas);
             }
+
             match state {
                 State::HandingOver { .. } | State::Repairing { is_accepted: false } | State::Restoring
                     if !is_request_pending =>
@@ -183,11 +186,13 @@ impl WithdrawalHandle<'_> {
     /// Restores the replicas whose log directory has free space again.
     pub(in crate::broker) fn on_free_space_measured(&mut self, directories: &[LogDirUsage], cx: &mut Context<'_>) {
         self.withdrawals.measurement = None;
+
         let has_space = |(log, state): (&LogId, &State)| {
             let State::AwaitingSpace { needed_bytes } = *state else { return None };
             let id = self.shared.replicas.get(*log)?.log_dir();
             has_room(directories, id, needed_bytes).then_some(*log)
         };
+
         let logs: Vec<LogId> = self.withdrawals.states.iter().filter_map(has_space).collect();
         for log in logs {
             self.restore(log, cx);
@@ -231,6 +236,7 @@ impl WithdrawalHandle<'_> {
         if replica.is_flushing() || self.shared.is_stopping() {
             return;
         }
+
         // The offline replica stays until the new log is open, so that the results of the old log's pending disk jobs
         // do not reach the new replica.
         self.logs.replace(replica, cx);
@@ -241,6 +247,7 @@ impl WithdrawalHandle<'_> {
     pub(in crate::broker) fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
         let previous = self.withdrawals.states.get(&log).copied();
         self.enter(log, State::Restoring, cx);
+
         if let (
             Some(
                 State::AwaitingSpace { .. }
@@ -255,6 +262,7 @@ impl WithdrawalHandle<'_> {
             cx.events.report(Cause::Node, || EventKind::ReplicaRestored { part });
             self.fetchers.follow_leader(log, self.shared);
         }
+
         self.report_directory(log, cx);
     }
 

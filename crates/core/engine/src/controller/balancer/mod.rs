@@ -110,6 +110,7 @@ impl Controller {
             }
             _ => return,
         }
+
         self.balancer.is_outdated = true;
     }
 
@@ -119,9 +120,11 @@ impl Controller {
         if !core::mem::take(&mut balancer.is_outdated) {
             return;
         }
+
         if !balancer.moving_topics.is_empty() {
             balancer.poll_at.get_or_insert(now.plus_ms(POLL_MS));
         }
+
         if IS_INCLUDED && self.settings.mode == BalancerMode::On {
             let latest = now.plus_ms(self.settings.interval_ms);
             balancer.round_at = Some(balancer.round_at.map_or(latest, |at| at.min(latest)));
@@ -136,15 +139,18 @@ impl Controller {
         if !IS_INCLUDED {
             return;
         }
+
         if self.balancer.poll_at.is_some_and(|at| at <= now.mono) {
             self.poll_moves(now.mono);
         }
+
         match &self.balancer.phase {
             Phase::Idle if self.balancer.round_at.is_some_and(|at| at <= now.mono) => {
                 self.balancer.round_at = Some(now.mono.plus_ms(self.settings.interval_ms));
                 if let Some(reason) = self.kafka_pause() {
                     return self.set_pause(Some(reason));
                 }
+
                 self.replace_voter(now, raft, effects);
                 self.begin_survey(Detail::Space, now.mono);
             }
@@ -191,11 +197,14 @@ impl Controller {
         if !IS_INCLUDED || !matches!(self.balancer.phase, Phase::Planning(number) if number == planned.number) {
             return;
         }
+
         self.now = now.mono;
         self.balancer.phase = Phase::Idle;
+
         if raft.check_appends().is_err() || self.kafka_pause().is_some() {
             return;
         }
+
         let base_offset = raft.log_end_offset();
         match planned.verdict {
             Verdict::Paused(reason) => self.set_pause(Some(reason)),
@@ -205,6 +214,7 @@ impl Controller {
                 self.start_round(round);
             }
         }
+
         if self.append_emitted(Batches::One, committed, now, raft, effects) == Ok(true) {
             self.wait_for_commit(base_offset, Err(MetadataCause::Operation(ControllerOperation::SelfHealing)), raft);
         } else {
@@ -216,10 +226,12 @@ impl Controller {
         let has_ended = self.release_ended_moves();
         let is_moving = !self.balancer.moving_topics.is_empty();
         self.balancer.poll_at = is_moving.then(|| now.plus_ms(POLL_MS));
+
         if has_ended {
             let pause_ms = self.settings.interval_ms.saturating_mul(RELIEF_PAUSE_INTERVALS);
             self.balancer.relief_at = now.plus_ms(pause_ms);
         }
+
         if has_ended && !is_moving {
             self.balancer.round_at = self.balancer.round_at.map(|_| now);
         }
@@ -239,12 +251,14 @@ impl Controller {
         let Phase::Surveying(survey) = core::mem::replace(&mut self.balancer.phase, Phase::Planning(number)) else {
             unreachable!("a survey precedes each plan")
         };
+
         let snapshot = Snapshot {
             image: committed.clone(),
             status: self.balancer_status(raft, now),
             may_relieve_disks: self.balancer.relief_at <= now,
             survey,
         };
+
         let plan = move || Input::MovesPlanned(PlannedMoves { number, verdict: snapshot.plan() }.into());
         effects.push(Effect::Compute(Deferred::new(plan)));
     }
@@ -262,6 +276,7 @@ impl Controller {
         {
             self.balancer.events.push(MetadataEventKind::BalancerPaused { reason });
         }
+
         self.balancer.pause = reason;
     }
 

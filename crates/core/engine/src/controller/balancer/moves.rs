@@ -34,22 +34,26 @@ impl Controller {
                 self.move_automatically(log, next, "a disk of the target is nearly full".into());
             }
         }
+
         let mut load = self.log_dir_load();
         let mut started = OrdMap::<String, Vec<PartitionId>>::new();
         for planned in round.started {
             let Some(partition) = self.image.partition(planned.log).filter(|it| self.is_current(&planned, it)) else {
                 continue;
             };
+
             let next = reassigned(partition, planned.to, &mut load);
             if let Some(topic) = self.move_automatically(planned.log, next, planned.reason.to_string()) {
                 started.entry(topic).or_default().push(planned.log.partition);
             }
         }
+
         for (topic, partitions) in started {
             let mut moving = moving_partitions(&self.image, &topic);
             moving.extend(partitions);
             self.set_list_config(ConfigResource::topic(&topic), MOVING_PARTITIONS, moving);
         }
+
         if let Some(filling) = round.filling {
             self.set_list_config(ConfigResource::cluster(), FILLING_BROKERS, filling);
         }
@@ -75,10 +79,12 @@ impl Controller {
                 has_ended |= moving.len() < count;
                 self.set_list_config(ConfigResource::topic(&name), MOVING_PARTITIONS, moving.iter());
             }
+
             if moving.is_empty() {
                 self.balancer.moving_topics.remove(&name);
             }
         }
+
         has_ended
     }
 
@@ -102,6 +108,7 @@ impl Controller {
             | Reason::BelowShare(_)
             | Reason::FewLeaders(_) => true,
         };
+
         let topic = self.image.topics.by_id(planned.log.topic_id);
         is_needed
             && topic.is_some_and(|it| !is_excluded(&self.settings.excluded_topics, &it.name))
@@ -123,6 +130,7 @@ impl Controller {
             to: next.target_replicas(),
             reason,
         };
+
         let change = self.plan_reassignment(topic, log.partition, before, next).ok()??;
         self.emit(change);
         self.balancer.events.push(event);

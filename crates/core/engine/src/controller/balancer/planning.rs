@@ -75,6 +75,7 @@ impl Snapshot {
                 .get(id)
                 .is_some_and(|broker| broker.disks.iter().any(|disk| !disk.is_cordoned && disk.is_nearly_full()))
         };
+
         let own = layout.partitions.iter().filter(|it| it.mobility == Mobility::Moving);
         own.filter(|it| it.copying.iter().any(is_full)).map(|it| self.log_of(it)).collect()
     }
@@ -91,6 +92,7 @@ impl Snapshot {
     fn first_moves(&self, layout: &Layout, moves: Vec<Move>) -> Vec<PlannedMove> {
         let max_bytes = self.status.throttle_bytes_per_second.saturating_mul(ROUND_SECONDS);
         let mut copying_bytes = OrdMap::<i32, u64>::new();
+
         let add = |totals: &mut OrdMap<i32, u64>, broker: i32, placement: &Placement| {
             let total = totals.entry(broker).or_default();
             *total = total.saturating_add(placement.size_bytes.unwrap_or(0));
@@ -98,6 +100,7 @@ impl Snapshot {
         for placement in layout.partitions.iter().filter(|it| it.mobility == Mobility::Moving) {
             placement.copying.iter().for_each(|id| add(&mut copying_bytes, *id, placement));
         }
+
         let mut started = Vec::new();
         for Move { partition, to, reason } in moves {
             let placement = &layout.partitions[partition];
@@ -106,6 +109,7 @@ impl Snapshot {
             {
                 continue;
             }
+
             added().for_each(|id| add(&mut copying_bytes, id, placement));
             let nodes = |ids: &[i32]| ids.iter().copied().map(NodeId::new).collect();
             started.push(PlannedMove {
@@ -115,6 +119,7 @@ impl Snapshot {
                 reason,
             });
         }
+
         started
     }
 

@@ -55,6 +55,7 @@ impl Controller {
             if status.condition != BrokerCondition::Up {
                 balancer.conditions.push((node.get(), status.condition));
             }
+
             if status.is_gone {
                 balancer.gone.push(node.get());
             }

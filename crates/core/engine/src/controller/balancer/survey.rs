@@ -51,12 +51,14 @@ impl Survey {
         let topics = (detail == Detail::Space).then(Vec::new);
         let mut body = DescribeLogDirsRequest { topics, ..Default::default() };
         body.unknown_tagged_fields.push(WRITE_RATE_TAG, Bytes::new());
+
         let mut requests = Vec::new();
         for broker in brokers {
             *last_number += 1;
             let id = CallId { link: Link::Balancer, number: *last_number };
             requests.push(SurveyRequest { id, broker, timeout_ms: TIMEOUT_MS, body: body.clone() });
         }
+
         let in_flight = requests.iter().map(|it| (it.id, it.broker)).collect();
         (Self { detail, responses: OrdMap::new(), in_flight, deadline: now.plus_ms(TIMEOUT_MS) }, requests)
     }
@@ -71,6 +73,7 @@ impl Survey {
         if let Some(response) = response.filter(|it| it.error_code == 0 && !it.results.is_empty()) {
             self.responses.insert(broker, response);
         }
+
         if self.in_flight.is_empty() {
             self.deadline = now;
         }

@@ -86,6 +86,7 @@ impl Recoveries {
             }
             return;
         }
+
         if self.partitions.get(&log).is_none_or(|known| known.leader_epoch != partition.leader_epoch) {
             self.partitions.insert(log, PartitionRecovery::new(partition.leader_epoch));
         }
@@ -144,6 +145,7 @@ impl Controller {
         if self.recoveries.due.is_none_or(|due| due > now) {
             return;
         }
+
         self.recoveries.due = None;
         let mut run = Run::default();
         for (log, mut recovery) in core::mem::take(&mut self.recoveries.partitions) {
@@ -152,11 +154,13 @@ impl Controller {
                 self.recoveries.partitions.insert(log, recovery);
             }
         }
+
         self.warn_about_overdue(&run.overdue);
         for (broker, queries) in run.queries {
             let epoch = self.image.brokers[&broker].epoch;
             run.deadlines.extend(self.recoveries.queries.send(broker, epoch, queries, now));
         }
+
         self.recoveries.due = run.deadlines.into_iter().min();
     }
 
@@ -171,14 +175,17 @@ impl Controller {
     ) -> bool {
         let Some(partition) = topic.partition(log.partition) else { return true };
         recovery.drop_stale_reports(&self.image);
+
         let current_epoch = partition.leader_epoch;
         let query = |up_to_epoch| Query { log, topic: topic.name.clone(), current_epoch, up_to_epoch };
+
         // The timeout applies only to brokers that are down. A broker that is still loading its logs will report
         // eventually.
         let is_awaited = recovery.missing(partition).any(|node| self.is_starting(node, now));
         if is_awaited {
             run.deadlines.push(now.plus_ms(POLL_MS));
         }
+
         let timeout_ms = (!is_awaited).then_some(self.config.unclean_recovery_timeout_ms);
         match recovery.next(partition, &self.image, now, timeout_ms) {
             Next::Elect(leader) => {
@@ -201,6 +208,7 @@ impl Controller {
                 recovery.has_warned = true;
                 coverage::UNCLEAN_RECOVERY_IS_DISPUTED.hit();
                 recovery.has_disputed = true;
+
                 let topic = topic.name.clone();
                 let logs = recovery.describe(partition);
                 let partition = log.partition;
@@ -215,9 +223,11 @@ impl Controller {
             Next::WaitUntil(deadline) => run.deadlines.push(deadline),
             Next::Dispute(_) | Next::Wait => {}
         }
+
         for node in recovery.missing(partition).filter(|node| self.image.is_active(*node) && self.is_running(*node)) {
             run.queries.entry(node).or_default().push(query(current_epoch));
         }
+
         // With every replica down, the partition is simply offline. A separate event reports that, so no warning is
         // needed here.
         let has_replica = partition.replicas.iter().any(|node| self.image.is_active(*node));
@@ -232,6 +242,7 @@ impl Controller {
                 run.deadlines.push(warn_at);
             }
         }
+
         false
     }
 
@@ -274,6 +285,7 @@ impl Controller {
                 recovery.record((results.broker, results.broker_epoch), query.up_to_epoch, log);
             }
         }
+
         self.recoveries.wake();
     }
 

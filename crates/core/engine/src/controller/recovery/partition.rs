@@ -97,12 +97,15 @@ impl PartitionRecovery {
         if let Some(leader) = unreported_last_leader(partition, &candidates) {
             return Next::Elect(leader);
         }
+
         let expected =
             Vec::from_iter(partition.replicas.iter().filter(|node| !is_dead_target(**node, partition, image)));
         let has_all = expected.iter().all(|node| candidates.iter().any(|it| it.node == **node));
+
         // Require a report from a replica that had every committed record. Without one, the missing replicas may hold
         // the only copies of some committed records.
         let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
+
         // Without ELR, the last leader may have committed records alone, whatever this controller's
         // `min.insync.replicas` is.
         let awaited = if image.feature_level(ELR_VERSION) == 0 { partition.last_known_elr.first() } else { None };
@@ -110,6 +113,7 @@ impl PartitionRecovery {
         let has_half = candidates.len() * 2 >= expected.len();
         let is_sufficient = has_complete && has_awaited && has_half;
         let choice = choose(&candidates, self.leader_epoch);
+
         let deadline = if is_sufficient && let Some(timeout_ms) = timeout_ms {
             let since = *self.sufficient_since.get_or_insert(now);
             Some(since.plus_ms(timeout_ms))
@@ -117,6 +121,7 @@ impl PartitionRecovery {
             self.sufficient_since = None;
             None
         };
+
         let is_due = has_all || deadline.is_some_and(|deadline| deadline <= now);
         match choice {
             Some(Choice::NeedsPrefix(node, epoch)) => Next::Query(node, epoch),
@@ -162,6 +167,7 @@ impl PartitionRecovery {
             let counts = *log == ReplicaLog::Lost || can_lead(image, *node, partition);
             counts.then_some(Candidate { node: *node, log: *log, prefixes, was_complete, was_last_leader })
         };
+
         let mut candidates: Vec<Candidate<'_>> = partition.replicas.iter().filter_map(candidate).collect();
         // Sort the last leader first, so that it wins a tie. The other replicas may have missed a DeleteRecords
         // request.

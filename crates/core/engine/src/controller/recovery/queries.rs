@@ -86,6 +86,7 @@ impl Queries {
         if now < channel.retry_at {
             return Some(channel.retry_at);
         }
+
         self.last_call += 1;
         let id = CallId { link: Link::Recovery, number: self.last_call };
         self.outgoing.push(LogRequest { id, broker, body: request(&queries) });
@@ -109,15 +110,18 @@ impl Queries {
                 let request = channel.in_flight.take_if(|(sent, ..)| *sent == id)?;
                 Some((*broker, channel, request))
             })?;
+
         let mut entries = OrdMap::new();
         for topic in response.iter().flat_map(|response| &response.topics) {
             entries.extend(topic.partitions.iter().map(|entry| ((topic.topic.as_str(), entry.partition), entry)));
         }
+
         let count = queries.len();
         let result = |query: Query| {
             let log = replica_log(entries.get(&(&*query.topic, query.log.partition.get()))?)?;
             Some((query, log))
         };
+
         let logs: Vec<_> = queries.into_iter().filter_map(result).collect();
         let doubled_ms = (channel.backoff_ms * 2).clamp(MIN_BACKOFF_MS, MAX_BACKOFF_MS);
         channel.backoff_ms = if logs.len() == count { 0 } else { doubled_ms };
@@ -133,6 +137,7 @@ fn request(queries: &[Query]) -> OffsetForLeaderEpochRequest {
         leader_epoch: query.up_to_epoch.get(),
         ..Default::default()
     };
+
     let topic = |queries: &[Query]| OffsetForLeaderTopic {
         topic: queries[0].topic.to_string(),
         partitions: queries.iter().map(partition).collect(),
@@ -148,6 +153,7 @@ fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
         Some(ErrorCode::None) => {
             let epoch = LeaderEpoch::from_wire(entry.leader_epoch);
             let offset = Offset::from_wire(entry.end_offset)?;
+
             let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_END_TAG);
             let committed = field.and_then(|(_, field)| {
                 let (epoch, offset) = field.split_first_chunk()?;

@@ -33,6 +33,7 @@ pub(super) fn assignment(bytes: &Bytes, topics: &Topics) -> Result<Partitions, &
     if bytes.is_empty() {
         return Ok(Partitions::new());
     }
+
     let (_, assignment) = consumer::decode::<ConsumerProtocolAssignment>(bytes.clone()).map_err(|_| MALFORMED)?;
     if assignment.user_data.is_some_and(|data| !data.is_empty()) {
         return Err(CUSTOM_ASSIGNOR);
@@ -57,6 +58,7 @@ pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, versio
             ..Default::default()
         })
     });
+
     let message =
         ConsumerProtocolAssignment { assigned_partitions: assigned.collect(), user_data: None, ..Default::default() };
     consumer::encode(&message, version).ok()
@@ -72,5 +74,6 @@ fn partitions<'a>(named: impl Iterator<Item = (&'a str, &'a [i32])>, topics: &To
             partitions.entry(topic.id).or_default().extend(ids.iter().copied().map(PartitionId::new));
         }
     }
+
     partitions
 }

@@ -47,6 +47,7 @@ impl Rebalance {
         let mut bytes = size_of::<Self>();
         bytes += self.member_id.as_ref().map_or(0, String::len);
         bytes += self.leave_reason.as_ref().map_or(0, String::len);
+
         if let Some(timeout) = &self.poll_timeout {
             bytes += size_of::<PollTimeout>() + timeout.member_id.len() + timeout.client_id.len();
         }
@@ -71,11 +72,14 @@ impl History {
         if self.began.is_some() {
             return;
         }
+
         self.began = Some(now);
         self.count += 1;
+
         if self.rebalances.len() == MAX_REBALANCES {
             self.rebalances.pop_front();
         }
+
         self.rebalances.push_back(Rebalance {
             began_at: now.wall,
             trigger,

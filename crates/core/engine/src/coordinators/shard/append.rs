@@ -36,6 +36,7 @@ impl<S: Shard> Runtime<S> {
             } else if !slot.writes.has_batch_in_flight() {
                 let replica = replicas.get_mut(log);
                 let is_stopping = self.is_stopping;
+
                 let mut last_batch = self.last_batch;
                 self.visit(log, cx, |shard, cx| match replica {
                     Some(replica) if !is_stopping => shard.append_round(replica, &mut last_batch, cx),
@@ -68,6 +69,7 @@ impl<S: Shard> ShardHandle<'_, S> {
         let compression = S::write_options(cx.config).compression;
         let timestamp = cx.now.wall;
         let max_bytes = replica.config.log.max_message_bytes as usize;
+
         // To keep the step short, end the round once its total size exceeds half the batch size limit.
         let mut round_bytes = 0;
         while round_bytes <= max_bytes / 2 && !self.writes.needs_reload() {
@@ -79,9 +81,11 @@ impl<S: Shard> ShardHandle<'_, S> {
                 Some(Next::Append(append)) => {
                     *last_batch = number;
                     round_bytes += append.batch.bytes.len();
+
                     let waiter = Waiter::Coordinator { log: self.log, batch: number };
                     let mut done = Vec::new();
                     replica.append(append, Acks::All, waiter, cx.now, &mut done, cx.effects);
+
                     for Completion { outcome, .. } in done {
                         self.finish_batch(number, &outcome, cx);
                     }

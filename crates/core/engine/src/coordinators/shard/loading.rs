@@ -25,6 +25,7 @@ const MAX_BATCH_BYTES: u64 = 256 * 1024 * 1024;
 
 pub(super) fn replay_batch<S: Shard>(batch: &BatchView<'_>, state: &mut S, now: Now) -> Result<(), String> {
     batch.check_crc().map_err(|error| error.to_string())?;
+
     let header = batch.header();
     let transaction = if header.attributes.is_transactional() { header.producer_id } else { None };
     let body = batch.decompressed(MAX_BATCH_BYTES).map_err(|error| error.to_string())?;
@@ -39,10 +40,12 @@ pub(super) fn replay_batch<S: Shard>(batch: &BatchView<'_>, state: &mut S, now: 
             let decoded = decoded.map_err(|error| format!("offset {offset}: {error}"))?;
             decoded.map(|record| LogEntry::Record { record, offset, transaction })
         };
+
         if let Some(entry) = entry {
             state.replay(entry, now);
         }
     }
+
     Ok(())
 }
 
@@ -66,6 +69,7 @@ impl<S: Shard> Runtime<S> {
         if self.is_stopping {
             return;
         }
+
         let Some(slot) = self.slots.get_mut(&log) else { return };
         let Phase::Loading(loader) = &mut slot.phase else { return };
         if let Err(reason) = loader.replay(&mut slot.state, &mut self.pacer, cx.now) {
@@ -74,6 +78,7 @@ impl<S: Shard> Runtime<S> {
         if !loader.buffered.is_empty() {
             return;
         }
+
         let Loader { next, end, started_at, .. } = *loader;
         if next < end {
             if let Entry::Vacant(read) = self.reads.entry(log) {
@@ -82,6 +87,7 @@ impl<S: Shard> Runtime<S> {
             }
             return;
         }
+
         // The end offset may include appends that failed for lack of disk space after loading began. Those will never
         // be committed, so do not wait for them.
         let is_committed = replicas.get(log).is_some_and(|it| it.high_watermark() >= end.min(it.next_offset()));
@@ -106,6 +112,7 @@ impl<S: Shard> Runtime<S> {
         if self.reads.remove(&log) != Some(PendingRead::Current) {
             return self.continue_loading(log, replicas, cx);
         }
+
         let Some(slot) = self.slots.get_mut(&log) else { return };
         let Phase::Loading(loader) = &mut slot.phase else { unreachable!("a reload marks the pending read as stale") };
         match result {
@@ -114,6 +121,7 @@ impl<S: Shard> Runtime<S> {
             Ok(bytes) => loader.buffered = bytes.clone(),
             Err(error) => return slot.fail_loading(error.detail.clone(), log, replicas, cx),
         }
+
         self.continue_loading(log, replicas, cx);
     }
 }
@@ -143,11 +151,13 @@ impl Loader {
                 self.buffered = bytes.slice(replayed_bytes..);
                 break;
             }
+
             replayed_bytes += batch.bytes().len();
             let next = batch.header().next_offset();
             replay_batch(&batch, state, now).map_err(|why| format!("batch before offset {next}: {why}"))?;
             self.next = next;
         }
+
         Ok(())
     }
 }

@@ -32,11 +32,13 @@ impl<S> Pacer<S> {
             self.step = now;
             self.spent_items = 0;
         }
+
         if self.spent_items > 0 && items > ITEMS_PER_STEP.saturating_sub(self.spent_items) {
             let retry_at = now.plus_ms(PAUSE_MS);
             self.resume_at.get_or_insert(retry_at);
             return Err(retry_at);
         }
+
         self.spent_items += items;
         Ok(())
     }
@@ -58,6 +60,7 @@ impl<S> Pacer<S> {
         if self.resume_at.take_if(|at| *at <= now).is_none() {
             return false;
         }
+
         for (shard, entries) in core::mem::take(&mut self.unloaded) {
             self.free(shard, entries, now);
         }

@@ -156,11 +156,13 @@ impl<S: Shard> Runtime<S> {
         if writes.needs_flush() {
             self.unflushed.insert(log);
         }
+
         let timeout = writes.oldest_waiter_since().map(|since| since.plus_ms(S::write_options(cx.config).timeout_ms));
         match [timers.next(), timeout].into_iter().flatten().min() {
             Some(at) => self.deadlines.set(log, at),
             None => self.deadlines.cancel(&log),
         }
+
         Some(result)
     }
 
@@ -176,11 +178,13 @@ impl<S: Shard> Runtime<S> {
                 self.continue_loading(log, replicas, cx);
             }
         }
+
         while let Some(log) = self.deadlines.pop_due(cx.now.mono) {
             self.visit(log, cx, |shard, cx| {
                 while let Some(timer) = shard.timers.pop_due(cx.now.mono) {
                     S::on_timer(shard, timer, cx);
                 }
+
                 for completion in shard.writes.take_overdue(S::write_options(cx.config).timeout_ms, cx.now.mono) {
                     S::on_write_complete(shard, completion, Err(ErrorCode::CoordinatorNotAvailable), cx);
                 }
@@ -192,6 +196,7 @@ impl<S: Shard> Runtime<S> {
     pub(crate) fn on_partition_changed(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         let is_served = |it: &&Replica| &*it.name.topic == S::TOPIC && it.is_online() && it.is_leader();
         let epoch = replicas.get(log).filter(is_served).map(Replica::leader_epoch);
+
         // Reload on any leader epoch change, even if this node remains the leader: another node may have led the
         // partition between the two epochs.
         if epoch != self.slots.get(&log).map(|slot| slot.epoch) {
@@ -214,6 +219,7 @@ impl<S: Shard> Runtime<S> {
         if self.is_stopping {
             return;
         }
+
         let Some(replica) = replicas.get(log) else { return };
         let slot = Slot {
             phase: Phase::Loading(Loader::new(replica, cx.now.mono)),
@@ -222,6 +228,7 @@ impl<S: Shard> Runtime<S> {
             timers: Deadlines::default(),
             epoch: replica.leader_epoch(),
         };
+
         self.slots.insert(log, slot);
         self.start_loading(log, replicas, cx);
     }
@@ -234,6 +241,7 @@ impl<S: Shard> Runtime<S> {
                 write.fail(ErrorCode::NotCoordinator, shard, cx);
             }
         });
+
         self.slots.remove(&log);
         self.deadlines.cancel(&log);
     }

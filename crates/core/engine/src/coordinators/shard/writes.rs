@@ -58,10 +58,12 @@ impl<S: Shard> Write<S> {
                 None
             }
         };
+
         for record in self.records {
             S::on_committed(shard, LogEntry::Record { record, offset: *offset, transaction }, self.cause, cx);
             *offset = offset.next();
         }
+
         if let Some(completion) = self.completion {
             S::on_write_complete(shard, completion, Ok(()), cx);
         }
@@ -71,6 +73,7 @@ impl<S: Shard> Write<S> {
         for record in self.records {
             S::on_discarded(shard, record, cx);
         }
+
         if let Some(completion) = self.completion {
             S::on_write_complete(shard, completion, Err(code), cx);
         }
@@ -205,11 +208,13 @@ impl<S: Shard> WriteQueue<S> {
                     return Some(Next::Append(marker.into()));
                 }
             }
+
             if pending.write.records.is_empty() {
                 let Some(previous) = self.in_flight.back() else { return Some(Next::Complete(pending.write)) };
                 self.in_flight.push_back(PendingWrite { batch: previous.batch, ..pending });
                 continue;
             }
+
             let left_bytes = options.max_bytes.saturating_sub(batch.size_bytes());
             let (encoded, code) = encode_prefix(&pending.write.records, left_bytes);
             let rest = &pending.write.records[encoded.len()..];
@@ -217,9 +222,11 @@ impl<S: Shard> WriteQueue<S> {
                 self.queued.push_front(pending);
                 break;
             }
+
             if !rest.is_empty() && encoded.is_empty() {
                 return Some(Next::Reject(pending.write, code));
             }
+
             // Before splitting a write, check that every remaining record fits in a batch, so that the write cannot
             // fail halfway.
             if !pending.is_partially_appended
@@ -227,10 +234,12 @@ impl<S: Shard> WriteQueue<S> {
             {
                 return Some(Next::Reject(pending.write, code));
             }
+
             for (key, value) in &encoded {
                 let timestamp = options.timestamp;
                 batch.push(&NewRecord { timestamp, key: Some(key), value: value.as_deref(), headers: &[] });
             }
+
             if !rest.is_empty() {
                 let records = pending.write.records.drain(..encoded.len()).collect();
                 let write = Write { records, completion: None, cause: pending.write.cause, kind };
@@ -240,11 +249,13 @@ impl<S: Shard> WriteQueue<S> {
                 self.queued.push_front(PendingWrite { is_partially_appended: true, ..pending });
                 break;
             }
+
             self.in_flight.push_back(PendingWrite { batch: Some(options.number), ..pending });
             if !matches!(kind, WriteKind::Plain) {
                 break;
             }
         }
+
         (batch.record_count() > 0).then(|| {
             Next::Append(Append { batch: CheckedBatch::from_built(batch.build()), check, expected_offset: None })
         })
@@ -263,6 +274,7 @@ fn encode_prefix(records: &[impl Record], max_bytes: usize) -> (Vec<(Bytes, Opti
         left = rest;
         taken.push(record);
     }
+
     (taken, ErrorCode::None)
 }
 

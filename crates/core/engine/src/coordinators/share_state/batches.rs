@@ -13,9 +13,11 @@ use super::values::{DeliveryState, StateBatch};
 pub(super) fn merge(stored: &mut Vec<StateBatch>, changes: &[StateBatch], start_offset: Option<Offset>) {
     let start = start_offset.unwrap_or(Offset::ZERO);
     stored.drain(..stored.partition_point(|it| it.last_offset < start));
+
     if let Some(first) = stored.first_mut() {
         first.first_offset = first.first_offset.max(start);
     }
+
     let clipped = changes.iter().map(|it| StateBatch { first_offset: it.first_offset.max(start), ..*it });
     clipped.filter(|it| it.first_offset <= it.last_offset).for_each(|batch| insert(stored, batch));
 }
@@ -23,10 +25,12 @@ pub(super) fn merge(stored: &mut Vec<StateBatch>, changes: &[StateBatch], start_
 fn insert(stored: &mut Vec<StateBatch>, new: StateBatch) {
     let first = new.first_offset.get();
     let last = new.last_offset.get();
+
     // Include the adjacent batches, which may be coalesced with the new one.
     let from = stored.partition_point(|it| it.last_offset.get() < first - 1);
     let to = stored.partition_point(|it| it.first_offset.get() - 1 <= last);
     let mut merged = Vec::with_capacity(to - from + 2);
+
     // The last offset that `merged` covers.
     let mut covered = -1;
     let mut extend = |like: &StateBatch, up_to: i64| {
@@ -36,6 +40,7 @@ fn insert(stored: &mut Vec<StateBatch>, new: StateBatch) {
             covered = up_to;
         }
     };
+
     for old in &stored[from..to] {
         if rank(old) >= rank(&new) {
             extend(&new, old.first_offset.get() - 1);
@@ -43,8 +48,10 @@ fn insert(stored: &mut Vec<StateBatch>, new: StateBatch) {
             extend(old, first - 1);
             extend(&new, last.min(old.last_offset.get()));
         }
+
         extend(old, old.last_offset.get());
     }
+
     extend(&new, last);
     stored.splice(from..to, merged);
 }

@@ -113,6 +113,7 @@ pub(crate) fn parse_response(body: &ResponseBody) -> Vec<PartitionResult> {
         Some(ErrorCode::None) => Ok(StoredState::default()),
         code => Err(code.unwrap_or(ErrorCode::UnknownServerError)),
     };
+
     let stored = |state_epoch, start_offset, delivery_complete_count, batches, leader_epoch| StoredState {
         state: ShareState {
             state_epoch,
@@ -122,6 +123,7 @@ pub(crate) fn parse_response(body: &ResponseBody) -> Vec<PartitionResult> {
         },
         leader_epoch: LeaderEpoch::new(leader_epoch),
     };
+
     match body {
         ResponseBody::InitializeShareGroupState(body) => flatten!(body.results, |it| check(it.error_code)),
         ResponseBody::WriteShareGroupState(body) => flatten!(body.results, |it| check(it.error_code)),
@@ -164,6 +166,7 @@ impl StateApi {
                 m::$name { group_id: group.to_string(), topics, ..Default::default() }.into()
             }};
         }
+
         match self {
             Self::Initialize => request!(
                 InitializeShareGroupStateRequest,
@@ -215,6 +218,7 @@ impl StateApi {
                 m::$name { results, ..Default::default() }.into()
             }};
         }
+
         match self {
             Self::Initialize => {
                 response!(

@@ -44,6 +44,7 @@ impl ShareCoordinator {
         if let Some((api, results)) = self.shared.responses.insert(request, (api, results), operations.len()) {
             cx.respond(request, api.response(&results));
         }
+
         for (index, (log, operation)) in operations.into_iter().enumerate() {
             let key = SharePartitionKey { group: group.clone(), log };
             let is_key_valid = !group.is_empty() && log.partition.get() >= 0;
@@ -56,6 +57,7 @@ impl ShareCoordinator {
             } else {
                 Err(ErrorCode::InvalidRequest)
             };
+
             if let Err(code) = result {
                 self.shared.respond(request, index, Err(code), cx);
             }

@@ -191,6 +191,7 @@ impl Record for StateRecord {
             }
             Some(ShareStateRecord::Update(_, None)) | None => return Ok(None),
         };
+
         let log = LogId { topic_id, partition: PartitionId::new(partition) };
         Ok(Some(Self { key: SharePartitionKey { group: group.into(), log }, change }))
     }

@@ -102,12 +102,15 @@ impl Shard for ShareShard {
     fn replay(&mut self, entry: LogEntry<StateRecord>, _now: Now) {
         let LogEntry::Record { record: StateRecord { key, change }, offset, .. } = entry else { return };
         self.usage.on_record(offset);
+
         let entry = self.entries.entry(key.clone()).or_default();
         if entry.committed.is_none() || matches!(change, Change::Snapshot(_)) {
             entry.snapshot_offset = offset;
         }
+
         change.apply(&mut entry.committed);
         entry.pending_records = entry.pending_records.saturating_sub(1);
+
         if entry.pending_records == 0 {
             entry.latest = entry.committed.as_ref().map(|it| it.header);
             if entry.latest.is_none() {
@@ -120,6 +123,7 @@ impl Shard for ShareShard {
         let partition = shard.log.partition;
         let share_partitions = shard.state.entries.len();
         cx.events.report(Cause::Node, || EventKind::ShareStateLoaded { partition, share_partitions, took_us });
+
         // This node has applied all metadata that an earlier leader had, so a topic that it does not know is deleted.
         shard.delete_orphans(cx);
         shard.schedule(Timer::Prune, cx);
@@ -134,6 +138,7 @@ impl Shard for ShareShard {
         let entry = shard.state.entries.get_mut(&record.key).expect("an entry with pending records is kept");
         entry.pending_records -= 1;
         entry.latest = entry.committed.as_ref().map(|it| it.header);
+
         if entry.pending_records > 0 {
             let pending = shard.writes.uncommitted_records().filter(|it| it.key == record.key);
             entry.latest = pending.fold(entry.latest, |header, it| it.change.next_header(header));
@@ -162,6 +167,7 @@ impl Shard for ShareShard {
             }
             Timer::ColdSnapshots => shard.write_cold_snapshots(cx),
         }
+
         shard.schedule(timer, cx);
     }
 
@@ -175,9 +181,11 @@ impl ShareShard {
         if !matches!(api, StateApi::Read | StateApi::ReadSummary) {
             return StoredState::default();
         }
+
         let stored = self.entries.get(key).and_then(|entry| entry.committed.as_ref());
         let header = stored.map_or(Header { delivery_complete_count: -1, ..Default::default() }, |it| it.header);
         let Header { state_epoch, leader_epoch, start_offset, delivery_complete_count, .. } = header;
+
         let batches = match stored {
             Some(stored) if api == StateApi::Read => stored.batches.clone(),
             Some(_) | None => Vec::new(),
@@ -227,16 +235,21 @@ impl SharePartitions<'_> {
                 if state.state_epoch >= 0 && state.state_epoch != latest.state_epoch {
                     return Err(ErrorCode::FencedStateEpoch);
                 }
+
                 let ShareState { start_offset, delivery_complete_count, batches, .. } = state;
                 let mut update = State { header: Header { start_offset, delivery_complete_count, ..latest }, batches };
+
                 // Store the resulting values, because Apache Kafka may replay them without a check.
                 update.header = latest.updated(&update);
+
                 let update = Change::Update(update);
                 if latest.updates < cx.config.share_state.updates_per_snapshot {
                     return Ok(Some(update));
                 }
+
                 let mut state = self.latest_state(key);
                 update.apply(&mut state);
+
                 let mut state = state.expect("an update results in a state");
                 state.header.created_at = cx.now.wall;
                 Ok(Some(snapshot(state, cx)))
@@ -262,6 +275,7 @@ impl SharePartitions<'_> {
             entry.latest = record.change.next_header(entry.latest);
             entry.pending_records += 1;
         }
+
         if !records.is_empty() || completion.is_some() {
             self.writes.push(Write::new(records, completion, Cause::Node), cx.now.mono);
         }
@@ -319,10 +333,12 @@ fn initialize(
             // A successor of this coordinator may have deleted the state.
             return Ok(cx.may_be_fenced.then(|| Change::Update(State { header: latest, batches: Vec::new() })));
         }
+
         if !is_same_epoch || latest.has_progress {
             return Err(ErrorCode::FencedStateEpoch);
         }
     }
+
     let before = latest.unwrap_or(Header { snapshot_epoch: -1, ..Default::default() });
     let header = Header {
         state_epoch: state_epoch.max(before.state_epoch),

@@ -56,8 +56,10 @@ impl TransactionCoordinator {
         now: Timestamp,
     ) -> Result<ListTransactionsResponse, ErrorCode> {
         self.check_all_loaded()?;
+
         let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
         let mut regex = pattern.map(Regex::new).transpose().map_err(|_| ErrorCode::InvalidRegularExpression)?;
+
         let states: OrdSet<&str> = request.state_filters.iter().map(String::as_str).collect();
         let producers: OrdSet<i64> = request.producer_id_filters.iter().copied().collect();
         let is_selected = |transaction: &Transaction| {
@@ -66,6 +68,7 @@ impl TransactionCoordinator {
                 && (producers.is_empty() || producers.contains(&transaction.producer.id.get()))
                 && (request.duration_filter < 0 || duration_ms > request.duration_filter)
         };
+
         // Skip the ids without an open transaction if the state filter excludes them. There can be millions of such
         // ids, and the lag monitor regularly lists only the open transactions.
         let needs_idle =
@@ -75,6 +78,7 @@ impl TransactionCoordinator {
         } else {
             &mut self.shards().flat_map(|(_, shard)| shard.open_entries())
         };
+
         let mut transaction_states = Vec::new();
         for (id, entry) in entries {
             let Some(transaction) = entry.committed.as_ref().filter(|it| is_selected(it)) else { continue };
@@ -88,6 +92,7 @@ impl TransactionCoordinator {
                 });
             }
         }
+
         let is_known = |name: &str| TransactionState::ALL.map(TransactionState::name).contains(&name);
         let unknown = states.iter().filter(|name| !is_known(name) && !TRANSIENT_STATES.contains(name));
         let unknown_state_filters = unknown.map(|name| name.to_string()).collect();

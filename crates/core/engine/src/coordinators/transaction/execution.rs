@@ -37,6 +37,7 @@ impl Transactions<'_> {
                 }
                 break;
             };
+
             let completed = entry.completed(cx.now.wall);
             let current = completed.as_ref().or(entry.committed.as_ref());
             let result = if entry.is_writing {
@@ -44,6 +45,7 @@ impl Transactions<'_> {
             } else {
                 self.shared.with_environment(cx, |env| operation.action.apply(current, env))
             };
+
             match (result, current) {
                 (Err(ErrorCode::ConcurrentTransactions), _) if cx.now.mono < deadline => {
                     entry.parked.push_front((deadline, operation));
@@ -85,11 +87,13 @@ impl Transactions<'_> {
                         let change = TransactionChange::Fenced { producer, client, by };
                         cx.events.report(operation.cause(), || EventKind::Transaction { id: id.clone(), change });
                     }
+
                     let cause = operation.cause();
                     self.write(id, Some(next), Some(Completion::Repeat(id.clone(), Box::new(operation))), cause, cx);
                 }
             }
         }
+
         self.timers.cancel(&Timer::Parked(id.clone()));
     }
 

@@ -72,6 +72,7 @@ impl CallItem for PendingMarker {
                 transaction_version: i8::try_from(item.version).unwrap_or(i8::MAX),
                 ..Default::default()
             });
+
             let PartitionName { topic, partition } = &item.partition;
             match marker.topics.iter_mut().rfind(|it| it.name == **topic) {
                 Some(listed) => listed.partition_indexes.push(partition.get()),
@@ -82,6 +83,7 @@ impl CallItem for PendingMarker {
                 }),
             }
         }
+
         WriteTxnMarkersRequest { markers: markers.into_values().collect(), ..Default::default() }.into()
     }
 }
@@ -95,6 +97,7 @@ impl Transactions<'_> {
         let entry = self.state.entries.get_mut(id).expect("the caller has looked the id up");
         let partitions = &entry.committed.as_ref().expect(IS_PREPARED).partitions;
         entry.unwritten_markers = partitions.values().map(|ids| ids.len()).sum();
+
         let offsets_markers = partitions.get(OFFSETS_TOPIC).map_or(0, |ids| ids.len());
         let defers = cx.config.remote_storage.backup_interval_ms.is_some() && offsets_markers < entry.unwritten_markers;
         entry.deferred_markers = if defers { offsets_markers } else { 0 };
@@ -149,6 +152,7 @@ impl TransactionCoordinator {
                 );
             }
         }
+
         for marker in self.shared.markers.complete(call) {
             let key = (marker.producer.id.get(), &*marker.partition.topic, marker.partition.partition.get());
             // Either fencing error means that the partition already has a later marker or transaction, so this marker
@@ -169,10 +173,12 @@ impl TransactionCoordinator {
         if !is_done {
             return self.shared.markers.retry(marker, cx);
         }
+
         let id = &marker.transactional_id;
         let result = self.execute_on(marker.shard, cx, |shard, cx| {
             let entry = shard.state.entries.get_mut(id).expect("an id with a prepared transaction does not expire");
             entry.unwritten_markers -= 1;
+
             if entry.unwritten_markers == 0 {
                 shard.complete_if_marked(id, cx);
                 shard.resume(id, cx);

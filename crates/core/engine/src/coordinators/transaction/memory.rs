@@ -54,6 +54,7 @@ impl TransactionCoordinator {
                 return;
             }
             let Some(id) = self.shared.disposable.pop() else { continue };
+
             // This fails only while the node stops.
             let _ = self.execute(&id, cx, |shard, cx| {
                 shard.reclaim(&id, cx);

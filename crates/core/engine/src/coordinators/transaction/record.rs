@@ -83,6 +83,7 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
     let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
     let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();
     let topics = if has_partitions { value.transaction_partitions.unwrap_or_default() } else { Vec::new() };
+
     let next_producer_epoch = (value.next_producer_epoch >= 0).then(|| ProducerEpoch::new(value.next_producer_epoch));
     let has_next_producer = state.prepared_result().is_some() || (has_partitions && next_producer_epoch.is_some());
     Ok(Transaction {

@@ -39,6 +39,7 @@ impl TransactionCoordinator {
     ) {
         let timeout_ms = body.transaction_timeout_ms;
         let own = (body.producer_id != -1).then(|| ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch));
+
         let is_valid = (1..=cx.config.transactions.max_timeout_ms).contains(&timeout_ms);
         let action = if !is_valid {
             Err(ErrorCode::InvalidTransactionTimeout)
@@ -62,6 +63,7 @@ impl TransactionCoordinator {
                 ..Default::default()
             }])
         };
+
         let results = transactions.iter().map(|transaction| AddPartitionsToTxnResult {
             transactional_id: transaction.transactional_id.clone(),
             topic_results: add_partitions_results(&transaction.topics, |topic, partition| {
@@ -69,12 +71,14 @@ impl TransactionCoordinator {
             }),
             ..Default::default()
         });
+
         let results: Vec<_> = results.collect();
         let are_valid: Vec<bool> = results.iter().map(|result| error_codes(result).all(|code| code == 0)).collect();
         let response = AddPartitionsToTxnResponse { results_by_transaction: results, ..Default::default() };
         if let Some(response) = self.shared.additions.insert(request.id, response, transactions.len()) {
             cx.respond(request.id, response.into());
         }
+
         for (index, (transaction, is_valid)) in transactions.iter().zip(are_valid).enumerate() {
             // If one partition is invalid, none is added.
             let action = if is_valid {
@@ -123,12 +127,14 @@ impl TransactionCoordinator {
             ReplyKind::AddOffsets => Some(ApiKey::AddOffsetsToTxn),
             ReplyKind::EndTxn => Some(ApiKey::EndTxn),
         };
+
         let client = api.map(|api| Arc::new(Caller { api, ..Caller::from_request(request) }));
         let action = if id.is_empty() && action.as_ref().err() != Some(&ErrorCode::OperationNotAttempted) {
             Err(ErrorCode::InvalidRequest)
         } else {
             action
         };
+
         let result = action.and_then(|action| {
             self.execute(id, cx, |shard, cx| {
                 shard.submit(id, Operation { action, reply, client }, cx);
@@ -140,6 +146,7 @@ impl TransactionCoordinator {
                 Ok(())
             })
         });
+
         if let Err(code) = result {
             self.shared.respond(reply, Err(code), cx);
         }
@@ -163,11 +170,13 @@ fn addition(transaction: &AddPartitionsToTxnTransaction, request_version: i16) -
     if transaction.verify_only {
         return Action::Verify { producer };
     }
+
     let mut partitions = Partitions::new();
     for topic in transaction.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
         let ids = topic.partitions.iter().copied().map(PartitionId::new);
         partitions.entry(topic.name.as_str().into()).or_default().extend(ids);
     }
+
     let version = if request_version >= FIRST_VERSION_WITH_EPOCH_BUMP { EPOCH_BUMP_VERSION } else { 0 };
     Action::AddPartitions { producer, partitions, version }
 }
@@ -220,6 +229,7 @@ impl Shared {
                 }
             }
         };
+
         let Some(mut response) = self.additions.add_result(&reply.request, record) else { return };
         if reply.version < FIRST_BATCHED_ADD_PARTITIONS {
             response.results_by_topic_v3_and_below = response.results_by_transaction.remove(0).topic_results;

@@ -110,9 +110,11 @@ impl Shard for TransactionShard {
         shard.shared.memory.on_loaded(shard.log, cx);
         let last_results = core::mem::take(&mut shard.state.last_results);
         shard.shared.last_transactions.extend(last_results.in_deleted_topics(cx.image));
+
         let ids: Vec<_> = shard.state.entries.keys().cloned().collect();
         ids.iter().for_each(|id| shard.enter_state(id, cx));
         shard.state.is_loaded = true;
+
         let partition = shard.log.partition;
         let ids = ids.len();
         cx.events.report(Cause::Node, || EventKind::TransactionsLoaded { partition, ids, took_us });
@@ -129,6 +131,7 @@ impl Shard for TransactionShard {
         };
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
         entry.is_writing &= record.is_completion();
+
         let TransactionRecord { id, transaction, .. } = record;
         let change = transaction.as_ref().map_or(TransactionChange::Expired, |transaction| TransactionChange::State {
             state: transaction.state,
@@ -137,6 +140,7 @@ impl Shard for TransactionShard {
         if entry.committed != transaction {
             cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
         }
+
         entry.set_committed(transaction);
         entry.is_timeout_reported = false;
         shard.enter_state(&id, cx);
@@ -146,9 +150,11 @@ impl Shard for TransactionShard {
     fn on_discarded(shard: &mut Transactions<'_>, record: TransactionRecord, cx: &mut Context<'_>) {
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
         entry.is_writing &= record.is_completion();
+
         if record.transaction.is_none() {
             shard.shared.no_reclaim_before = cx.now.mono.plus_ms(WRITE_RETRY_MS);
         }
+
         shard.charge(&record.id);
         shard.schedule(&record.id, WRITE_RETRY_MS, cx);
         shard.resume(&record.id, cx);
@@ -174,10 +180,12 @@ impl Shard for TransactionShard {
         let log = shard.log;
         shard.shared.memory.on_unloaded(log);
         shard.shared.markers.remove_where(|marker| marker.shard == log);
+
         for (id, entry) in core::mem::take(shard.state).entries {
             if let Some(updated_at) = entry.disposable_since {
                 shard.shared.disposable.remove(&id, updated_at);
             }
+
             for (_, operation) in entry.parked {
                 shard.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
             }
@@ -234,6 +242,7 @@ impl Transactions<'_> {
         } else {
             self.state.open.remove(id);
         }
+
         if entry.committed.as_ref().is_some_and(|it| it.state.prepared_result().is_some()) {
             self.timers.cancel(&Timer::State(id.clone()));
             self.send_markers(id, cx);
@@ -248,6 +257,7 @@ impl Transactions<'_> {
         let remaining = |since: Timestamp, period_ms: i64| {
             period_ms.saturating_sub(cx.now.wall.get().saturating_sub(since.get()).max(0))
         };
+
         let transaction = self.state.entries.get(id).and_then(|entry| entry.committed.as_ref());
         let delay_ms = transaction.and_then(|transaction| match transaction.state {
             TransactionState::Ongoing if transaction.timeout_ms == NO_TIMEOUT_MS => None,
@@ -259,6 +269,7 @@ impl Transactions<'_> {
                 Some(remaining(transaction.updated_at, cx.config.transactions.id_expiration_ms))
             }
         });
+
         match delay_ms {
             Some(ms) => self.timers.set(Timer::State(id.clone()), cx.now.mono.plus_ms(ms.max(min_delay_ms))),
             None => self.timers.cancel(&Timer::State(id.clone())),
@@ -276,9 +287,11 @@ impl Transactions<'_> {
                     let change = TransactionChange::TimedOut { producer, timeout_ms, client: entry.owner.clone() };
                     cx.events.report(Cause::Timer, || EventKind::Transaction { id: id.clone(), change });
                 }
+
                 // The abort fences the producer, but no other producer has taken over. Do not report a takeover when
                 // the producer's next request is rejected.
                 entry.is_fencing_reported = true;
+
                 let next = self.shared.with_environment(cx, |env| transaction.fence(env));
                 self.write(id, Some(next), None, Cause::Timer, cx);
             }

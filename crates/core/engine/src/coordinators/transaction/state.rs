@@ -118,6 +118,7 @@ impl Transaction {
         // A producer is behind if it missed the last epoch bump, because it lost the response or its transaction timed
         // out.
         let is_behind = own.is_some() && own == self.last_producer;
+
         // Reject a fenced producer first, so that it cannot abort its successor's transaction.
         if own.is_some_and(|own| own != self.next_producer() && !is_behind) {
             return Err(ErrorCode::ProducerFenced);
@@ -125,7 +126,9 @@ impl Transaction {
         if self.state == TransactionState::Ongoing {
             return Ok(Transition::Fence(Self { last_producer: own, ..self.fence(env) }));
         }
+
         self.check_not_prepared()?;
+
         let mut next = Self {
             state: TransactionState::Empty,
             last_producer: own,
@@ -134,6 +137,7 @@ impl Transaction {
             updated_at: env.now,
             ..self.clone()
         };
+
         let epoch = if is_behind { self.producer.epoch } else { bump(self.producer.epoch) };
         if epoch <= MAX_PRODUCER_EPOCH {
             next.producer.epoch = epoch;
@@ -141,6 +145,7 @@ impl Transaction {
             next.producer = ProducerIdAndEpoch { id: env.producer_id()?, epoch: ProducerEpoch::new(0) };
             next.previous_producer_id = Some(self.producer.id);
         }
+
         Ok(Transition::Write(next))
     }
 
@@ -169,6 +174,7 @@ impl Transaction {
         if is_open && partitions.iter().all(is_added) {
             return Ok(Transition::Unchanged);
         }
+
         let mut next = Self {
             state: TransactionState::Ongoing,
             last_producer: None,
@@ -177,9 +183,11 @@ impl Transaction {
             version,
             ..self.clone()
         };
+
         for (topic, ids) in partitions {
             next.partitions.entry(topic.clone()).or_default().extend(ids);
         }
+
         Ok(Transition::Write(next))
     }
 
@@ -217,17 +225,21 @@ impl Transaction {
         let has_ended = !matches!(self.state, TransactionState::Empty | TransactionState::Ongoing);
         let was_bumped =
             producer.id == self.producer.id && producer.epoch.get().checked_add(1) == Some(self.producer.epoch.get());
+
         let was_replaced = Some(producer.id) == self.previous_producer_id
             && (producer.epoch, self.producer.epoch) == (MAX_PRODUCER_EPOCH, ProducerEpoch::new(0));
         if has_ended && self.version >= EPOCH_BUMP_VERSION && (was_bumped || was_replaced) {
             return self.retry_end(result);
         }
+
         // The producer may end an empty transaction while the markers of the previous one are still being written. This
         // check then returns CONCURRENT_TRANSACTIONS, so the request waits for the markers.
         self.check_writer(producer)?;
+
         if self.state != TransactionState::Ongoing && result == TransactionResult::Commit {
             return Err(ErrorCode::InvalidTxnState);
         }
+
         // Aborting without an open transaction still bumps the epoch, which fences writes that are in flight.
         let next_producer_id = if self.producer.epoch >= MAX_PRODUCER_EPOCH { Some(env.producer_id()?) } else { None };
         Ok(Transition::Write(Self {
@@ -280,6 +292,7 @@ impl Transaction {
             TransactionResult::Commit => TransactionState::PrepareCommit,
             TransactionResult::Abort => TransactionState::PrepareAbort,
         };
+
         let started_at = if self.state == TransactionState::Ongoing { self.started_at } else { Some(now) };
         Self { state, started_at, updated_at: now, ..self.clone() }
     }

@@ -70,10 +70,12 @@ impl DamageChange {
 
     pub(super) fn fields(&self, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
         use FieldValue::{Integer, Null, Text};
+
         if let Self::Found { offsets, .. } | Self::Repaired { offsets, .. } | Self::Unrepairable { offsets } = self {
             visit("first_offset", Integer(offsets.start.get()));
             visit("last_offset", Integer(offsets.end.get() - 1));
         }
+
         match self {
             Self::Found { reason, .. } => visit("reason", Text(reason)),
             Self::Repaired { source, bytes, .. } => {

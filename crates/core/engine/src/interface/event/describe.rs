@@ -295,6 +295,7 @@ impl EventKind {
     /// Calls `visit` with the name and value of every field, in a fixed order.
     pub fn fields(&self, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
         use FieldValue::{Boolean, Integer, Null, Text};
+
         match self {
             Self::Metadata(kind) => metadata_fields(kind, visit),
             Self::LogDirFull { node, reason, .. } => {
@@ -363,6 +364,7 @@ impl EventKind {
                 visit("type", Text(stall.kind.name()));
                 visit("reason", Text(&stall.detail));
                 visit("action", Text(super::stall::action(stall.kind, *has_failover)));
+
                 if let Some(follower) = stall.follower {
                     visit("follower", Integer(follower.get().into()));
                 }
@@ -450,6 +452,7 @@ impl fmt::Display for EventKind {
         } else {
             write!(f, "{} {subject:?}", self.name())?;
         }
+
         let mut result = Ok(());
         self.fields(&mut |name, value| {
             if result.is_ok() {
@@ -463,6 +466,7 @@ impl fmt::Display for EventKind {
                 };
             }
         });
+
         result
     }
 }
@@ -513,6 +517,7 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
 
 fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
     use FieldValue::{Integer, Null, Text};
+
     match kind {
         MetadataEventKind::ControllerElected { node, epoch } => {
             visit("node", Integer(node.get().into()));

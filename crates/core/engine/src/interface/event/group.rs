@@ -33,6 +33,7 @@ pub(super) fn fields(change: &GroupChange, visit: &mut dyn FnMut(&'static str, F
 
 const fn modern_name(change: &modern_group::Change) -> &'static str {
     use modern_group::{Change, LeaveReason};
+
     match change {
         Change::Joined { .. } => "member.joined",
         Change::Left { reason: LeaveReason::Requested, .. } | Change::LeftTemporarily { .. } => "member.left",
@@ -50,6 +51,7 @@ const fn modern_name(change: &modern_group::Change) -> &'static str {
 
 fn modern_fields(change: &modern_group::Change, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
     use modern_group::Change;
+
     let size = |number: usize| Integer(i64::try_from(number).unwrap_or(i64::MAX));
     match change {
         Change::Joined { member_id } => visit("member", Text(member_id)),
@@ -87,6 +89,7 @@ fn modern_fields(change: &modern_group::Change, visit: &mut dyn FnMut(&'static s
 
 const fn modern_leave_reason(reason: modern_group::LeaveReason) -> &'static str {
     use modern_group::LeaveReason;
+
     match reason {
         LeaveReason::Requested => "requested",
         LeaveReason::SessionExpired => "session_expired",
@@ -100,6 +103,7 @@ const fn modern_leave_reason(reason: modern_group::LeaveReason) -> &'static str 
 /// Returns the name of an epoch bump's trigger, as used in events and the rebalance history.
 pub(crate) const fn epoch_trigger(trigger: modern_group::Trigger) -> &'static str {
     use modern_group::Trigger;
+
     match trigger {
         Trigger::MemberJoined => "member_joined",
         Trigger::MemberLeft => "member_left",

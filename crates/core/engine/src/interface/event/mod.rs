@@ -263,6 +263,7 @@ impl<'a> Events<'a> {
             let wall = self.now.wall;
             self.observer.event(&Event { seq, node, at, wall, cause, caller, kind: kind() });
         }
+
         seq
     }
 }

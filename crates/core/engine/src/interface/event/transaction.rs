@@ -69,10 +69,12 @@ impl TransactionChange {
 
     pub(super) fn fields(&self, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
         use FieldValue::{Integer, Null, Text};
+
         if let Self::State { producer, .. } | Self::Fenced { producer, .. } | Self::TimedOut { producer, .. } = self {
             visit("pid", Integer(producer.id.get()));
             visit("epoch", Integer(producer.epoch.get().into()));
         }
+
         match self {
             Self::State { state, .. } => visit("state", Text(state.name())),
             Self::Fenced { client, by, .. } => {

@@ -38,6 +38,7 @@ impl Input {
                 partition.records = None;
             }
         }
+
         Self::PeerResponse(call, Some(VerifiedResponse(body)))
     }
 }

@@ -101,6 +101,7 @@ impl Broker {
         let endpoint = |e: &BrokerEndpoint| {
             (e.name.clone(), Endpoint { host: e.host.clone(), port: e.port, security_protocol: e.security_protocol })
         };
+
         let feature = |f: &BrokerFeature| (f.name.clone(), (f.min_supported_version, f.max_supported_version));
         Self {
             incarnation_id: record.incarnation_id,
@@ -123,6 +124,7 @@ impl Broker {
             security_protocol: e.security_protocol,
             ..Default::default()
         };
+
         let feature = |(name, (min, max)): (&String, &(i16, i16))| BrokerFeature {
             name: name.clone(),
             min_supported_version: *min,

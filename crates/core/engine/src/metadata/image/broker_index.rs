@@ -49,6 +49,7 @@ impl BrokerIndex {
                 ids.insert(position, id);
             }
         }
+
         log_dirs(partition).for_each(|log_dir| increment(&mut self.replicas_by_log_dir, log_dir));
     }
 
@@ -60,6 +61,7 @@ impl BrokerIndex {
             if let Ok(position) = ids.binary_search(&id) {
                 ids.remove(position);
             }
+
             if ids.is_empty() {
                 topics.remove(topic);
             }
@@ -67,6 +69,7 @@ impl BrokerIndex {
                 self.replicas.remove(node);
             }
         }
+
         log_dirs(partition).for_each(|log_dir| decrement(&mut self.replicas_by_log_dir, log_dir));
     }
 

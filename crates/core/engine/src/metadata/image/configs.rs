@@ -159,12 +159,15 @@ impl Configs {
                 None => self.restore_ids.remove(&resource.name),
             };
         }
+
         let overrides = self.resources.entry(resource.clone()).or_default();
         self.held_bytes -= resource.bytes_with(overrides);
+
         match value {
             Some(value) => overrides.insert(key, value),
             None => overrides.remove(&key),
         };
+
         self.held_bytes += resource.bytes_with(overrides);
         if overrides.is_empty() {
             self.resources.remove(&resource);

@@ -123,28 +123,33 @@ impl Partition {
         if let Some(isr) = &record.isr {
             self.isr = nodes(isr);
         }
+
         if record.leader != NO_LEADER_CHANGE {
             self.leader = NodeId::from_wire(record.leader);
             self.leader_epoch = self.leader_epoch.next();
         }
+
         if let Some(replicas) = &record.replicas {
             self.replicas = nodes(replicas);
         }
         if let Some(removing) = &record.removing_replicas {
             self.removing = nodes(removing);
         }
+
         if let Some(adding) = &record.adding_replicas {
             self.adding = nodes(adding);
         }
         if record.leader_recovery_state >= 0 {
             self.leader_recovery_state = record.leader_recovery_state;
         }
+
         if let Some(directories) = &record.directories {
             self.directories.clone_from(directories);
         }
         if let Some(elr) = &record.eligible_leader_replicas {
             self.eligible_leader_replicas = nodes(elr);
         }
+
         if let Some(last) = &record.last_known_elr {
             self.last_known_elr = nodes(last);
         }

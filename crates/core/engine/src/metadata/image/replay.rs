@@ -39,6 +39,7 @@ impl Image {
 
     fn apply(&mut self, record: &MetadataRecord) -> Result {
         use MetadataRecord as R;
+
         match record {
             R::RegisterBrokerRecord(r) => {
                 self.brokers.insert(NodeId::new(r.broker_id), Broker::from_record(r));
@@ -93,22 +94,26 @@ impl Image {
         if broker.epoch != BrokerEpoch::new(r.broker_epoch) {
             return Err("the broker epoch does not match the registration");
         }
+
         match r.fenced {
             -1 => broker.is_fenced = false,
             1 => broker.is_fenced = true,
             _ => {}
         }
+
         match r.in_controlled_shutdown {
             -1 => broker.is_in_controlled_shutdown = false,
             1 => broker.is_in_controlled_shutdown = true,
             _ => {}
         }
+
         if !r.log_dirs.is_empty() {
             broker.log_dirs.clone_from(&r.log_dirs);
         }
         if let Some(cordoned) = &r.cordoned_log_dirs {
             broker.cordoned_log_dirs = Some(cordoned.clone());
         }
+
         Ok(())
     }
 
@@ -158,6 +163,7 @@ impl Image {
             self.topics.clear_all_elr();
             return Ok(());
         }
+
         let id = self.topics.by_name(&r.topic_name).ok_or("the topic does not exist")?.id;
         self.topics.clear_elr(id);
         Ok(())
@@ -167,10 +173,12 @@ impl Image {
         if r.next_producer_id < self.producer_ids.next_producer_id {
             return Err("the next producer id would move backwards");
         }
+
         self.producer_ids = ProducerIds {
             next_producer_id: r.next_producer_id,
             allocated_to: Some((NodeId::new(r.broker_id), r.broker_epoch)),
         };
+
         Ok(())
     }
 }
@@ -179,6 +187,7 @@ impl Image {
 #[must_use]
 pub(crate) const fn type_name(record: &MetadataRecord) -> &'static str {
     use MetadataRecord as R;
+
     match record {
         R::RegisterBrokerRecord(_) => "REGISTER_BROKER_RECORD",
         R::UnregisterBrokerRecord(_) => "UNREGISTER_BROKER_RECORD",

@@ -97,15 +97,18 @@ impl SecurityMetadata {
     /// Returns the estimated memory of the entry that `record` replaces or removes, and of the one that it adds.
     pub(crate) fn size_change(&self, record: &MetadataRecord) -> SizeChange {
         use MetadataRecord as R;
+
         let of_texts = |text_bytes: usize| (ENTRY_BYTES + TEXT_COPIES * text_bytes) as u64;
         let of_acl = |id| {
             let acl = self.acls.get(id);
             acl.map_or(0, |it| of_texts(it.resource_name.len() + it.principal.len() + it.host.len()))
         };
+
         let of_credential = |user: &str, mechanism: i8| {
             let credential = self.credentials(user).iter().find(|it| it.mechanism.code() == mechanism);
             credential.map_or(0, |it| of_texts(user.len() + it.salt.len()))
         };
+
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other record type changes these entries")]
         match record {
             R::AccessControlEntryRecord(r) => SizeChange {
@@ -137,6 +140,7 @@ impl SecurityMetadata {
     /// such a record could grant access.
     pub(super) fn replay(&mut self, record: &MetadataRecord) -> Result<(), &'static str> {
         use MetadataRecord as R;
+
         let change = self.size_change(record);
         #[expect(clippy::wildcard_enum_match_arm, reason = "the image handles all other record types")]
         match record {
@@ -166,6 +170,7 @@ impl SecurityMetadata {
             }
             _ => {}
         }
+
         self.held_bytes = self.held_bytes + change.added_bytes - change.removed_bytes;
         Ok(())
     }
@@ -174,6 +179,7 @@ impl SecurityMetadata {
         let users = Arc::make_mut(&mut self.users);
         let Some(credentials) = users.get_mut(user) else { return };
         credentials.retain(|stored| stored.mechanism.code() != mechanism);
+
         if credentials.is_empty() {
             users.remove(user);
         }
@@ -184,6 +190,7 @@ impl SecurityMetadata {
         for (entity, values) in self.quotas.iter() {
             records.extend(values.iter().map(|(key, value)| quota_record(entity, key, Some(*value)).into()));
         }
+
         records.extend(self.acls.iter().map(|(id, acl)| acl_record(id, acl).into()));
         for (user, credentials) in self.users.iter() {
             records.extend(credentials.iter().map(|credential| credential_record(user, credential).into()));

@@ -21,6 +21,7 @@ impl Image {
         records.extend(self.brokers.iter().map(|(id, broker)| broker.to_record(id.get()).into()));
         self.push_topics(&mut records);
         self.push_configs(&mut records);
+
         if let Some((broker, epoch)) = self.producer_ids.allocated_to {
             let record = ProducerIdsRecord {
                 broker_id: broker.get(),
@@ -30,6 +31,7 @@ impl Image {
             };
             records.push(record.into());
         }
+
         self.security.push_records(&mut records);
         records
     }

@@ -150,6 +150,7 @@ impl Topics {
         if self.by_name.contains_key(&name) || self.by_id.contains_key(&id) {
             return false;
         }
+
         self.normalized.extend(normalize(&name).map(|normalized| (normalized, id)));
         self.by_name.insert(name.clone(), id);
         self.by_id.insert(id, Arc::new(Topic { name, id, partitions: Vec::new() }));
@@ -159,10 +160,12 @@ impl Topics {
     pub(super) fn remove(&mut self, id: TopicId) -> Option<Arc<Topic>> {
         let topic = self.by_id.remove(&id)?;
         self.by_name.remove(&topic.name);
+
         if let Some(normalized) = normalize(&topic.name) {
             self.normalized.remove(&(normalized, id));
         }
         self.partition_count -= topic.partitions.len();
+
         // Remove the highest id first, so that the index does not have to shift the remaining ids.
         let partitions: Vec<_> = topic.iter().collect();
         for (id, partition) in partitions.into_iter().rev() {
@@ -170,6 +173,7 @@ impl Topics {
             self.by_broker.remove_replicas(&topic.name, id, partition);
             self.by_broker.move_leadership(partition.leader, None);
         }
+
         Some(topic)
     }
 
@@ -180,6 +184,7 @@ impl Topics {
         if index > partitions.len() {
             return false;
         }
+
         let id = PartitionId::new(id);
         if let Some(replaced) = partitions.get_mut(index) {
             self.counts.remove(replaced);
@@ -190,6 +195,7 @@ impl Topics {
             partitions.push(partition);
             self.partition_count += 1;
         }
+
         let partition = &partitions[index];
         self.counts.add(partition);
         self.by_broker.add_replicas(name, id, partition);
@@ -210,6 +216,7 @@ impl Topics {
         let Some(topic) = self.by_id.get_mut(&topic_id).filter(|topic| topic.partitions.iter().any(has_elr)) else {
             return;
         };
+
         for partition in Arc::make_mut(topic).partitions.iter_mut().filter(|partition| has_elr(partition)) {
             partition.change(&PartitionChangeRecord {
                 eligible_leader_replicas: Some(Vec::new()),
@@ -226,6 +233,7 @@ impl Topics {
         let id = PartitionId::new(record.partition_id);
         let previous_leader = partition.leader;
         self.counts.remove(partition);
+
         if record.replicas.is_some() || record.directories.is_some() {
             self.by_broker.remove_replicas(name, id, partition);
             partition.change(record);
@@ -233,6 +241,7 @@ impl Topics {
         } else {
             partition.change(record);
         }
+
         self.by_broker.move_leadership(previous_leader, partition.leader);
         self.counts.add(partition);
         Some(())

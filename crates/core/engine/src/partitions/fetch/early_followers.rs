@@ -45,11 +45,13 @@ impl FetchRequester {
         else {
             return None;
         };
+
         let log = LogId { topic_id: *topic_id, partition: PartitionId::new(request.partition) };
         let is_initializing = || {
             let replica = replicas.get(log).filter(|it| it.is_leader() && it.leader_epoch() == epoch);
             replica.is_some_and(|replica| replica.is_opening() || replica.is_reopening())
         };
+
         let is_early = matches!(
             code,
             ErrorCode::UnknownLeaderEpoch | ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition
@@ -77,14 +79,17 @@ impl Fetches {
         for id in large {
             self.complete_soon(id, cx);
         }
+
         let is_ready = |id: &RequestId| {
             let fetch = self.pending.get(id);
             fetch.is_some_and(|fetch| fetch.slots.iter().any(|slot| fetch.requester.is_wait_over(slot, replicas, cx)))
         };
+
         let ready: Vec<RequestId> = small.into_iter().filter(is_ready).collect();
         for id in &ready {
             self.unpark(*id, cx);
         }
+
         ready
     }
 

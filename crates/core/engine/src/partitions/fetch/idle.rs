@@ -26,6 +26,7 @@ use crate::replica::IdleFetch;
 pub(super) fn idle_log(requester: &FetchRequester, partition: &CachedPartition, view: View<'_>) -> Option<LogId> {
     let found = requester.look_up(&partition.request, view).ok()?;
     let is_reported = partition.reported == Some((found.high_watermark.get(), found.log_start_offset.get()));
+
     let is_recorded = || {
         requester.follower.is_none_or(|follower| {
             let position = follower.position(&partition.request, &found, view.image);
@@ -59,6 +60,7 @@ impl Fetches {
         for fetch in self.pending.values_mut() {
             fetch.requester.authorize(&mut fetch.slots, cx);
         }
+
         for log in self.sessions.idle_consumer_logs() {
             self.on_replica_changed(log);
         }

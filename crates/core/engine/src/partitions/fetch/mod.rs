@@ -102,9 +102,11 @@ impl Fetches {
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(u64::from(cx.config.fetch_max_bytes));
         let min_bytes = u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes);
         let max_wait_ms = i64::from(body.max_wait_ms).max(0);
+
         if body.session_epoch == 0 && requester.follower.is_none() {
             self.admit_session(request, &mut body, cx);
         }
+
         let (session, partitions) = match self.sessions.resolve(request.id, body, &requester, cx.now.mono) {
             Ok(resolved) => resolved,
             Err(code) => {
@@ -113,6 +115,7 @@ impl Fetches {
                 return None;
             }
         };
+
         let follower = requester.follower.map(|it| it.node);
         let mut fetch = Fetch {
             requester,
@@ -126,6 +129,7 @@ impl Fetches {
             slots: Vec::new(),
             read: None,
         };
+
         fetch.add_partitions(partitions, cx);
         self.pending.insert(request.id, Box::new(fetch));
         Some((request.id, follower))
@@ -144,14 +148,17 @@ impl Fetches {
             fetch.add_partitions(session.list_activated(fetch.slots.len()), cx);
             session.has_backlog
         });
+
         let is_over_rate = fetch.requester.follower.is_some() && self.throttle.is_exceeded(cx.now.mono);
         let reads = fetch.plan(View::of(replicas, cx), is_over_rate, cx.now.mono);
         if reads.is_throttled {
             fetch.limit_wait(self.throttle.available_at(cx.now.mono));
         }
+
         if has_backlog {
             fetch.limit_wait(cx.now.mono.plus_ms(SHORT_WAIT_MS));
         }
+
         let is_empty = fetch.slots.is_empty() && fetch.session == SessionUse::None;
         let is_final = is_final || is_empty || fetch.slots.iter().any(Slot::is_urgent);
         let is_final = (reads.has_remote && self.remote.poll(fetch, is_final, replicas, cx)) || is_final;
@@ -179,6 +186,7 @@ impl Fetches {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
         let Some(fetch) = self.pending.get_mut(&id) else { return };
         let Read { slots, is_final, .. } = fetch.read.take().expect("a request has one read in flight per ticket");
+
         let mut failed = false;
         for (index, result) in slots.into_iter().zip(results) {
             let slot = &mut fetch.slots[index];
@@ -194,6 +202,7 @@ impl Fetches {
                 }
             }
         }
+
         // A remote read may have ended in the meantime, and has not woken this request.
         let is_final = self.remote.poll(fetch, is_final, replicas, cx) || is_final;
         let size_bytes = fetch.size_bytes();
@@ -213,8 +222,10 @@ impl Fetches {
             self.try_complete(id, false, replicas, cx);
             return;
         }
+
         let missing_bytes = fetch.min_bytes.saturating_sub(size_bytes);
         self.parked.park(id, fetch.requester.fetch_isolation(), missing_bytes, fetch.slots.len());
+
         for slot in &mut fetch.slots {
             if let Ok(found) = &slot.lookup {
                 self.parked.watch(id, found.log, u64::from(slot.request.max_bytes).saturating_sub(slot.read_bytes()));
@@ -222,8 +233,10 @@ impl Fetches {
             if let Some(log) = slot.awaits {
                 self.awaiting.entry(log).or_default().insert(id);
             }
+
             slot.read = None;
         }
+
         if let Some(deadline) = fetch.deadline {
             cx.timers.set(deadline, Timer::Fetch(id));
         }
@@ -300,6 +313,7 @@ impl Fetches {
         if !self.parked.unpark(id) {
             return false;
         }
+
         let fetch = &self.pending[&id];
         for log in fetch.slots.iter().filter_map(|slot| slot.awaits) {
             if let Some(awaiting) = self.awaiting.get_mut(&log) {
@@ -309,9 +323,11 @@ impl Fetches {
                 }
             }
         }
+
         if let Some(deadline) = fetch.deadline {
             cx.timers.cancel(deadline, Timer::Fetch(id));
         }
+
         true
     }
 
@@ -319,10 +335,12 @@ impl Fetches {
         let mut fetch = self.pending.remove(&id).expect("a request is finished only once");
         fetch.trim();
         fetch.read_ahead(replicas, cx);
+
         // The lag monitor reads a whole batch for each timestamp, which would show as bursts of consumer traffic.
         if fetch.requester.follower.is_none() && !fetch.requester.is_local() && !fetch.reader.is_lag_monitor() {
             fetch.report(id, cx);
         }
+
         for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {
             let found = slot.lookup.as_ref().expect("only a partition that was found is read");
             // The replica may have been deleted during the read.
@@ -337,6 +355,7 @@ impl Fetches {
                 Some(_) => self.throttle.record(cx.now.mono, slot.read_bytes()),
             }
         }
+
         let response = fetch.into_response(&mut self.sessions, View::of(replicas, cx), cx.now.mono);
         cx.respond(id, ResponseBody::Fetch(response));
     }

@@ -64,17 +64,21 @@ impl Fetch {
             let Some(follower) = requester.follower else { return false };
             is_over_rate && view.replicas.get(log).is_some_and(|it| it.throttles_follower(follower.node))
         };
+
         for (index, slot) in self.slots.iter_mut().enumerate() {
             slot.read = None;
             slot.remote_read = None;
             slot.lookup = slot.denial.map_or_else(|| requester.look_up(&slot.request, view), Err);
+
             let error = slot.lookup.as_ref().err();
             slot.awaits = error.and_then(|code| requester.awaited_log(&slot.request, *code, view.replicas));
+
             let Some(found) = slot.lookup.as_ref().ok().filter(|found| found.has_records()) else { continue };
             if is_held_back(found.log) {
                 reads.is_throttled = true;
                 continue;
             }
+
             let replica = view.replicas.get(found.log).expect("the lookup has found the replica");
             let read = requester.log_read(&slot.request, found, self.max_bytes, replica.verification(found.from, now));
             if replica.is_remote(found.from) {
@@ -83,9 +87,11 @@ impl Fetch {
                 reads.has_remote = true;
                 continue;
             }
+
             reads.jobs.push(read);
             reads.slots.push(index);
         }
+
         reads
     }
 
@@ -100,6 +106,7 @@ impl Fetch {
             if size_bytes == 0 {
                 continue;
             }
+
             if is_first || size_bytes <= remaining.min(u64::from(slot.request.max_bytes)) {
                 remaining = remaining.saturating_sub(size_bytes);
                 is_first = false;
@@ -137,6 +144,7 @@ impl FetchRequester {
         let replica = self
             .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if code == ErrorCode::KafkaStorageError { self.storage_error() } else { code })?;
+
         // Do not serve reads from a follower that is out of sync, fenced, shutting down or withdrawn. DeleteRecords may
         // not have waited for it, so it could return deleted records. A repair may need such a follower, and drops
         // deleted records itself.
@@ -148,10 +156,12 @@ impl FetchRequester {
         if !replica.is_leader() && !self.is_repair && is_left_out() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+
         let from = Offset::from_wire(request.fetch_offset).ok_or(ErrorCode::OffsetOutOfRange)?;
         if self.is_repair && (from >= replica.log_end_offset() || replica.is_remote(from)) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
+
         // A consumer that sends no leader epoch may mistake a follower for the leader, and fetch an offset that only
         // the leader has. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE, which
         // makes the consumer reset a valid position just because this replica has applied retention first.
@@ -159,16 +169,19 @@ impl FetchRequester {
         if !replica.is_leader() && is_deleted {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+
         // A leader that has lost contact with the controller may have a successor, from which the consumer has read.
         let may_have_successor = replica.may_have_successor(view.may_be_fenced);
         if may_have_successor && self.follower.is_none() && from > replica.log_end_offset() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+
         // The consumer would otherwise wait here until its metadata expires, while the successor gets new records.
         let is_consumer = self.follower.is_none() && !self.is_repair && !self.is_local();
         if is_consumer && replica.is_isolated() && from >= replica.fetch_bound(self.fetch_isolation()) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+
         // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached
         // one from a request with a newer version.
         let last_epoch = if self.version >= FIRST_VERSION_WITH_LAST_EPOCH { request.last_epoch } else { None };
@@ -182,9 +195,11 @@ impl FetchRequester {
                 None => self.preferred_read_replica(replica, from, view).map(Redirect::PreferredReplica),
             },
         };
+
         if self.follower.is_some() && redirect.is_none() && replica.is_remote(from) {
             return Err(ErrorCode::OffsetMovedToTieredStorage);
         }
+
         Ok(PartitionLookup {
             log,
             from,
@@ -204,6 +219,7 @@ impl FetchRequester {
         {
             return None;
         }
+
         let is_same_rack = |node: NodeId| {
             view.image
                 .brokers
@@ -223,6 +239,7 @@ fn check_follower(follower: Follower, request: &PartitionRequest, log: LogId, im
         let has_epoch = request.current_leader_epoch.is_some();
         return Err(if has_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower });
     }
+
     let registered = image.brokers.get(&follower.node).map(|broker| broker.epoch);
     let is_stale_epoch =
         follower.broker_epoch.is_some_and(|epoch| registered.is_some_and(|registered| epoch < registered));

@@ -39,15 +39,18 @@ impl Readers {
         if reader.is_lag_monitor() {
             return;
         }
+
         let known = self.by_log.entry(log).or_default();
         if let Some((_, at)) = known.iter_mut().find(|(it, _)| it == reader) {
             *at = now;
             return;
         }
+
         if known.len() == MAX_READERS_PER_LOG {
             let oldest = known.iter().enumerate().min_by_key(|(_, (_, at))| *at).map(|(index, _)| index);
             oldest.map(|index| known.swap_remove(index));
         }
+
         known.push((reader.clone(), now));
     }
 

@@ -62,6 +62,7 @@ impl RemoteReads {
         let now = cx.now.mono;
         let mut has_records = false;
         let mut is_waiting = false;
+
         let mut wanted = fetch.slots.iter().filter_map(|slot| slot.remote_read.as_deref());
         let has_read = wanted.any(|read| self.reads.contains_key(&key_of(read)));
         let mut max_reads = if has_read { MAX_READS } else { MAX_FIRST_READS };
@@ -87,15 +88,18 @@ impl RemoteReads {
                     }
                 }
             }
+
             slot.remote_read = Some(read);
             is_waiting = true;
         }
+
         if is_waiting {
             fetch.limit_wait(fetch.arrived.plus_ms(cx.config.remote_storage.fetch_max_wait_ms));
         }
         if is_waiting && self.throttle.is_exceeded(now) {
             fetch.limit_wait(self.throttle.available_at(now));
         }
+
         has_records
     }
 
@@ -125,19 +129,23 @@ impl Fetches {
         let size_bytes = records.as_ref().map(|it| it.records.size_bytes() as u64);
         let retention_ms = if records.is_some() { RESULT_RETENTION_MS } else { ERROR_RETENTION_MS };
         self.remote.reads.insert(key_of(read), State::Done(records, cx.now.mono.plus_ms(retention_ms)));
+
         if let Some(size_bytes) = size_bytes {
             self.remote.throttle.record(cx.now.mono, size_bytes);
+
             let is_waiting = |fetch: &Fetch| {
                 fetch.slots.iter().filter_map(|slot| slot.remote_read.as_deref()).any(|it| key_of(it) == key_of(read))
             };
             let waiting: Vec<_> =
                 self.parked.parked_on(read.log).into_iter().filter(|id| is_waiting(&self.pending[id])).collect();
+
             // One result serves one request. Any other starts a read of its own, which finds the chunk in the cache.
             for id in waiting {
                 self.unpark(id, cx);
                 self.try_complete(id, false, replicas, cx);
             }
         }
+
         self.remote.expire(cx);
     }
 }

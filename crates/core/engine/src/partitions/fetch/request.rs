@@ -45,6 +45,7 @@ impl Fetch {
         if partitions.is_empty() {
             return;
         }
+
         let first = self.slots.len();
         let lookup = Err(ErrorCode::UnknownServerError);
         let slot = |request| Slot {
@@ -56,6 +57,7 @@ impl Fetch {
             remote_read: None,
             before_damage: None,
         };
+
         self.slots.extend(partitions.into_iter().map(slot));
         self.requester.authorize(&mut self.slots[first..], cx);
     }

@@ -63,6 +63,7 @@ impl FetchRequester {
             guard.finish(cx.effects);
             is_denied
         });
+
         Self {
             origin: request.origin.clone(),
             version: request.version,
@@ -89,6 +90,7 @@ impl FetchRequester {
                 let denial = guard.on_topic_ref(Operation::Read, slots[0].request.topic.to_ref()).err();
                 slots.iter_mut().for_each(|slot| slot.denial = denial);
             }
+
             guard.finish(cx.effects);
         }
     }

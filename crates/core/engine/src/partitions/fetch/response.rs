@@ -33,6 +33,7 @@ impl Fetch {
         let Self { requester, session: used, slots, arrived, max_wait_ms, .. } = self;
         let mut response = FetchResponse { session_id: used.id(), ..Default::default() };
         let is_expired = arrived.plus_ms(max_wait_ms) <= now;
+
         let mut session = sessions.session_of(used);
         let mut visited = Vec::with_capacity(session.as_ref().map_or(0, |_| slots.len()));
         for slot in slots {
@@ -45,11 +46,13 @@ impl Fetch {
                     continue;
                 }
             }
+
             if let Err(code) = slot.lookup {
                 data = with_leader(data, code, &slot.request, &requester, &mut response, view);
             }
             push(&mut response.responses, slot.request.topic, data);
         }
+
         sessions.finish(used, visited, |requester, partition| idle_log(requester, partition, view));
         response
     }
@@ -147,6 +150,7 @@ fn with_leader(
     if !is_redirect || requester.version < FIRST_VERSION_WITH_ENDPOINTS {
         return data;
     }
+
     // Followers get endpoints from the metadata, not from the response.
     let listener = if requester.follower.is_none() { &*requester.origin.listener } else { "" };
     let hint = locate_for(Viewer::Broker, image, request.topic.to_ref(), request.partition)
@@ -155,11 +159,13 @@ fn with_leader(
     if let Some(hint) = hint.filter(|hint| !hint.contradicts(code, config.node_id)) {
         data.current_leader =
             LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };
+
         if let Some((host, port, rack)) = hint.endpoint {
             let endpoint = NodeEndpoint { node_id: hint.leader_id, host, port, rack, ..Default::default() };
             push_unique(&mut response.node_endpoints, endpoint);
         }
     }
+
     data
 }
 
@@ -169,6 +175,7 @@ fn push(topics: &mut Vec<FetchableTopicResponse>, key: TopicKey, data: Partition
         TopicKey::Name(name) => (&**name, ottla_protocol::ids::Uuid::ZERO),
         TopicKey::Id(id) => ("", *id),
     };
+
     match topics.last_mut() {
         Some(topic) if topic.topic == name && topic.topic_id == id => topic.partitions.push(data),
         _ => topics.push(FetchableTopicResponse {

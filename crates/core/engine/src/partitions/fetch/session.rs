@@ -96,6 +96,7 @@ impl Session {
     pub(super) fn upsert(&mut self, request: PartitionRequest, index: &mut IdleIndex) {
         let key = request.key();
         self.activate(&key, index);
+
         if let Some(cached) = self.partitions.get_mut(&key) {
             cached.request = request;
         } else {
@@ -116,6 +117,7 @@ impl Session {
     pub(super) fn activate(&mut self, key: &PartitionKey, index: &mut IdleIndex) {
         let Some(cached) = self.partitions.get_mut(key) else { return };
         let Some(log) = cached.idle.take() else { return };
+
         self.active.insert(cached.rank, key.clone());
         self.activated.push(key.clone());
         index.partitions.remove(&(log, self.id));
@@ -159,6 +161,7 @@ impl Session {
     /// Records the result for one partition. Returns whether an incremental response must include it.
     pub(super) fn record_result(&mut self, request: &PartitionRequest, data: &PartitionData) -> bool {
         let Some(cached) = self.partitions.get_mut(&request.key()) else { return true };
+
         // Offsets that come with an error or a diverging epoch do not count as reported, because the client ignores
         // them.
         let has_offsets = data.error_code == 0 && data.diverging_epoch.end_offset < 0;
@@ -188,6 +191,7 @@ impl Session {
                 cached.rank = self.next_rank;
                 self.active.insert(cached.rank, key.clone());
             }
+
             if visit == Visit::CaughtUp
                 && let Some(log) = idle_log(&self.requester, cached)
             {

@@ -103,23 +103,27 @@ impl SessionCache {
         if !matches!(body.session_epoch, -1 | 0) {
             return self.continue_session(request, &body, partitions, requester, now);
         }
+
         self.remove(body.session_id);
         if body.session_epoch == 0
             && let Some(follower) = requester.follower
         {
             self.remove_earlier_incarnations(follower);
         }
+
         let is_cacheable =
             (1..=MAX_PARTITIONS_PER_FETCH).contains(&partitions.len()) && !has_overlong_name(&partitions);
         if body.session_epoch == -1 || !is_cacheable || !self.evict_for(None, partitions.len(), requester, now) {
             return Ok((SessionUse::None, partitions));
         }
+
         let id = loop {
             let id = self.random.positive_i32();
             if !self.sessions.contains_key(&id) {
                 break id;
             }
         };
+
         let mut session = Session::new(id, requester.clone(), request, now);
         partitions.iter().for_each(|partition| session.upsert(partition.clone(), &mut self.idle));
         self.partition_count += session.partitions.len();
@@ -140,6 +144,7 @@ impl SessionCache {
         if uses_ids(&session.requester) != uses_ids(requester) {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
+
         if session.next_epoch != body.session_epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
@@ -147,34 +152,42 @@ impl SessionCache {
             self.remove(id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
+
         let session = self.sessions.get_mut(&id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
         let is_same_requester = session.requester == *requester;
         if !is_same_requester {
             session.activate_all(&mut self.idle);
             session.requester = requester.clone();
         }
+
         self.partition_count -= session.partitions.len();
         partitions.into_iter().for_each(|partition| session.upsert(partition, &mut self.idle));
+
         for topic in &body.forgotten_topics_data {
             let key = topic_key(&topic.topic, topic.topic_id, requester);
             topic.partitions.iter().for_each(|partition| session.forget(&(key.clone(), *partition), &mut self.idle));
         }
+
         self.partition_count += session.partitions.len();
+
         // Update `last_used` only after activating the partitions above. Activation records the follower's last fetch
         // of a partition, and that record must carry the time of the previous request.
         session.last_used = now;
         session.request = request;
         session.next_epoch = session.next_epoch.checked_add(1).unwrap_or(1);
+
         // Only a follower's session may hold more partitions than one request. Such a session is closed if its
         // requester changes, because each change activates all partitions.
         if session.partitions.len() > MAX_PARTITIONS_PER_FETCH && !(is_same_requester && requester.follower.is_some()) {
             self.remove(id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
+
         if session.partitions.is_empty() {
             self.sessions.remove(&id);
             return Ok((SessionUse::None, Vec::new()));
         }
+
         Ok((SessionUse::Continued(id, request), session.list_active()))
     }
 
@@ -196,6 +209,7 @@ impl SessionCache {
             let Some((&id, _)) = oldest else { return false };
             self.remove(id);
         }
+
         true
     }
 
@@ -258,6 +272,7 @@ impl SessionCache {
                 session.activate(&key, &mut self.idle);
             }
         }
+
         activated
     }
 
@@ -323,5 +338,6 @@ fn flatten_partitions(topics: Vec<FetchTopic>, requester: &FetchRequester) -> Ve
             });
         }
     }
+
     requests
 }

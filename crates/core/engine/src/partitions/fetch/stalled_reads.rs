@@ -25,6 +25,7 @@ impl Fetches {
             let job = if follower.is_some() { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
             reads.push(ReadInFlight { id: ReadId::Fetch(read.ticket), job, logs, follower });
         }
+
         reads
     }
 
@@ -38,6 +39,7 @@ impl Fetches {
             fetch.slots[index].lookup = Err(ErrorCode::NotLeaderOrFollower);
             fetch.slots[index].read = None;
         }
+
         self.finish(id, replicas, cx);
     }
 }

@@ -47,6 +47,7 @@ impl PendingProduce {
                     self.reject_for_retry(slot, &error.message(), cx);
                     continue;
                 }
+
                 established.insert(producer.id);
             } else {
                 established.on_memory_available();

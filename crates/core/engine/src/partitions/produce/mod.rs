@@ -121,9 +121,11 @@ impl Produces {
             pending.finish(request.id, cx);
             return;
         }
+
         if Viewer::of(request).is_restore() {
             return self.append_restored(Admission { pending, jobs }, replicas, cx);
         }
+
         let ticket = cx.tickets.next();
         cx.effects.push(Effect::CheckRecords(ticket, jobs));
         self.by_ticket.insert(ticket, request.id);
@@ -161,6 +163,7 @@ impl Produces {
             unreachable!("a request stays in the Verifying stage until its verdicts arrive")
         };
         pending.apply_verdicts(verdicts, replicas, cx);
+
         let connection = pending.connection;
         self.append(id, results, replicas, cx);
         self.append_in_order(connection, replicas, verifier, cx);
@@ -180,10 +183,12 @@ impl Produces {
             let Stage::Checked(results) = &mut pending.stage else { return };
             let results = core::mem::take(results);
             pending.admit_producers(&results, &mut self.established, replicas, cx);
+
             if let Some(verification) = pending.prepare_transaction(&results, replicas, cx) {
                 pending.stage = Stage::Verifying(results);
                 return verifier.submit(verification);
             }
+
             self.append(id, results, replicas, cx);
         }
     }
@@ -197,11 +202,14 @@ impl Produces {
                 self.order.remove(&pending.connection);
             }
         }
+
         let deadline = (pending.acks == Acks::All).then(|| cx.now.mono.plus_ms(i64::from(pending.timeout_ms)));
         pending.stage = Stage::Appending { deadline };
+
         if let Some(at) = deadline {
             cx.timers.set(at, Timer::Produce(id));
         }
+
         let mut done = Vec::new();
         for (slot, result) in core::mem::take(&mut pending.jobs).into_iter().zip(results) {
             match result {
@@ -211,6 +219,7 @@ impl Produces {
                 Ok(batch) => pending.append(ProduceSlot { request: id, slot }, batch, replicas, &mut done, cx),
             }
         }
+
         if pending.open_slots == 0 {
             self.end(id, cx);
         } else {
@@ -239,6 +248,7 @@ impl Produces {
                     pending.set_log_start(waiter.slot, error.code, replicas);
                 }
             }
+
             if pending.open_slots == 0 {
                 self.end(waiter.request, cx);
             }

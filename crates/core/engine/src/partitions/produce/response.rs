@@ -28,6 +28,7 @@ impl PendingProduce {
         response.base_offset = acked.base_offset.get();
         response.log_append_time_ms = acked.log_append_time.map_or(-1, |time| time.get());
         response.log_start_offset = replica.map_or(-1, |replica| replica.log_start_offset().get());
+
         let latency_us = cx.now.mono.as_micros().saturating_sub(self.arrived.as_micros());
         if let Some(replica) = replica {
             cx.events.report(Cause::Request(waiter.request), || EventKind::ProducerAcked {
@@ -45,6 +46,7 @@ impl PendingProduce {
         let version = self.version;
         let Some((log, response)) = self.close(slot) else { return };
         response.error_code = code.code();
+
         let needs_leader_hint = code == ErrorCode::NotLeaderOrFollower && version >= FIRST_VERSION_WITH_LEADER;
         if needs_leader_hint
             && let Some(log) = log
@@ -53,11 +55,13 @@ impl PendingProduce {
         {
             response.current_leader =
                 LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };
+
             if let Some((host, port, rack)) = hint.endpoint {
                 let endpoint = NodeEndpoint { node_id: hint.leader_id, host, port, rack, ..Default::default() };
                 push_unique(&mut self.response.node_endpoints, endpoint);
             }
         }
+
         self.has_failed = true;
         if let Some(log) = log {
             let topic = cx.image.topics.by_id(log.topic_id).map(|topic| topic.name.clone());
@@ -78,6 +82,7 @@ impl PendingProduce {
     ) {
         self.reject(slot, error.code, cx);
         self.set_log_start(slot, error.code, replicas);
+
         let response = self.response_of(slot);
         response.error_message = error.message;
         response.record_errors = error
@@ -113,6 +118,7 @@ impl PendingProduce {
                 | ErrorCode::InvalidTxnState
                 | ErrorCode::UnknownProducerId
         ) || (code == ErrorCode::InvalidProducerEpoch && !is_verified);
+
         if includes_log_start && let Some(replica) = entry.log.and_then(|log| replicas.get(log)) {
             self.response_of(slot).log_start_offset = replica.log_start_offset().get();
         }

@@ -19,6 +19,7 @@ impl Produces {
         for (slot, job) in core::mem::take(&mut pending.jobs).into_iter().zip(jobs) {
             let Slot { log, expected_offset, .. } = pending.slots[slot];
             let replica = log.and_then(|log| replicas.get_mut(log)).expect("admission has found the replica");
+
             let previous_end = expected_offset.expect("admission requires the offset from a restore");
             let waiter = Waiter::Produce(ProduceSlot { request: pending.id, slot });
             let result = replica.append_restored(&job.records, previous_end, waiter, cx.now, &mut done, cx.effects);
@@ -26,6 +27,7 @@ impl Produces {
                 done.push(Completion { waiter, outcome: Err(error) });
             }
         }
+
         let deadline = cx.now.mono.plus_ms(i64::from(pending.timeout_ms));
         pending.stage = Stage::Appending { deadline: Some(deadline) };
         cx.timers.set(deadline, Timer::Produce(pending.id));

@@ -35,6 +35,7 @@ impl PendingProduce {
                 batches.push((*slot, producer));
             }
         }
+
         let producer = batches.first().map(|(_, it)| ProducerIdAndEpoch { id: it.id, epoch: it.epoch })?;
         let has_one_producer = batches.iter().all(|(_, it)| (it.id, it.epoch) == (producer.id, producer.epoch));
         let transactional_id = match self.transactional_id.take() {
@@ -42,21 +43,25 @@ impl PendingProduce {
             Some(_) => return self.reject_all(ErrorCode::InvalidProducerIdMapping, cx),
             None => return self.reject_all(ErrorCode::TransactionalIdAuthorizationFailed, cx),
         };
+
         self.producer = Some(producer);
         let protocol = self.protocol();
         if !protocol.needs_coordinator(cx.config) {
             return None;
         }
+
         let mut partitions = Vec::new();
         for (index, batch) in batches {
             let slot = &mut self.slots[index];
             let Some(replica) = slot.log.and_then(|log| replicas.get_mut(log)) else { continue };
             let guard = replica.begin_verification(producer, batch.base_sequence, cx.now.mono);
             slot.check = TransactionCheck::Verified { guard, starts_at_zero: protocol == ClientProtocol::ImplicitAdd };
+
             if guard.is_some() {
                 partitions.push(replica.name.clone());
             }
         }
+
         let requester = WriteRequest::Produce(self.id);
         let started_at = cx.now.mono;
         (!partitions.is_empty()).then_some(Verification {
@@ -75,6 +80,7 @@ impl PendingProduce {
             TransactionCheck::Verified { guard, .. } => Some((index, slot.log?, guard?)),
             TransactionCheck::None | TransactionCheck::Marker(_) => None,
         });
+
         for ((slot, log, guard), verdict) in guarded.collect::<Vec<_>>().into_iter().zip(verdicts) {
             match verdict {
                 Ok(()) => {}
@@ -84,6 +90,7 @@ impl PendingProduce {
                         replica.cancel_verification(producer, guard);
                     }
                     self.reject(slot, code, cx);
+
                     let is_not_added = code == ErrorCode::InvalidTxnState;
                     self.set_error_message(slot, is_not_added.then_some("Partition was not added to the transaction"));
                 }

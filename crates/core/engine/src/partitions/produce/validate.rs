@@ -55,14 +55,17 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         response: ProduceResponse { responses: Vec::with_capacity(body.topic_data.len()), ..Default::default() },
         stage: Stage::Checking,
     };
+
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
     let jobs = Vec::with_capacity(partition_count);
+
     let logs = (partition_count > 1).then(OrdSet::new);
     let mut admitter =
         Admitter { pending: &mut pending, jobs, logs, replicas, is_registry, viewer: Viewer::of(request) };
     for topic in body.topic_data {
         admitter.topic(topic, acks.is_some(), request, cx);
     }
+
     let jobs = admitter.jobs;
     Admission { pending, jobs }
 }
@@ -101,12 +104,14 @@ impl Admitter<'_> {
             TopicRef::Name(name) => may_write(request, name),
             TopicRef::Id(id) => cx.image.topics.by_id(id).is_none_or(|found| may_write(request, &found.name)),
         };
+
         let topic_index = self.pending.response.responses.len();
         let count = topic.partition_data.len();
         self.pending
             .response
             .responses
             .push(TopicProduceResponse { partition_responses: Vec::with_capacity(count), ..Default::default() });
+
         for partition in topic.partition_data {
             let located = locate_for(self.viewer, cx.image, named, partition.index);
             let result = if !acks_are_valid {
@@ -118,6 +123,7 @@ impl Admitter<'_> {
             };
             self.slot(topic_index, partition.index, located.ok(), result, cx);
         }
+
         let response = &mut self.pending.response.responses[topic_index];
         response.name = topic.name;
         response.topic_id = topic.topic_id;
@@ -129,8 +135,10 @@ impl Admitter<'_> {
         if self.logs.as_mut().is_some_and(|logs| !logs.insert(log)) {
             return Err(ErrorCode::InvalidRecord);
         }
+
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
+
         let rules = rules(&replica.config, &cx.config.memory, self.pending.version, cx.now.wall);
         let conditional = if self.is_registry { split_condition(records) } else { None };
         let (expected_offset, records) = match conditional {
@@ -138,6 +146,7 @@ impl Admitter<'_> {
             None if self.viewer.is_restore() => (Some(previous_end(data)?), records.clone()),
             None => (None, records.clone()),
         };
+
         let schema_rules = schema_rules(&replica.config, &replica.name.topic);
         Ok(Admitted { job: CheckJob { records, rules, schema_rules }, expected_offset })
     }
@@ -153,10 +162,12 @@ impl Admitter<'_> {
         let topic = &mut self.pending.response.responses[topic_index];
         let position = (topic_index, topic.partition_responses.len());
         topic.partition_responses.push(PartitionProduceResponse { index, base_offset: -1, ..Default::default() });
+
         let slot = self.pending.slots.len();
         let expected_offset = result.as_ref().ok().and_then(|admitted| admitted.expected_offset);
         self.pending.slots.push(Slot { position, log, is_open: true, check: TransactionCheck::None, expected_offset });
         self.pending.open_slots += 1;
+
         match result {
             Ok(Admitted { job, .. }) => {
                 self.pending.jobs.push(slot);

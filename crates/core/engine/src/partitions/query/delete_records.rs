@@ -58,6 +58,7 @@ impl Queries {
     ) {
         let id = request.id;
         let mut response = DeleteRecordsResponse::default();
+
         let deadline = cx.now.mono.plus_ms(body.timeout_ms.max(0).into());
         let mut remaining = 0;
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
@@ -68,22 +69,27 @@ impl Queries {
                     low_watermark: -1,
                     ..Default::default()
                 };
+
                 match plan_deletion(Viewer::of(request), &result.name, &partition, replicas, cx) {
                     Err(code) => entry.error_code = code.code(),
                     Ok(Action::Done(start)) => entry.low_watermark = start.get(),
                     Ok(Action::Propose(log, to)) => {
                         let replica = replicas.get_mut(log).expect("the plan has found the replica");
                         replica.propose_log_start(Proposer::DeleteRecords, to, cx.effects);
+
                         let is_saved = to <= replica.log_start_offset();
                         let deletion = Deletion { to, request: id, position: (topic_index, index), deadline, is_saved };
                         self.deletions.entry(log).or_default().push(deletion);
                         remaining += 1;
                     }
                 }
+
                 result.partitions.push(entry);
             }
+
             response.topics.push(result);
         }
+
         self.wait(id, ResponseBody::DeleteRecords(response), remaining, Some(deadline), cx);
     }
 
@@ -94,8 +100,10 @@ impl Queries {
         for deletion in deletions {
             deletion.is_saved = deletion.to <= replica.log_start_offset();
         }
+
         let low_watermark = replica.low_watermark(Followers::Live, cx.image.partition(log), cx.may_be_fenced);
         self.complete_deletions(log, |it| it.to <= low_watermark, Ok(low_watermark), cx);
+
         let now = cx.now.mono;
         self.complete_deletions(log, |it| it.is_saved && it.deadline <= now, Err(ErrorCode::RequestTimedOut), cx);
     }
@@ -133,6 +141,7 @@ impl Queries {
         if deletions.is_empty() {
             self.deletions.remove(&log);
         }
+
         for deletion in completed {
             self.complete_partition(deletion.request, cx, |body| {
                 let ResponseBody::DeleteRecords(response) = body else { unreachable!("only DeleteRecords deletes") };
@@ -153,27 +162,32 @@ fn plan_deletion(
     if let Some(internal) = InternalTopic::by_name(topic, cx.config) {
         return Err(internal.delete_records_error());
     }
+
     let replica = replicas.get_leader(log, None)?;
     if !replica.config.log.cleanup_policy.delete {
         return Err(ErrorCode::PolicyViolation);
     }
+
     let high_watermark = replica.high_watermark();
     let to = match partition.offset {
         HIGH_WATERMARK => high_watermark,
         offset => Offset::from_wire(offset).ok_or(ErrorCode::OffsetOutOfRange)?,
     };
+
     let low_watermark = replica.low_watermark(Followers::Live, cx.image.partition(log), cx.may_be_fenced);
     // No follower confirms these two results, and a successor may have a higher high watermark.
     let depends_on_high_watermark = to > high_watermark || (partition.offset == HIGH_WATERMARK && to <= low_watermark);
     if depends_on_high_watermark && replica.may_have_successor(cx.may_be_fenced) {
         return Err(ErrorCode::NotLeaderOrFollower);
     }
+
     if to > high_watermark {
         return Err(ErrorCode::OffsetOutOfRange);
     }
     if to <= low_watermark {
         return Ok(Action::Done(low_watermark));
     }
+
     Ok(Action::Propose(log, to))
 }
 

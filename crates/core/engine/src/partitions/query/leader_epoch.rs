@@ -40,6 +40,7 @@ pub(crate) fn offset_for_leader_epoch(
                     find(log, requested, replicas)
                 }
             });
+
             let (epoch, end) = found.unwrap_or_default();
             let mut entry = EpochEndOffset {
                 partition: requested.partition,
@@ -48,6 +49,7 @@ pub(crate) fn offset_for_leader_epoch(
                 end_offset: end.map_or(-1, Offset::get),
                 ..Default::default()
             };
+
             if is_inspection
                 && found.is_ok()
                 && let Ok(log) = log
@@ -59,8 +61,10 @@ pub(crate) fn offset_for_leader_epoch(
                 let field = Bytes::from([&epoch.to_be_bytes()[..], &end.get().to_be_bytes()].concat());
                 entry.unknown_tagged_fields.push(COMMITTED_END_TAG, field);
             }
+
             entry
         });
+
         let partitions = partitions.collect();
         OffsetForLeaderTopicResult { topic: topic.topic, partitions, ..Default::default() }
     });
@@ -83,20 +87,24 @@ fn inspect(
     if is_lost {
         return Err(ErrorCode::LogDirNotFound);
     }
+
     // `check_readable` can return `NOT_LEADER_OR_FOLLOWER` if the log is corrupt or still being opened. Replace that
     // error, or the controller would mistake this node for an Apache Kafka broker.
     match replica.check_readable(LeaderEpoch::from_wire(requested.current_leader_epoch)) {
         Err(ErrorCode::NotLeaderOrFollower) => return Err(ErrorCode::ReplicaNotAvailable),
         result => result?,
     }
+
     if replica.leader().is_some() {
         return find(log, requested, replicas);
     }
+
     // Reject the request until the replica is idle. An in-flight append or truncation from the previous epoch could
     // still move the log end offset.
     if !replica.is_idle() {
         return Err(ErrorCode::ReplicaNotAvailable);
     }
+
     let end = LeaderEpoch::from_wire(requested.leader_epoch).map(|epoch| replica.written_epoch_end(epoch));
     Ok(end.map_or((None, None), |(epoch, offset)| (epoch, Some(offset))))
 }

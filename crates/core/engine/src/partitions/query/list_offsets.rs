@@ -77,17 +77,20 @@ impl Queries {
             reads_uncommitted: body.replica_id != CONSUMER_REPLICA_ID,
             is_debugging: body.replica_id == DEBUGGING_REPLICA_ID,
         };
+
         let mut response = ListOffsetsResponse::default();
         let mut remaining = 0;
         let mut has_remote = false;
         let timeout_ms =
             if body.timeout_ms > 0 { body.timeout_ms.into() } else { cx.config.remote_storage.list_offsets_timeout_ms };
+
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
             let mut topic_response = ListOffsetsTopicResponse { name: topic.name, ..Default::default() };
             let mut occurrences = OrdMap::<i32, u32>::new();
             for partition in &topic.partitions {
                 *occurrences.entry(partition.partition_index).or_default() += 1;
             }
+
             for partition in topic.partitions {
                 let index = topic_response.partitions.len();
                 let found = match occurrences.remove(&partition.partition_index) {
@@ -95,6 +98,7 @@ impl Queries {
                     Some(_) => Err(ErrorCode::InvalidRequest),
                     None => continue,
                 };
+
                 let mut entry =
                     ListOffsetsPartitionResponse { partition_index: partition.partition_index, ..Default::default() };
                 match found {
@@ -109,6 +113,7 @@ impl Queries {
                         let ticket = cx.tickets.next();
                         let position = (topic_index, index);
                         let include_epoch = options.supports_leader_epoch();
+
                         let job = replica.find_offset(ticket, query, upper);
                         let is_remote = matches!(job, Effect::Remote(..));
                         self.searches.insert(
@@ -125,15 +130,19 @@ impl Queries {
                                 },
                             ),
                         );
+
                         remaining += 1;
                         has_remote = has_remote || is_remote;
                         cx.effects.push(job);
                     }
                 }
+
                 topic_response.partitions.push(entry);
             }
+
             response.topics.push(topic_response);
         }
+
         self.wait(
             id,
             ResponseBody::ListOffsets(response),
@@ -173,12 +182,14 @@ impl LookupOptions<'_> {
         let fetch_isolation =
             if self.reads_uncommitted { FetchIsolation::LogEnd } else { FetchIsolation::Committed(self.isolation) };
         let upper = replica.fetch_bound(fetch_isolation);
+
         // A new leader's high watermark may still be below the previous leader's high watermark (KIP-207).
         let is_behind = !self.reads_uncommitted && !replica.is_high_watermark_current();
         let not_available =
             if self.version >= 5 { ErrorCode::OffsetNotAvailable } else { ErrorCode::LeaderNotAvailable };
         let since =
             |version: i16, found| if self.version >= version { Ok(found) } else { Err(ErrorCode::UnsupportedVersion) };
+
         let error_if_not_found = if is_behind { not_available } else { ErrorCode::None };
         let search = |query| Lookup::Search { replica, query, upper, error_if_not_found };
         let at = |offset| Lookup::Offset { offset, epoch: replica.epoch_at(offset) };

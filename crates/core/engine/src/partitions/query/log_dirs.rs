@@ -41,6 +41,7 @@ pub(crate) fn describe_log_dirs(
         let pairs = topics.iter().flat_map(|t| t.partitions.iter().map(move |p| (t.topic.as_str(), *p)));
         pairs.collect::<OrdSet<_>>()
     });
+
     let mut topics: OrdMap<Uuid, OrdMap<&str, Vec<DescribeLogDirsPartition>>> = OrdMap::new();
     let mut add = |log_dir, log: LogId, size_bytes, partition| {
         let topic = image.topics.by_id(log.topic_id);
@@ -52,6 +53,7 @@ pub(crate) fn describe_log_dirs(
             topics.entry(log_dir).or_default().entry(name).or_default().push(partition);
         }
     };
+
     let wants_rates = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == WRITE_RATE_TAG);
     for dir in &dirs {
         for (log, size_bytes) in &dir.logs {
@@ -65,6 +67,7 @@ pub(crate) fn describe_log_dirs(
             add(replica.and_then(Replica::log_dir).unwrap_or(dir.id), *log, *size_bytes, partition);
         }
     }
+
     for FutureReplica { log, log_dir, size_bytes, offset_lag } in futures {
         let offset_lag = offset_lag.unwrap_or(-1);
         add(
@@ -74,6 +77,7 @@ pub(crate) fn describe_log_dirs(
             DescribeLogDirsPartition { offset_lag, is_future_key: true, ..Default::default() },
         );
     }
+
     let results = dirs.into_iter().map(|dir| DescribeLogDirsResult {
         is_cordoned: cordoned.contains(&dir.id),
         ..describe(topics.remove(&dir.id).unwrap_or_default(), dir)
@@ -89,6 +93,7 @@ fn describe(topics: OrdMap<&str, Vec<DescribeLogDirsPartition>>, dir: LogDirUsag
             ..Default::default()
         };
     }
+
     let topics = topics
         .into_iter()
         .map(|(name, partitions)| DescribeLogDirsTopic { name: name.into(), partitions, ..Default::default() })

@@ -29,6 +29,7 @@ pub(crate) fn describe_producers(
                 }
             }
         });
+
         let partitions = partitions.collect();
         TopicResponse { name: topic.name, partitions, ..Default::default() }
     });

@@ -38,6 +38,7 @@ pub(super) fn parse(
         if types.len() != 1 && types.len() as u64 != last.abs_diff(first) + 1 {
             return invalid("An acknowledgement batch must have one acknowledge type, or one for each offset.");
         }
+
         for run in types.chunk_by(|a, b| a == b) {
             let kind = match run[0] {
                 0 => AcknowledgeType::Gap,
@@ -48,10 +49,12 @@ pub(super) fn parse(
                 4 => return invalid("The acknowledge type RENEW requires IsRenewAck."),
                 _ => return invalid("The acknowledge type is unknown."),
             };
+
             let end = if types.len() == 1 { last + 1 } else { start.saturating_add_unsigned(run.len() as u64) };
             parsed.push((Offset::new(start)..Offset::new(end), kind));
             start = end;
         }
     }
+
     Ok(parsed)
 }

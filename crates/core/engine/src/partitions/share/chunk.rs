@@ -65,9 +65,11 @@ impl Chunk {
         let ReadSlice { records, next_offset, mut aborted, .. } = read;
         let bytes = records.in_memory().expect("the storage loads the batches into memory").clone();
         aborted.sort_unstable_by_key(|it| it.first_offset);
+
         let mut aborted = aborted.iter().peekable();
         let mut aborting = OrdSet::new();
         let mut deliverable = Vec::new();
+
         let mut position = 0..0;
         let mut end = Offset::ZERO;
         for batch in batches(&bytes) {
@@ -75,12 +77,16 @@ impl Chunk {
             if header.base_offset < end {
                 return None;
             }
+
             position = position.end..position.end + header.size_bytes as usize;
             end = header.next_offset();
+
             while let Some(transaction) = aborted.next_if(|it| it.first_offset < end) {
                 aborting.insert(Some(transaction.producer_id));
             }
+
             let is_aborted = header.attributes.is_transactional() && aborting.contains(&header.producer_id);
+
             // As in Kafka, a member acquires a marker, and acknowledges it as a gap.
             if header.attributes.is_control() {
                 aborting.remove(&header.producer_id);
@@ -89,6 +95,7 @@ impl Chunk {
                 deliverable.push(Batch { offsets: header.base_offset..end, position: position.clone() });
             }
         }
+
         let chunk = Self { offsets: from..next_offset, is_read_committed, is_used: false, bytes, batches: deliverable };
         (end <= next_offset).then_some(chunk)
     }
@@ -112,10 +119,12 @@ impl Chunk {
     pub(super) fn select(&self, window: &Window, max_record_locks: u64, limit: i16, budget: &mut Budget) -> Selection {
         let mut ranges = Vec::<(Range<Offset>, i16)>::new();
         let mut positions = Vec::<Range<usize>>::new();
+
         // The delivery count of the records that are delivered apart from all others.
         let mut isolated = None;
         let first = window.available(self.offsets.clone(), max_record_locks).next();
         let first = first.map_or(self.offsets.end, |span| span.offsets.start);
+
         let window_end = plus(window.start(), max_record_locks);
         'batches: for batch in &self.batches[self.batches.partition_point(|it| it.offsets.end <= first)..] {
             let mut is_included = false;
@@ -126,9 +135,11 @@ impl Chunk {
                 if is_too_large || is_used_up {
                     break 'batches;
                 }
+
                 if is_new && span.offsets.start >= window_end {
                     continue;
                 }
+
                 match (isolated, isolated_size(&span, limit)) {
                     (None, Some(size)) if budget.is_untouched => {
                         isolated = Some(span.delivery_count);
@@ -139,13 +150,16 @@ impl Chunk {
                     (Some(count), _) if count == span.delivery_count => {}
                     _ => break 'batches,
                 }
+
                 let mut offsets = span.offsets;
                 if budget.is_exact {
                     let room = if is_new { window_end.distance_from(offsets.start) } else { u64::MAX };
                     offsets.end = offsets.end.min(plus(offsets.start, budget.records.min(room)));
                 }
+
                 budget.records = budget.records.saturating_sub(len(&offsets));
                 budget.is_untouched = false;
+
                 match ranges.last_mut() {
                     Some((last, count))
                         if (last.end, *count) == (offsets.start, span.delivery_count)
@@ -155,6 +169,7 @@ impl Chunk {
                     }
                     Some(_) | None => ranges.push((offsets, span.delivery_count)),
                 }
+
                 if !core::mem::replace(&mut is_included, true) {
                     budget.bytes = budget.bytes.saturating_sub(batch.position.len() as u64);
                     match positions.last_mut() {
@@ -164,9 +179,11 @@ impl Chunk {
                 }
             }
         }
+
         if isolated.is_some() {
             budget.records = 0;
         }
+
         let records = match &positions[..] {
             [only] => self.bytes.slice(only.clone()),
             _ => positions.iter().map(|it| &self.bytes[it.clone()]).collect::<Vec<_>>().concat().into(),

@@ -65,6 +65,7 @@ impl<'a> Checks<'a> {
             guard.finish(cx.effects);
             verdict?;
         }
+
         locate(cx.image, topic, log.partition.get())?;
         self.replicas.get_leader(log, None)
     }
@@ -118,12 +119,14 @@ impl Shares {
     fn try_fetch(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) -> bool {
         let image = cx.image;
         let now = cx.now.mono;
+
         let member = self.pending[&id].member.clone();
         let settings = settings(&member.group, cx.config, image);
         let supply = self.find_supply(id, &settings, replicas, cx);
         let pending = self.pending.get_mut(&id).expect("the caller has looked the request up");
         let session = self.sessions.get_mut(&member).expect("the caller has looked the session up");
         let fetch = pending.fetch.as_mut().expect("the caller has checked that the request fetches");
+
         let has_error = pending.results.values().any(|it| it.fetch_error.is_some() || it.acknowledge_error.is_some());
         let is_due = has_error || fetch.deadline <= now;
         let is_enough = is_due || supply.bytes >= fetch.min_bytes || supply.records >= fetch.budget.records;
@@ -138,14 +141,17 @@ impl Shares {
                     self.changed.insert(key_of(&member.group, log));
                 }
             }
+
             return true;
         }
+
         let is_imminent = supply.is_imminent || !supply.reads.is_empty();
         let deadline = match is_due {
             true if is_imminent => *fetch.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS)),
             true => now,
             false => fetch.deadline,
         };
+
         // A client that fetches ahead cannot acknowledge while its fetch waits, so its records would keep the window
         // full. It waits for as long as it has held them, which doubles the wait with each empty response.
         let deadline = if supply.records == 0
@@ -156,9 +162,11 @@ impl Shares {
         } else {
             deadline
         };
+
         if deadline <= now {
             return true;
         }
+
         self.deadlines.set(Deadline::Request(id), deadline);
         if pending.parked_on.is_empty() {
             pending.parked_on.extend(session.partitions().map(|(log, _)| log));
@@ -166,11 +174,13 @@ impl Shares {
                 self.table.get_or_insert(*log, &member.group).waiting.insert(id);
             }
         }
+
         if is_enough && !supply.reads.is_empty() {
             for (read, _) in &supply.reads {
                 let partition = self.table.get_mut(read.log, &member.group).and_then(|it| it.active());
                 partition.expect("only an active share-partition is read").is_reading = true;
             }
+
             // A remote read is a job of its own, so that the other partitions do not wait for it.
             let mut local = Vec::new();
             for (read, load) in supply.reads {
@@ -178,11 +188,13 @@ impl Shares {
                     local.push((read, load));
                     continue;
                 };
+
                 let ticket = cx.tickets.next();
                 cx.effects.push(replica.load(ticket, read));
                 self.reads
                     .insert(ticket, Read { requester: id, group: member.group.clone(), reads: [(read, load)].into() });
             }
+
             if !local.is_empty() {
                 let ticket = cx.tickets.next();
                 let reads = local.iter().map(|(read, _)| *read).collect();
@@ -190,6 +202,7 @@ impl Shares {
                 self.reads.insert(ticket, Read { requester: id, group: member.group, reads: local });
             }
         }
+
         false
     }
 
@@ -206,6 +219,7 @@ impl Shares {
         let session = self.sessions.get_mut(&pending.member).expect("the caller has looked the session up");
         let fetch = pending.fetch.as_ref().expect("the caller has checked that the request fetches");
         let group = &pending.member.group;
+
         let mut supply = Supply::default();
         let checks = Checks { origin: &pending.origin, api: ApiKey::ShareFetch, replicas };
         for (log, added_at) in session.partitions() {
@@ -215,6 +229,7 @@ impl Shares {
             if pending.results.get(&log).is_some_and(|result| result.fetch_error.is_some()) {
                 continue;
             }
+
             let replica = match checks.leader(log, cx) {
                 Ok(replica) => replica,
                 Err(code) => {
@@ -222,16 +237,20 @@ impl Shares {
                     continue;
                 }
             };
+
             let entry = self.table.get_mut(log, group).expect("each partition of a session has an entry");
             let others = entry.waiting.len() - usize::from(entry.waiting.contains(&id));
+
             let (Some(load), Some(partition)) = (entry.load(), entry.active()) else {
                 self.changed.insert(key_of(group, log));
                 supply.is_imminent = true;
                 continue;
             };
+
             if partition.skip_deleted(replica.log_start_offset()) {
                 self.changed.insert(key_of(group, log));
             }
+
             let records: u64 = available(partition, replica, settings).map(|span| span.len()).sum();
             // The state may have been reset while the group was empty, so it is confirmed for each new session. A
             // broker that may have lost the leadership confirms it for each delivery, because its successor may have
@@ -243,9 +262,11 @@ impl Shares {
                 supply.is_imminent = true;
                 continue;
             }
+
             if fetch.opens_session {
                 pending.results.entry(log).or_default();
             }
+
             let wanted = fetch.budget.records - supply.records;
             if partition.has_cached_records(wanted.min(records), settings) {
                 supply.cached.push(log);
@@ -259,10 +280,12 @@ impl Shares {
                 let wanted = (wanted.saturating_mul(others as u64 + 1), fetch.budget.bytes);
                 supply.reads.push((plan_read(partition, replica, settings, wanted, cx.now.mono), load));
             }
+
             supply.records += records;
             let bytes = records.saturating_mul(partition.bytes_per_offset.unwrap_or(u64::MAX));
             supply.bytes = supply.bytes.saturating_add(bytes);
         }
+
         supply
     }
 
@@ -284,17 +307,20 @@ impl Shares {
             return self.on_originals_read(ticket, results.next().expect("a job does its first read"), replicas, cx);
         };
         self.ready.insert(requester);
+
         for (read, load) in reads {
             let key = key_of(&group, read.log);
             let result = results.next();
             let Some(partition) = self.table.of_load(&key, load).and_then(|it| it.active()) else { continue };
             partition.is_reading = false;
+
             match result.map(|result| result.map(|slice| Chunk::parse(read.from, read.with_aborted, slice))) {
                 None => {}
                 Some(Ok(Some(chunk))) => partition.on_read(chunk, cx.now.mono),
                 Some(Ok(None)) => self.fail_waiting(&key, &ErrorCode::KafkaStorageError.into()),
                 Some(Err(error)) => self.fail_waiting(&key, &read_error(&error, replicas.get(read.log)).into()),
             }
+
             self.touch(key);
         }
     }
@@ -317,12 +343,14 @@ impl Shares {
         let pending = self.pending.remove(&id)?;
         self.deadlines.cancel(&Deadline::Request(id));
         self.rejected.remove(&id);
+
         for log in &pending.parked_on {
             // The entry is gone if a later request has removed the partition from the session.
             if let Some(entry) = self.table.get_mut(*log, &pending.member.group) {
                 entry.waiting.remove(&id);
             }
         }
+
         Some(pending)
     }
 }
@@ -349,6 +377,7 @@ fn plan_read(
         upper = plus(span.offsets.start, span.len().min(records));
         records = records.saturating_sub(span.len());
     }
+
     LogRead {
         log: replica.log,
         from,

@@ -55,10 +55,12 @@ impl Shares {
     ) {
         self.start_dead_letters(key, replicas, cx);
         let Some(entry) = self.table.get_mut(key.log, &key.group) else { return };
+
         let mut submit = |ticket: Ticket, load, kind, operation| {
             self.state_jobs.insert(ticket, StateJob { key: key.clone(), load, kind });
             persister.submit(StateRequester::Leader(ticket.0), key.clone(), operation);
         };
+
         let is_needed = match &mut entry.phase {
             Phase::Unloaded if entry.sessions > 0 && !entry.waiting.is_empty() && !self.is_stopping => {
                 if let Ok(replica) = replicas.get_leader(key.log, None) {
@@ -74,24 +76,30 @@ impl Shares {
                 for change in take(&mut partition.changes) {
                     report(key, &partition.name, change, cx);
                 }
+
                 if let Some((operation, requests)) = partition.writer.begin(&partition.window, cx.now.mono) {
                     submit(cx.tickets.next(), *load, JobKind::Update(requests), operation);
                 }
+
                 let has_chunk = partition.has_cached_records(1, &settings(&key.group, cx.config, cx.image));
                 if has_chunk && !self.cached.contains(key) {
                     self.cached.push_back(key.clone());
                 }
+
                 match partition.next_deadline() {
                     Some(at) => self.deadlines.set(Deadline::Partition(key.clone()), at),
                     None => self.deadlines.cancel(&Deadline::Partition(key.clone())),
                 }
+
                 entry.sessions > 0 || !partition.is_idle()
             }
         };
+
         if !is_needed {
             self.unload(key);
             self.table.remove(key);
         }
+
         if self.cached.len() as u64 * u64::from(MAX_CHUNK_BYTES) > cx.config.memory.share_cache_bytes
             && let Some(oldest) = self.cached.pop_front()
             && let Some(partition) = self.table.get_mut(oldest.log, &oldest.group).and_then(|it| it.active())
@@ -112,8 +120,10 @@ impl Shares {
         if let JobKind::Update(requests) = &kind {
             self.confirm(requests, key.log, result.as_ref().err().copied().map(acknowledge_error));
         }
+
         let (Some(entry), Some(replica)) = (self.table.of_load(&key, load), replicas.get(key.log)) else { return };
         let is_active = entry.active().is_some();
+
         let outcome = match (entry.active(), kind) {
             (Some(partition), _) => partition.writer.end(&result, cx.now.mono).map(|is_awaited| {
                 if is_awaited {
@@ -126,6 +136,7 @@ impl Shares {
             }),
             (None, kind) => unreachable!("{kind:?} is not the read of a load"),
         };
+
         match outcome {
             Ok(()) => {}
             // The offsets were reset or deleted. The waiting requests load the new state.
@@ -133,16 +144,19 @@ impl Shares {
             Err(code) => {
                 // A load fails with INVALID_REQUEST if the state has been lost, which only an operator can repair.
                 let is_lost = code == ErrorCode::InvalidRequest && !is_active;
+
                 // A consumer retries such a load at once, so only the first failure is logged.
                 let is_new = if is_lost { !self.missing_state.contains_key(&key) } else { !is_final(code) };
                 if is_new && !self.is_stopping {
                     report(&key, &replica.name, ShareChange::StateFailed { code }, cx);
                 }
+
                 // After a failed load, the next attempt waits for a client's next request.
                 if is_final(code) || !is_active {
                     self.unload(&key);
                     self.fail_waiting(&key, &fetch_error(code));
                 }
+
                 if is_lost {
                     let group = key.group.clone();
                     let name = replica.name.clone();
@@ -152,6 +166,7 @@ impl Shares {
                 }
             }
         }
+
         self.touch(key);
     }
 
@@ -195,6 +210,7 @@ impl Shares {
         else {
             unreachable!("the caller has checked that the ticket is that of a search")
         };
+
         let (Some(_), Some(replica)) = (self.table.of_load(&key, load), replicas.get(key.log)) else { return };
         if let Ok(found) = result {
             state.start_offset = Some(found.map_or(upper, |found| found.offset));
@@ -203,6 +219,7 @@ impl Shares {
             self.unload(&key);
             self.fail_waiting(&key, &ErrorCode::KafkaStorageError.into());
         }
+
         self.touch(key);
     }
 
@@ -218,12 +235,14 @@ impl Shares {
     ) {
         let entry = self.table.get_mut(key.log, &key.group).expect("the caller has looked the entry up");
         let Phase::Loading(load, leader_epoch) = entry.phase else { unreachable!("a load completes once") };
+
         let start = state.start_offset.expect("the caller has chosen a start offset");
         let window =
             Window::load(start, &state.batches, settings(&key.group, cx.config, cx.image).delivery_count_limit);
         let end_offset = window.end();
         let log_end_offset = replica.log_end_offset();
         let jitter = Random::stream(self.seeds.next_u64().into(), "jitter");
+
         let writer = Writer::new(leader_epoch, state, read_at);
         let mut partition = SharePartition::new(replica.name.clone(), window, writer, jitter);
         partition
@@ -240,6 +259,7 @@ impl Shares {
         for key in self.table.of_log(log).map(|(key, _)| key).collect::<Vec<_>>() {
             let entry = self.table.get_mut(log, &key.group).expect("the entry was just listed");
             self.ready.extend(&entry.waiting);
+
             // If the epoch has advanced by one and this broker still leads, no other broker has led in between.
             match (entry.active(), epoch) {
                 (Some(partition), Some(epoch)) if epoch.get() - partition.writer.leader_epoch.get() <= 1 => {
@@ -247,6 +267,7 @@ impl Shares {
                 }
                 _ => self.unload(&key),
             }
+
             self.changed.insert(key);
         }
     }
@@ -258,6 +279,7 @@ impl Shares {
         if let Phase::Active(_, partition) = take(&mut entry.phase) {
             self.confirm(&partition.writer.requests, key.log, Some(ErrorCode::NotLeaderOrFollower));
         }
+
         self.deadlines.cancel(&Deadline::Partition(key.clone()));
         self.dead_letters.problems.remove(key);
         self.missing_state.remove(key);
@@ -268,6 +290,7 @@ impl Shares {
         for id in requests {
             let Some(pending) = self.pending.get_mut(id) else { continue };
             pending.unconfirmed -= 1;
+
             if let Some(code) = error {
                 pending.result(log).acknowledge_error = Some(code.into());
             }

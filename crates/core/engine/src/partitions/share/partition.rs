@@ -73,6 +73,7 @@ impl SharePartition {
         for hole in chunk.holes() {
             self.archive_available(hole);
         }
+
         self.window.normalize();
         self.bytes_per_offset = Some(chunk.bytes_per_offset());
         self.chunk = Some((chunk, now.plus_ms(CHUNK_RETENTION_MS)));
@@ -86,6 +87,7 @@ impl SharePartition {
         if !offsets.is_empty() {
             self.window.normalize();
         }
+
         self.changes.extend((records > 0).then_some(ShareChange::Deleted { log_start_offset, records }));
         records > 0
     }
@@ -99,6 +101,7 @@ impl SharePartition {
                 self.writer.changed.push(span.offsets.clone());
             }
         }
+
         records
     }
 
@@ -110,6 +113,7 @@ impl SharePartition {
             chunk.is_read_committed != settings.is_read_committed
                 || available.map(|span| span.len()).sum::<u64>() < if chunk.is_used { wanted.max(1) } else { 1 }
         });
+
         self.chunk.is_some()
     }
 
@@ -127,24 +131,29 @@ impl SharePartition {
     ) -> Selection {
         let Some((chunk, _)) = &mut self.chunk else { return Selection::default() };
         chunk.is_used = true;
+
         let selection = chunk.select(&self.window, settings.max_record_locks, settings.delivery_count_limit, budget);
         if budget.is_untouched {
             // The available offsets were acquired when the chunk was read, and it has no records for them.
             self.chunk = None;
         }
+
         let lock = State::Acquired(member.clone(), now.plus_ms(settings.lock_duration_ms.into()));
         for (offsets, delivery_count) in &selection.ranges {
             for span in self.window.range_mut(offsets.clone()) {
                 assert_eq!(span.state, State::Available, "{}: {:?} is acquired", self.name, span.offsets);
                 span.state = lock.clone();
                 span.delivery_count = delivery_count.saturating_add(1);
+
                 if *delivery_count == 0 {
                     span.batch_size = len(offsets);
                 }
             }
+
             self.counters.delivered += len(offsets);
             self.counters.redelivered += if *delivery_count > 0 { len(offsets) } else { 0 };
         }
+
         self.window.normalize();
         selection
     }
@@ -180,12 +189,14 @@ impl SharePartition {
                 return Err(ApiError::new(ErrorCode::InvalidRecordState, message));
             }
         }
+
         let mut outcomes = Outcomes::new(settings, self.writer.next_write(), now, &mut self.jitter, &mut self.counters);
         for (offsets, kind) in acknowledgements {
             for span in self.window.range_mut(offsets.clone()) {
                 outcomes.acknowledge(span, *kind);
             }
         }
+
         let Outcomes { changed, changes, .. } = outcomes;
         Ok(self.finish_transition(changed, changes))
     }
@@ -197,6 +208,7 @@ impl SharePartition {
         for span in self.window.spans_mut().iter_mut().filter(|span| span.state.is_acquired_by(member)) {
             outcomes.acknowledge(span, AcknowledgeType::Release);
         }
+
         let Outcomes { changed, changes, .. } = outcomes;
         self.finish_transition(changed, changes);
     }
@@ -206,6 +218,7 @@ impl SharePartition {
         self.chunk.take_if(|(_, until)| *until <= now);
         self.writer.retry_at.take_if(|at| *at <= now);
         self.dead_letters.retry_at.take_if(|at| *at <= now);
+
         let mut outcomes = Outcomes::new(settings, self.writer.next_write(), now, &mut self.jitter, &mut self.counters);
         for span in self.window.spans_mut().iter_mut().filter(|span| span.state.deadline().is_some_and(|at| at <= now))
         {
@@ -217,6 +230,7 @@ impl SharePartition {
                 outcomes.changed.push(span.offsets.clone());
             }
         }
+
         let Outcomes { changed, changes, .. } = outcomes;
         self.finish_transition(changed, changes);
     }
@@ -230,6 +244,7 @@ impl SharePartition {
             }
             self.counters.dead_letters += if has_dead_letters { len(offsets) } else { 0 };
         }
+
         self.dead_letters = DeadLetterProgress::default();
         self.finish_transition(offsets, Vec::new());
     }
@@ -284,9 +299,11 @@ impl SharePartition {
                 }
             }
         }
+
         let unfinished =
             window.spans().iter().rev().filter(|span| !span.state.is_terminal() && span.delivery_count > 0);
         let beyond = plus(window.start(), settings.max_record_locks)..bound;
+
         let is_held_back = |span: Span| span.state == State::Available && span.delivery_count == 0;
         let mut deliverable = window.available(window.start()..bound, settings.max_record_locks);
         SharePartitionStatus {
@@ -374,6 +391,7 @@ impl<'a> Outcomes<'a> {
             }
             return self.give_up(ArchiveCause::DeliveryLimit);
         }
+
         let (first_ms, max_ms) = self.settings.backoff_ms;
         let nominal_ms = (i64::from(first_ms) << (span.delivery_count - 1).clamp(0, 30)).min(max_ms.into());
         match nominal_ms * self.jitter_percent / 100 {

@@ -84,20 +84,24 @@ impl Pending {
             acquisition_lock_timeout_ms: lock_duration_ms,
             ..Default::default()
         };
+
         for (log, result) in self.results {
             let mut errors = result.fetch_error.iter().chain(&result.acknowledge_error);
             let needs_hint = errors.any(|error| error.code == ErrorCode::NotLeaderOrFollower);
             let hint = if needs_hint { LeaderHint::of(image, log, &self.origin.listener) } else { None };
+
             // A leader of 0 would send some clients to broker 0, so an unknown leader is written as -1.
             let mut current_leader = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1, ..Default::default() };
             if let Some(LeaderHint { leader_id, leader_epoch, endpoint }) = hint {
                 current_leader.leader_id = leader_id;
                 current_leader.leader_epoch = leader_epoch;
+
                 if let Some((host, port, rack)) = endpoint {
                     let endpoint = NodeEndpoint { node_id: leader_id, host, port, rack, ..Default::default() };
                     push_unique(&mut response.node_endpoints, endpoint);
                 }
             }
+
             let data = PartitionData { partition_index: log.partition.get(), current_leader, ..result.into_data() };
             match response.responses.last_mut() {
                 Some(topic) if topic.topic_id == log.topic_id => topic.partitions.push(data),
@@ -108,6 +112,7 @@ impl Pending {
                 }),
             }
         }
+
         if self.is_share_fetch { response.into() } else { to_share_acknowledge(response).into() }
     }
 }
@@ -117,6 +122,7 @@ impl PartitionResult {
         let wire = |error: Option<ApiError>| error.map_or((0, None), |error| (error.code.code(), error.to_message()));
         let (error_code, error_message) = wire(self.fetch_error);
         let (acknowledge_error_code, acknowledge_error_message) = wire(self.acknowledge_error);
+
         let acquired = self.acquired.ranges.into_iter().map(|(offsets, earlier_deliveries)| AcquiredRecords {
             first_offset: offsets.start.get(),
             last_offset: offsets.end.get() - 1,
@@ -138,6 +144,7 @@ impl PartitionResult {
 /// A ShareAcknowledge response has the fields of a ShareFetch response that concern acknowledgements.
 fn to_share_acknowledge(response: ShareFetchResponse) -> ShareAcknowledgeResponse {
     use share_acknowledge_response as wire;
+
     let partition = |data: PartitionData| wire::PartitionData {
         partition_index: data.partition_index,
         error_code: data.acknowledge_error_code,
@@ -149,11 +156,13 @@ fn to_share_acknowledge(response: ShareFetchResponse) -> ShareAcknowledgeRespons
         },
         ..Default::default()
     };
+
     let topic = |topic: ShareFetchableTopicResponse| wire::ShareAcknowledgeTopicResponse {
         topic_id: topic.topic_id,
         partitions: topic.partitions.into_iter().map(partition).collect(),
         ..Default::default()
     };
+
     let endpoint = |NodeEndpoint { node_id, host, port, rack, .. }| wire::NodeEndpoint {
         node_id,
         host,
@@ -161,6 +170,7 @@ fn to_share_acknowledge(response: ShareFetchResponse) -> ShareAcknowledgeRespons
         rack,
         ..Default::default()
     };
+
     ShareAcknowledgeResponse {
         acquisition_lock_timeout_ms: response.acquisition_lock_timeout_ms,
         responses: response.responses.into_iter().map(topic).collect(),

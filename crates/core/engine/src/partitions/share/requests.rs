@@ -55,10 +55,12 @@ impl Shares {
             self.sessions.resume(&member, body.share_session_epoch, request)?;
             Ok(member)
         });
+
         let member = match member {
             Ok(member) => member,
             Err(error) => return cx.respond(request.id, body.error_response(request.version, &error).into()),
         };
+
         let mut parsed = Parsed::new();
         for (topic, partition) in
             body.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (topic, one)))
@@ -68,6 +70,7 @@ impl Shares {
             let log = log_id(topic.topic_id, partition.partition_index);
             parsed.push((log, acknowledgements::parse(&mut batches, body.is_renew_ack)));
         }
+
         let mut pending = Pending::new(request, member, false);
         self.acknowledge(
             request.id,
@@ -89,6 +92,7 @@ impl Shares {
         let invalid = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
         let member = member_of(body.group_id.as_ref(), body.member_id.as_ref(), cx)?;
         let epoch = body.share_session_epoch;
+
         let now = cx.now.mono;
         let mut parsed = Parsed::new();
         for (topic, partition) in
@@ -101,15 +105,18 @@ impl Shares {
                 parsed.push((log, acknowledgements::parse(&mut batches, body.is_renew_ack)));
             }
         }
+
         if body.is_renew_ack && [body.max_bytes, body.min_bytes, body.max_records, body.max_wait_ms] != [0; 4] {
             return invalid("MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0 if IsRenewAck is true.");
         }
+
         if !matches!(body.share_acquire_mode, 0 | 1) {
             return invalid("ShareAcquireMode must be 0 (batch-optimized) or 1 (record-limit).");
         }
         if epoch == OPEN && !parsed.is_empty() {
             return invalid("A request that opens a share session cannot acknowledge records.");
         }
+
         let mut pending = Pending::new(request, member, true);
         let deadline = now.plus_ms(body.max_wait_ms.into());
         match self.update_session(request, body, &pending.member, cx) {
@@ -124,6 +131,7 @@ impl Shares {
             }
             Err(code) => return Err(code.into()),
         }
+
         let unsigned = |value: i32| u64::try_from(value).unwrap_or(0);
         let budget = Budget {
             records: unsigned(body.max_records),
@@ -132,6 +140,7 @@ impl Shares {
             is_exact: body.share_acquire_mode == 1,
             is_untouched: true,
         };
+
         if budget.records > 0 && budget.bytes > 0 {
             let min_bytes = unsigned(body.min_bytes).min(budget.bytes);
             pending.fetch = Some(Fetch {
@@ -143,6 +152,7 @@ impl Shares {
                 grace_deadline: None,
             });
         }
+
         self.acknowledge(request.id, &mut pending, parsed, Checks::new(request, ApiKey::ShareFetch, replicas), cx);
         self.register(request.id, pending, epoch, cx);
         Ok(())
@@ -165,6 +175,7 @@ impl Shares {
         } else {
             self.sessions.resume(member, body.share_session_epoch, request)?;
         }
+
         if body.share_session_epoch == CLOSE {
             return Ok(());
         }
@@ -172,6 +183,7 @@ impl Shares {
             self.discard_session(member, cx);
             return Err(ErrorCode::ShareSessionLimitReached);
         }
+
         for log in requested_logs(body) {
             match self.sessions.add(member, log, cx.now.mono) {
                 Ok(is_new) => self.table.get_or_insert(log, &member.group).sessions += usize::from(is_new),
@@ -181,6 +193,7 @@ impl Shares {
                 }
             }
         }
+
         for topic in &body.forgotten_topics_data {
             for log in topic.partitions.iter().map(|partition| log_id(topic.topic_id, *partition)) {
                 if self.sessions.forget(member, log) {
@@ -188,6 +201,7 @@ impl Shares {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -207,15 +221,18 @@ impl Shares {
                 if parsed.is_empty() {
                     return Ok(());
                 }
+
                 let partition =
                     self.table.get_mut(log, &member.group).and_then(|it| it.active()).ok_or_else(not_acquired)?;
                 if partition.acknowledge(&member.id, &parsed, &settings, cx.now.mono)? {
                     partition.writer.requests.push(id);
                     pending.unconfirmed += 1;
                 }
+
                 self.touch(key_of(&member.group, log));
                 Ok(())
             });
+
             // A request can list a partition twice. Its result is then an error unless both entries have succeeded.
             let reported = &mut pending.result(log).acknowledge_error;
             *reported = reported.take().or(result.err());
@@ -266,6 +283,7 @@ fn member_of(group: Option<&String>, id: Option<&String>, cx: &Context<'_>) -> R
         let message = "Share groups are disabled; enable them by upgrading the feature share.version.";
         return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
     }
+
     let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
     let group = group.ok_or_else(|| invalid("The group id must not be null."))?;
     let id = id.filter(|id| (1..=MAX_MEMBER_ID_BYTES).contains(&id.len()));

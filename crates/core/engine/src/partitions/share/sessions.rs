@@ -95,6 +95,7 @@ impl Sessions {
         if self.sessions.len() >= max_sessions {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
+
         let connection = request.origin.connection;
         let session = Session { epoch: 1, connection, request: request.id, partitions: OrdMap::new(), cursor: None };
         assert!(self.sessions.insert(member.clone(), session).is_none(), "{member:?} has one session");
@@ -109,13 +110,16 @@ impl Sessions {
         if epoch != session.epoch && epoch != CLOSE {
             return Err(ErrorCode::InvalidShareSessionEpoch);
         }
+
         session.epoch = session.epoch.checked_add(1).unwrap_or(1);
         session.request = request.id;
+
         let previous = core::mem::replace(&mut session.connection, request.origin.connection);
         if previous != request.origin.connection {
             self.unbind(member, previous);
             self.by_connection.entry(request.origin.connection).or_default().insert(member.clone());
         }
+
         Ok(())
     }
 
@@ -128,6 +132,7 @@ impl Sessions {
         if session.partitions.len() >= MAX_PARTITIONS_PER_FETCH {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
+
         session.partitions.insert(log, now);
         self.held_bytes += PARTITION_BYTES;
         Ok(true)

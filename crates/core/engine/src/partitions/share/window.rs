@@ -87,6 +87,7 @@ impl Span {
             State::Acknowledged => (DeliveryState::Acknowledged, self.delivery_count),
             State::Archived => (DeliveryState::Archived, self.delivery_count),
         };
+
         let first_offset = self.offsets.start;
         let last_offset = Offset::new(self.offsets.end.get() - 1);
         let is_default = state == DeliveryState::Available && delivery_count == 0;
@@ -110,6 +111,7 @@ impl Window {
                 }
                 DeliveryState::Archiving => State::Archiving(ArchiveCause::Rejected, 0),
             };
+
             let batch_size = len(&offsets);
             for span in window.range_mut(offsets) {
                 span.state = state.clone();
@@ -117,6 +119,7 @@ impl Window {
                 span.batch_size = batch_size;
             }
         }
+
         window.normalize();
         window
     }
@@ -156,6 +159,7 @@ impl Window {
         if offsets.is_empty() {
             return &mut [];
         }
+
         let first = self.split_at(offsets.start);
         let end = self.split_at(offsets.end);
         &mut self.spans[first..end]
@@ -166,6 +170,7 @@ impl Window {
         if self.end() < offset {
             self.spans.push(Span::undelivered(self.end()..offset));
         }
+
         let index = self.spans.partition_point(|span| span.offsets.end <= offset);
         let Some(span) = self.spans.get_mut(index).filter(|span| span.offsets.start < offset) else { return index };
         let upper = Span { offsets: offset..span.offsets.end, ..span.clone() };
@@ -180,6 +185,7 @@ impl Window {
         self.start = self.spans.drain(..finished).next_back().map_or(self.start, |span| span.offsets.end);
         self.spans.dedup_by(|next, span| {
             assert_eq!(span.offsets.end, next.offsets.start, "the spans of a window are contiguous");
+
             let is_equal = (&span.state, span.delivery_count) == (&next.state, next.delivery_count)
                 && (span.batch_size == next.batch_size || span.state.is_terminal());
             if is_equal {
@@ -216,6 +222,7 @@ impl Window {
             }
             touches
         });
+
         changed.iter().flat_map(|offsets| self.range(offsets.clone())).filter_map(|it| it.to_state_batch()).collect()
     }
 }

@@ -89,6 +89,7 @@ impl Writer {
         if self.in_flight.is_some() || self.retry_at.is_some() || (self.is_idle() && self.confirm_since.is_none()) {
             return None;
         }
+
         self.submitted += 1;
         let leader_epoch = self.leader_epoch;
         // A group that was deleted and created again can have the same state epoch, so a write would not notice.
@@ -98,6 +99,7 @@ impl Writer {
             self.in_flight = Some(InFlight { submitted_at: now, start_offset, changed: None });
             return Some((StateOperation::Read { leader_epoch }, Vec::new()));
         }
+
         let mut changed = take(&mut self.changed);
         let state = ShareState {
             state_epoch: self.state_epoch,
@@ -105,6 +107,7 @@ impl Writer {
             delivery_complete_count: i32::try_from(window.count(State::is_terminal)).unwrap_or(i32::MAX),
             batches: window.to_state_batches(&mut changed),
         };
+
         self.in_flight = Some(InFlight { submitted_at: now, start_offset: window.start(), changed: Some(changed) });
         Some((StateOperation::Write { leader_epoch, state }, take(&mut self.requests)))
     }

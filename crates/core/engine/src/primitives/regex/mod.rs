@@ -69,24 +69,29 @@ fn compile(pattern: &str) -> Result<DFA, String> {
     if pattern.len() > LENGTH_LIMIT_BYTES {
         return Err(format!("is longer than {LENGTH_LIMIT_BYTES} bytes."));
     }
+
     let invalid = |what: &str| format!("`{pattern}` is not a valid regular expression: {what}.");
     let translated = re2::translate(pattern).map_err(|what| invalid(&what))?;
     let syntax = syntax::Config::new().unicode(false).utf8(false).octal(true).nest_limit(NEST_LIMIT);
+
     // Parse the pattern by itself first, because wrapping it in parentheses below would make `a)(b` valid.
     syntax::parse_with(&translated, &syntax).map_err(|error| {
         // Keep only the last line, which holds the message. The lines before it show the position.
         let error = error.to_string();
         invalid(error.rsplit("error: ").next().unwrap_or_default())
     })?;
+
     let growth = DFA::config()
         .cache_capacity(GROWTH_LIMIT_BYTES)
         .skip_cache_capacity_check(true)
         // Fail the search at the limit, instead of clearing the cache and rebuilding the states.
         .minimum_cache_clear_count(Some(0));
+
     let size = thompson::Config::new()
         .utf8(false)
         .which_captures(thompson::WhichCaptures::None)
         .nfa_size_limit(Some(SIZE_LIMIT_BYTES));
+
     let whole = format!(r"\A(?:{translated})\z");
     let dfa = DFA::builder().configure(growth).syntax(syntax).thompson(size).build(&whole);
     dfa.ok().filter(|dfa| dfa.get_nfa().states().iter().map(choices).sum::<usize>() <= CHOICES_LIMIT).ok_or_else(|| {
@@ -101,6 +106,7 @@ fn compile(pattern: &str) -> Result<DFA, String> {
 /// contribute.
 fn choices(state: &thompson::State) -> usize {
     use thompson::State;
+
     match state {
         State::Union { alternates } => alternates.len(),
         State::BinaryUnion { .. } | State::Look { .. } | State::Capture { .. } => 1,

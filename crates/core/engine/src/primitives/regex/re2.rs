@@ -62,6 +62,7 @@ pub(super) fn translate(pattern: &str) -> Result<String, String> {
             c => out.push(c),
         }
     }
+
     Ok(out)
 }
 
@@ -75,6 +76,7 @@ fn begins_repetition(mut rest: Peekable<Chars<'_>>) -> bool {
         }
         (digits, rest.next())
     };
+
     match number() {
         (0, _) => false,
         (_, Some(',')) => number().1 == Some('}'),
@@ -132,6 +134,7 @@ fn escape(rest: &mut Peekable<Chars<'_>>, out: &mut String) -> Result<Item, Stri
         Some(c) => literal(c, out),
         None => out.push('\\'),
     }
+
     Ok(Item::Character)
 }
 
@@ -143,6 +146,7 @@ fn unicode_class(mut is_negated: bool, rest: &mut Peekable<Chars<'_>>, out: &mut
     };
     let bare = name.strip_prefix('^').unwrap_or(&name);
     is_negated ^= bare.len() < name.len();
+
     let characters = match CLASSES.iter().find(|(class, _)| *class == bare) {
         Some((_, characters)) => *characters,
         None if OTHER_CLASSES.split_whitespace().any(|class| class == bare) => {
@@ -152,6 +156,7 @@ fn unicode_class(mut is_negated: bool, rest: &mut Peekable<Chars<'_>>, out: &mut
         }
         None => return Err(format!("unknown Unicode class `{bare}`")),
     };
+
     out.push_str(if is_negated { "[^" } else { "[" });
     out.push_str(characters);
     out.push(']');
@@ -165,26 +170,31 @@ fn brackets(rest: &mut Peekable<Chars<'_>>, out: &mut String) -> Result<(), Stri
     if rest.next_if_eq(&'^').is_some() {
         out.push('^');
     }
+
     let mut is_first = true;
     while let Some(c) = rest.next() {
         if c == ']' && !is_first {
             out.push(']');
             break;
         }
+
         is_first = false;
         if item(c, rest, out)? == Item::Class {
             continue;
         }
+
         let mut lookahead = rest.clone();
         if lookahead.next() == Some('-') && lookahead.peek().is_some_and(|c| *c != ']') {
             *rest = lookahead;
             out.push('-');
+
             let end = rest.next().map(|c| if c == '\\' { escape(rest, out) } else { Ok(character(c, out)) });
             if end.transpose()? == Some(Item::Class) {
                 return Err("a character range cannot end with a class".into());
             }
         }
     }
+
     Ok(())
 }
 
@@ -198,20 +208,24 @@ fn item(c: char, rest: &mut Peekable<Chars<'_>>, out: &mut String) -> Result<Ite
     if c == '\\' {
         return escape(rest, out);
     }
+
     let mut lookahead = rest.clone();
     if c != '[' || lookahead.next() != Some(':') {
         return Ok(character(c, out));
     }
+
     let mut name = String::new();
     while let Some(c) = lookahead.next_if(|c| *c == '^' || c.is_ascii_alphanumeric()) {
         name.push(c);
     }
+
     if lookahead.next() != Some(':') || lookahead.next() != Some(']') {
         return Ok(character(c, out));
     }
     if !POSIX_CLASSES.split_whitespace().any(|known| known == name.strip_prefix('^').unwrap_or(&name)) {
         return Err(format!("unknown character class `[:{name}:]`"));
     }
+
     *rest = lookahead;
     out.push_str(&format!("[:{name}:]"));
     Ok(Item::Class)

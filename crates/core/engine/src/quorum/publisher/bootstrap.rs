@@ -23,6 +23,7 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<MetadataRecord>, String> {
              file to start the cluster with Ottla's defaults"
         )
     };
+
     let damaged = |reason: String| unusable(format!("is damaged: {reason}"));
     let mut image = Image::default();
     let mut records = Vec::new();
@@ -32,9 +33,11 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<MetadataRecord>, String> {
             records.push(record);
         }
     }
+
     let level = image.feature_level(METADATA.name);
     if releases::check(level).is_err() {
         return Err(unusable(format!("has the unsupported metadata.version {}", releases::name(level))));
     }
+
     Ok(records)
 }

@@ -150,17 +150,22 @@ impl Publisher {
         let before = core::mem::take(&mut self.image);
         let was_caught_up = core::mem::take(&mut self.has_caught_up);
         self.transaction = None;
+
         for entry in entries {
             self.last_timestamp = entry.timestamp;
             self.apply_entry(entry, &MetadataCause::Node, &mut BatchDelta::default())?;
         }
+
         self.image_mut().end_offset = id.end_offset;
         self.image_mut().epoch = id.epoch;
+
         // A snapshot that ends at offset 0 holds the bootstrap records of a freshly formatted directory.
         self.is_new_cluster = id.end_offset == Offset::ZERO;
+
         // A snapshot does not record the offset of the last feature change, so use the last offset that the snapshot
         // covers.
         self.features_offset = Offset::new(id.end_offset.get() - 1);
+
         if was_caught_up {
             // A running broker would delete the logs that the snapshot lacks. At startup, it keeps them as strays.
             if forced_recovery::is_between_epochs(before.epoch, id.epoch)
@@ -172,8 +177,10 @@ impl Publisher {
                         .into(),
                 ));
             }
+
             self.check()?;
             self.has_caught_up = true;
+
             for change in changes_between(&before, &self.image, self.node) {
                 // Observers release their state for a topic on this event.
                 if let Change::TopicDeleted { topic_id, ref name, .. } = change {
@@ -182,9 +189,11 @@ impl Publisher {
                         MetadataEventKind::TopicDeleted { topic: name.clone(), topic_id },
                     );
                 }
+
                 self.changes.push(change);
             }
         }
+
         Ok(())
     }
 
@@ -220,6 +229,7 @@ impl Publisher {
         if !self.has_caught_up && !self.image.security.quotas().is_empty() {
             self.changes.push(Change::QuotasChanged);
         }
+
         self.has_caught_up = true;
         Ok(())
     }
@@ -231,11 +241,13 @@ impl Publisher {
         if level != 0 {
             releases::check(level).map_err(Fatal)?;
         }
+
         // Unenforced ACLs only cause a warning, because they are normal while a rolling restart enables the authorizer.
         if self.must_warn_of_acls && !self.image.security.acls().is_empty() {
             self.must_warn_of_acls = false;
             self.report(&MetadataCause::Node, MetadataEventKind::AclsNotEnforced { node: self.node });
         }
+
         Ok(())
     }
 
@@ -252,6 +264,7 @@ impl Publisher {
             self.image_mut().end_offset = entry.offset.next();
             self.apply_entry(entry, cause, &mut delta)?;
         }
+
         self.image_mut().end_offset = batch.end_offset;
         self.image_mut().epoch = batch.epoch;
         self.publish(delta, cause);
@@ -268,6 +281,7 @@ impl Publisher {
             Content::Control(_) => return Ok(()),
             Content::Record(record) => record,
         };
+
         match (record, &mut self.transaction) {
             (MetadataRecord::BeginTransactionRecord(_), _) => self.transaction = Some(Vec::new()),
             (MetadataRecord::AbortTransactionRecord(_), _) => self.transaction = None,
@@ -279,6 +293,7 @@ impl Publisher {
             (record, Some(buffered)) => buffered.push((offset, record)),
             (record, None) => self.replay(offset, &record, cause, delta)?,
         }
+
         Ok(())
     }
 
@@ -296,17 +311,21 @@ impl Publisher {
             let logs = describe_deletion(&self.image, topic, offset, self.last_timestamp);
             delta.changed.push(Change::DeletionDescribed(logs));
         }
+
         let before = if self.has_caught_up { self.prior_state(record) } else { PriorState::default() };
         self.image_mut()
             .replay(record)
             .map_err(|error| Fatal(format!("the metadata record at offset {offset} cannot be replayed: {error}")))?;
+
         if matches!(record, MetadataRecord::FeatureLevelRecord(_)) {
             self.features_offset = offset;
         }
+
         if self.has_caught_up {
             self.report(cause, MetadataEventKind::RecordCommitted { offset, record_type: type_name(record) });
             self.accumulate(record, before, cause, delta);
         }
+
         Ok(())
     }
 
@@ -341,6 +360,7 @@ impl Publisher {
         if let Some(kind) = before.event.clone() {
             self.report(cause, kind);
         }
+
         match record {
             MetadataRecord::RegisterBrokerRecord(r) => {
                 let node = NodeId::new(r.broker_id);
@@ -351,6 +371,7 @@ impl Publisher {
             MetadataRecord::UnregisterBrokerRecord(r) => {
                 let node = NodeId::new(r.broker_id);
                 self.report(cause, MetadataEventKind::BrokerUnregistered { node });
+
                 if self.image.kraft_version == 0 && self.image.controllers.contains_key(&node) {
                     self.report(cause, MetadataEventKind::VoterUnregistered { node });
                 }
@@ -412,6 +433,7 @@ impl Publisher {
         let id = PartitionId::new(r.partition_id);
         let partition = topic.partition(id).expect("the image has accepted the record");
         self.partition_changes.count(self.node, before.leader, &before.isr, partition);
+
         partition_events(&topic.name, id, before, partition, |kind| self.report(cause, kind));
         delta.changed.extend(match HostedPartition::of(&topic, id, self.node) {
             Some(hosted) => Some(Change::PartitionChanged(hosted)),
@@ -437,6 +459,7 @@ impl Publisher {
         let is_sensitive = resource.kind == ResourceType::Broker
             && broker::find(unprefixed(&r.name)).is_none_or(|key| key.is_sensitive() || key.is_url());
         let mask = |value: Option<String>| value.map(|v| if is_sensitive { "[hidden]".to_string() } else { v });
+
         let name = if resource.name.is_empty() { "default" } else { &resource.name };
         self.report(
             cause,
@@ -447,6 +470,7 @@ impl Publisher {
                 new: mask(r.value.clone()),
             },
         );
+
         match resource.kind {
             ResourceType::Topic => {
                 delta.topic_configs.insert(resource.name);
@@ -461,16 +485,20 @@ impl Publisher {
         if !delta.added.is_empty() {
             self.changes.push(Change::PartitionsAdded(delta.added));
         }
+
         for (id, before) in delta.grown {
             self.report_growth(id, before, delta.created.contains(&id), cause);
         }
+
         for name in delta.topic_configs {
             let id = self.image.topics.by_name(&name).map(|topic| topic.id);
             self.changes.extend(id.filter(|id| !delta.created.contains(id)).map(Change::TopicConfigChanged));
         }
+
         if delta.broker_config {
             self.changes.push(Change::BrokerConfigChanged);
         }
+
         if delta.acls {
             self.changes.push(Change::AclsChanged);
         }
@@ -483,6 +511,7 @@ impl Publisher {
         let Some(topic) = self.image.topics.by_id(id).cloned() else { return };
         let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         let name = topic.name.clone();
+
         let partitions = count(topic.partitions.len());
         let kind = if is_new {
             let replication_factor = count(topic.partitions.first().map_or(0, |p| p.replicas.len()));

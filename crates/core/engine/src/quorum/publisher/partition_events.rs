@@ -19,6 +19,7 @@ pub(super) fn partition_events(
         let epoch = after.leader_epoch;
         report(MetadataEventKind::LeaderChanged { topic, partition, from: before.leader, to: after.leader, epoch });
     }
+
     for &broker in before.isr.iter().chain(after.isr.iter()) {
         let has_joined = after.isr.contains(&broker);
         if has_joined != before.isr.contains(&broker) {
@@ -26,6 +27,7 @@ pub(super) fn partition_events(
             report(MetadataEventKind::IsrChanged { topic: topic.clone(), partition, broker, has_joined, isr });
         }
     }
+
     if after.replicas != before.replicas || after.adding != before.adding || after.removing != before.removing {
         report(MetadataEventKind::ReplicasChanged {
             topic: topic.clone(),

@@ -38,6 +38,7 @@ pub fn check(level: i16) -> Result<(), String> {
     let min = name(METADATA.min);
     let max = name(METADATA.max);
     let oldest = &min[..3];
+
     let newest = &max[..3];
     let step = if level < METADATA.min {
         format!(

@@ -15,10 +15,12 @@ pub(crate) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Ve
     let brokers: OrdSet<NodeId> = before.brokers.keys().chain(after.brokers.keys()).copied().collect();
     let has_changed = |node: &NodeId| before.brokers.get(node) != after.brokers.get(node);
     changes.extend(brokers.into_iter().filter(has_changed).map(Change::BrokerChanged));
+
     for topic in before.topics.iter().filter(|topic| after.topics.by_id(topic.id).is_none()) {
         let logs = hosted(topic, node).map(|hosted| hosted.log).collect();
         changes.push(Change::TopicDeleted { topic_id: topic.id, name: topic.name.clone(), logs });
     }
+
     let mut added = Vec::new();
     for topic in after.topics.iter() {
         let old_topic = before.topics.by_id(topic.id);
@@ -31,25 +33,30 @@ pub(crate) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Ve
                 (None | Some(_), _) => {}
             }
         }
+
         let resource = ConfigResource::topic(&topic.name);
         if old_topic.is_some() && before.configs.get(&resource) != after.configs.get(&resource) {
             changes.push(Change::TopicConfigChanged(topic.id));
         }
     }
+
     if !added.is_empty() {
         changes.push(Change::PartitionsAdded(added));
     }
+
     // Only the cluster-wide default and this broker's own configs are relevant.
     let resources = [ConfigResource::cluster(), ConfigResource::broker(node)];
     if resources.iter().any(|resource| before.configs.get(resource) != after.configs.get(resource)) {
         changes.push(Change::BrokerConfigChanged);
     }
+
     if before.security.acls() != after.security.acls() {
         changes.push(Change::AclsChanged);
     }
     if before.security.quotas() != after.security.quotas() {
         changes.push(Change::QuotasChanged);
     }
+
     let deleted = before.security.users().filter(|user| !after.security.has_user(user));
     changes.extend(deleted.map(|user| Change::UserDeleted(user.into())));
     changes

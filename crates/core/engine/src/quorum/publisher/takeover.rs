@@ -31,15 +31,18 @@ pub fn check_takeover(config: &NodeConfig, stored: &StoredMetadata) -> Result<()
     if let level @ 1.. = image.feature_level(METADATA_VERSION) {
         releases::check(level)?;
     }
+
     let hosted = image
         .topics
         .iter()
         .filter(|topic| topic.partitions.iter().any(|partition| partition.replicas.contains(&config.node_id)));
+
     let tiered = hosted.filter(|topic| topic_config(image, config, topic).log.tiering.is_some());
     let names: Vec<&str> = tiered.map(|topic| &*topic.name).take(MAX_NAMED_TOPICS).collect();
     if names.is_empty() || config.remote_storage.is_enabled() {
         return Ok(());
     }
+
     Err(format!(
         "this broker has replicas of topics with tiered storage, but no store: {}. Keep the rsm.config.* properties of \
          Aiven's plugin, or set ottla.remote.storage.url",
@@ -53,11 +56,13 @@ fn replay(publisher: &mut Publisher, stored: &StoredMetadata) -> Option<()> {
         let id = SnapshotId { end_offset: *end_offset, epoch: *epoch };
         publisher.load_snapshot(id, snapshot_file::read(bytes).ok()?).ok()?;
     }
+
     for bytes in &stored.batches {
         for mut batch in decode(bytes).ok()? {
             batch.entries.retain(|entry| entry.offset >= publisher.image().end_offset);
             publisher.apply(batch, &MetadataCause::Node).ok()?;
         }
     }
+
     Some(())
 }

@@ -55,6 +55,7 @@ impl Raft {
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &self.role else {
             unreachable!("`tick` has matched the role")
         };
+
         if ballot.deadline > now.mono {
             self.send_vote_requests(now);
         } else if matches!(self.role, Role::Candidate(_)) {
@@ -77,11 +78,13 @@ impl Raft {
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else {
             unreachable!("the caller holds a ballot")
         };
+
         for (key, request) in ballot.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
             let Some(endpoint) = self.voters.endpoint_of(*key) else {
                 *request = RequestState::Done;
                 continue;
             };
+
             let candidacy = Candidacy { candidate, epoch, log_end, is_pre_vote };
             *request = RequestState::Sent(
                 self.calls.send(endpoint, messages::build_vote_request(&self.setup.cluster_id, *key, candidacy)),

@@ -121,6 +121,7 @@ pub fn encode_controls(controls: &[Control], now: Timestamp) -> Result<BatchBuil
         };
         batch.push(&NewRecord { timestamp: now, key: Some(&kind.to_key()), value: Some(&value), headers: &[] });
     }
+
     Ok(batch)
 }
 
@@ -142,6 +143,7 @@ pub fn complete_batches(bytes: &Bytes) -> Bytes {
             Err(_) => break,
         }
     }
+
     bytes.clone()
 }
 
@@ -171,12 +173,14 @@ pub fn decode(bytes: &[u8]) -> Result<Vec<Batch>, String> {
             entries: decode_batch(&batch).map_err(|detail| format!("batch at offset {at}: {detail}"))?,
         });
     }
+
     Ok(decoded)
 }
 
 fn decode_batch(batch: &BatchView<'_>) -> Result<Vec<Entry>, String> {
     let mut entries = Vec::new();
     batch.check_crc().map_err(|error| error.to_string())?;
+
     let header = batch.header();
     let body = batch.decompressed(8 * MAX_BATCH_BYTES as u64).map_err(|error| error.to_string())?;
     for record in ottla_protocol::records::RecordIter::new(header, &body) {
@@ -189,11 +193,13 @@ fn decode_batch(batch: &BatchView<'_>) -> Result<Vec<Entry>, String> {
                 .map(|(record, _)| Some(Content::Record(record)))
                 .map_err(|error| error.to_string())
         };
+
         let content = content.map_err(|detail| format!("the record at {}: {detail}", record.offset))?;
         if let Some(content) = content {
             entries.push(Entry { offset: record.offset, timestamp: record.timestamp, content });
         }
     }
+
     Ok(entries)
 }
 

@@ -12,10 +12,13 @@ impl Raft {
         if !self.is_trusted_in(epoch) || self.log.end() < self.required_log_end() {
             return self.abandon_pre_vote(now, effects);
         }
+
         self.enter_epoch(epoch);
         self.voted = Some(self.me());
+
         let ballot = self.new_ballot(now);
         self.transition_to(Role::Candidate(ballot), effects);
+
         if self.is_own_majority() {
             self.on_election_won(now, effects);
         } else {

@@ -88,21 +88,26 @@ impl Committed {
                 self.is_loading = true;
                 return Some(self.next);
             }
+
             if self.buffered.front().is_some_and(|batch| batch.end_offset > high_watermark) {
                 return None;
             }
+
             if let Some(batch) = self.buffered.pop_front() {
                 self.buffered_bytes -= u64::from(batch.size_bytes);
                 self.emit(batch, events);
             }
         }
+
         None
     }
 
     /// Delivers the committed batches among those read from disk.
     pub(super) fn on_loaded(&mut self, batches: Vec<Batch>, high_watermark: Offset, events: &mut VecDeque<RaftEvent>) {
         self.is_loading = false;
+
         let buffered_from = self.buffered.front().map(|batch| batch.base_offset);
+
         // A snapshot may have superseded some of these batches during the read.
         let delivered = self.next;
         for batch in batches.into_iter().filter(|batch| batch.end_offset > delivered) {

@@ -28,6 +28,7 @@ impl Raft {
             topics: request.topics.iter().map(|topic| topic_error(topic, code)).collect(),
             ..Default::default()
         };
+
         let is_known = |topic: &WantedTopic| {
             topic.topic_name == METADATA_TOPIC
                 && matches!(&topic.partitions[..], [partition] if partition.partition_index == 0)
@@ -36,8 +37,10 @@ impl Raft {
             return reject(ErrorCode::UnknownTopicOrPartition);
         }
         let Role::Leader(leader) = &self.role else { return reject(ErrorCode::NotLeaderOrFollower) };
+
         let voters = self.voters.current();
         let is_voter = |key: &ReplicaKey| voters.iter().any(|voter| voter.key.matches(*key));
+
         let is_shown = |seen_at: Mono| now.mono < seen_at.plus_ms(OBSERVER_SESSION_TIMEOUT_MS);
         let observers = leader.replicas.iter().filter(|(key, it)| !is_voter(key) && is_shown(it.last_contact));
         let partition = PartitionData {
@@ -48,6 +51,7 @@ impl Raft {
             observers: observers.map(|(key, _)| self.replica_state(*key, leader, now)).collect(),
             ..Default::default()
         };
+
         DescribeQuorumResponse {
             topics: vec![TopicData {
                 topic_name: METADATA_TOPIC.into(),
@@ -66,14 +70,17 @@ impl Raft {
             log_end_offset: -1,
             ..Default::default()
         };
+
         let known = leader.replicas.iter().find(|(known, _)| key.matches(**known)).map(|(_, progress)| progress);
         let is_me = key.matches(self.me());
         if (is_me && self.disk.is_stalled) || known.is_some_and(|it| Some(now.mono) < it.stalled_until) {
             state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::new());
         }
+
         if known.is_some_and(|progress| !progress.is_voter() && Some(now.mono) < progress.waiting_until) {
             state.unknown_tagged_fields.push(WAITING_VOTER_TAG, Bytes::new());
         }
+
         if is_me {
             let log_end_offset = self.log.end_offset().get();
             let time = now.wall.get();
@@ -84,6 +91,7 @@ impl Raft {
                 ..state
             };
         }
+
         let Some(progress) = known else { return state };
         let time = |at: Option<Mono>| at.map_or(-1, |at| wall_time(at, now).get());
         ReplicaState {
@@ -104,6 +112,7 @@ impl Raft {
             port: endpoint.port,
             ..Default::default()
         };
+
         let listeners: Vec<Listener> =
             own.map(|own| own.name.clone()).zip(endpoint).map(listener).into_iter().collect();
         Node { node_id: voter.key.id.get(), listeners, ..Default::default() }

@@ -22,11 +22,13 @@ impl Raft {
         if self.is_only_voter() {
             return false;
         }
+
         let is_later = reported.epoch > self.leader_and_epoch.epoch;
         let leader = reported.leader.filter(|leader| *leader != self.setup.node);
         if !is_later && (reported.epoch < self.leader_and_epoch.epoch || leader.is_none()) {
             return false;
         }
+
         match leader {
             None => {
                 let election_at = self.current_election_deadline(now);
@@ -44,9 +46,11 @@ impl Raft {
                     }
                     return false;
                 }
+
                 self.become_follower(now, reported.epoch, leader, reported.endpoint, effects);
             }
         }
+
         true
     }
 
@@ -101,6 +105,7 @@ impl Raft {
                 self.events.push_back(RaftEvent::LeadershipLost);
             }
         }
+
         self.persist_quorum_state(effects);
     }
 
@@ -118,6 +123,7 @@ impl Raft {
             data_version,
             recovering: self.recovery.as_ref().map(|recovery| recovery.lost_end),
         };
+
         if previous != Some(&next) {
             self.persisted_file = next.to_json(&self.voter_ids().collect::<Vec<_>>());
             self.persisted_state = Some(next);

@@ -40,25 +40,30 @@ impl Raft {
         let Some(position) = messages::parse_fetch_request(body) else {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::UnknownTopicOrPartition));
         };
+
         if body.unknown_tagged_fields.iter().any(|(tag, _)| tag == MEMBER_STATUS_TAG) {
             let mut response = FetchResponse::default();
             response.unknown_tagged_fields.push(MEMBER_STATUS_TAG, self.member_status().encode());
             return self.responses.push((request, response.into()));
         }
+
         if position.epoch < 0 || position.log_end.0 < 0 || position.log_end.1 < Offset::ZERO {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::InvalidRequest));
         }
+
         if self.serve_salvage(request, body, position.log_end, effects) {
             return;
         }
         if let Err(code) = self.check_leader_epoch(position.epoch) {
             return self.send_fetch_response(request, FetchResult::Error(code));
         }
+
         if let Some(replica) = position.replica {
             self.record_contact(now, replica);
         } else if let Some(node) = position.stalled_node {
             self.record_hung_disk(now, node);
         }
+
         let epoch_start = if let Role::Leader(leader) = &self.role { leader.epoch_start } else { Offset::ZERO };
         let own = (self.leader_and_epoch.epoch, epoch_start);
         match self.log.compare(position.log_end, own, self.snapshots.newest()) {
@@ -68,14 +73,17 @@ impl Raft {
             }
             LogComparison::NeedsSnapshot(id) => return self.send_fetch_response(request, FetchResult::Snapshot(id)),
         }
+
         let deadline = now.mono.plus_ms(position.max_wait_ms.into());
         if let Role::Leader(leader) = &mut self.role {
             leader.parked.push(ParkedFetch { request, position, deadline });
         }
+
         match position.replica {
             Some(replica) => self.record_progress(now, replica, position.log_end.1, effects),
             None => self.complete_fetches(effects),
         }
+
         self.expire_fetches(now);
     }
 
@@ -100,6 +108,7 @@ impl Raft {
         let written = self.log.written_offset();
         let high_watermark = self.announced_high_watermark();
         let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
+
         let is_ready = |fetch: &mut ParkedFetch| {
             fetch.position.log_end.1 < written || high_watermark > fetch.position.high_watermark
         };
@@ -144,11 +153,13 @@ impl Raft {
             self.send_fetch_response(request, FetchResult::Error(code));
             return Ok(());
         }
+
         let checked = match loaded {
             Ok(bytes) => self.log.check_loaded(from, &bytes).map(|()| bytes),
             Err(error) if error.kind == StorageErrorKind::Corrupt => Err(error.detail),
             Err(error) => return Err(storage_error(error)),
         };
+
         let result = match checked {
             Ok(bytes) => FetchResult::Records(Records::Memory(bytes)),
             Err(detail) => {
@@ -179,6 +190,7 @@ impl Raft {
     ) {
         let part = messages::parse_fetch_snapshot_request(body);
         let (id, position, epoch) = part.unwrap_or((SnapshotId { end_offset: Offset::ZERO, epoch: 0 }, 0, 0));
+
         // Accept a request for an older snapshot too. The previous snapshot is retained for replicas that are still
         // downloading it.
         let is_known = self.snapshots.newest().is_some_and(|newest| id.end_offset <= newest.end_offset);
@@ -191,15 +203,18 @@ impl Raft {
         } else {
             None
         };
+
         if let Some(code) = error_code {
             let response = messages::build_fetch_snapshot_response(Err(code), id, &self.leader_and_epoch);
             self.responses.push((request, response.into()));
             return;
         }
+
         if let Some(replica) = messages::snapshot_requester(body) {
             self.record_contact(now, replica);
         }
         self.snapshots.reads.push_back((request, id, position));
+
         let end_offset = id.end_offset;
         let epoch = id.epoch;
         let max_bytes = FETCH_BYTES.unsigned_abs();
@@ -222,6 +237,7 @@ impl Raft {
                 Err(ErrorCode::SnapshotNotFound)
             }
         };
+
         self.responses
             .push((request, messages::build_fetch_snapshot_response(part, id, &self.leader_and_epoch).into()));
     }

@@ -107,23 +107,28 @@ impl Raft {
         effects: &mut Effects,
     ) {
         self.enter_epoch(epoch);
+
         // Keep `dead_leader` if the leader is unchanged. After a failed pre-vote, this member follows the same leader
         // again, and that leader may still be dead.
         self.dead_leader = self.dead_leader.filter(|dead| *dead == leader);
+
         let is_same_leader = self.leader_and_epoch.leader == Some(leader);
         let previous = self.leader_and_epoch.endpoint.take();
         let known = if is_same_leader { previous } else { None };
         self.leader_and_epoch.leader = Some(leader);
         self.leader_and_epoch.endpoint = endpoint.or(known).or_else(|| self.endpoint_of(leader));
+
         if !self.has_founded_with(leader) {
             self.recover_if_empty(effects);
         }
+
         let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms + self.backoff_ms());
         let role = match self.leader_and_epoch.endpoint.clone() {
             Some(endpoint) => {
                 if self.must_flush() {
                     self.log.flush(effects);
                 }
+
                 let end_offset = self.log.end_offset();
                 let fetch_state =
                     if self.may_fetch() { FetchState::Due(now.mono) } else { FetchState::Writing(end_offset) };
@@ -142,6 +147,7 @@ impl Raft {
         if follower.next_deadline().is_some() && follower.deadline <= now.mono {
             return self.on_fetch_timeout(now, effects);
         }
+
         self.maybe_send_voter_request(now);
         let Role::Follower(follower) = &self.role else { unreachable!("a voter request keeps the role") };
         match &follower.fetch_state {
@@ -208,6 +214,7 @@ impl Raft {
         if !self.may_fetch() {
             return self.await_log_writes(effects);
         }
+
         let position = self.fetch_position();
         let Role::Follower(follower) = &mut self.role else { unreachable!("the caller is a follower") };
         let id = self.calls.send(&follower.endpoint, messages::build_fetch_request(&self.setup.cluster_id, position));
@@ -227,16 +234,19 @@ impl Raft {
             self.on_keep_alive_response(now, response);
             return Ok(());
         }
+
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         let Role::Follower(follower) = &mut self.role else { return Ok(()) };
         if !matches!(follower.fetch_state, FetchState::Sent(sent) if sent == id) {
             return Ok(());
         }
+
         follower.fetch_state = FetchState::Due(retry_at);
         let Some((result, leader_high_watermark)) = response.and_then(messages::parse_fetch_response) else {
             return Ok(());
         };
+
         if let FetchResult::Error(code) = result {
             if code == ErrorCode::InconsistentClusterId && !self.has_other_endpoints() {
                 return Err(Fatal(format!(
@@ -245,15 +255,19 @@ impl Raft {
                     self.setup.cluster_id
                 )));
             }
+
             if code == ErrorCode::NotLeaderOrFollower {
                 self.on_leader_resigned(now);
             }
+
             return Ok(());
         }
+
         follower.deadline = deadline;
         follower.has_fetched = true;
         follower.fetch_state = FetchState::Due(now.mono);
         self.speed.leaderless_epochs = 0;
+
         match result {
             FetchResult::Records(mut records) => {
                 if let Some(limit) = self.append_limit(leader_high_watermark)
@@ -263,8 +277,10 @@ impl Raft {
                     // The leader would return the uncommitted records again at once.
                     self.schedule_fetch(retry_at);
                 }
+
                 self.append_fetched(now, &records, effects)?;
                 self.catching_up_to = self.catching_up_to.or(leader_high_watermark);
+
                 // Advance the high watermark only here, where the local log is known to be a prefix of the leader's.
                 let leader_high_watermark = leader_high_watermark.unwrap_or(Offset::ZERO);
                 self.leader_high_watermark = self.leader_high_watermark.max(leader_high_watermark);
@@ -281,6 +297,7 @@ impl Raft {
             }
             FetchResult::Error(_) => {}
         }
+
         self.tick_follower(now, effects);
         Ok(())
     }
@@ -298,15 +315,19 @@ impl Raft {
         if bytes.is_empty() {
             return Ok(());
         }
+
         let corrupt = |reason| Fatal(format!("the leader sent records that cannot be read: {reason}"));
         let batches = batches::decode(bytes).map_err(corrupt)?;
         self.start_keep_alive(now);
+
         let size_bytes = self.log.append_fetched(bytes, now.wall, effects).map_err(corrupt)?;
         self.snapshots.on_appended(size_bytes);
+
         for batch in batches {
             self.voters.on_appended(&batch);
             self.committed.on_appended(batch);
         }
+
         self.await_log_writes(effects);
         Ok(())
     }
@@ -322,6 +343,7 @@ impl Raft {
                 self.high_watermark
             )));
         }
+
         self.log.truncate(to, effects);
         self.voters.truncate(to);
         self.committed.truncate(to);
@@ -350,6 +372,7 @@ impl Raft {
         if self.must_flush() {
             self.log.flush(effects);
         }
+
         let end_offset = self.log.end_offset();
         if self.follows_in_memory() {
             self.schedule_fetch(Mono::default());

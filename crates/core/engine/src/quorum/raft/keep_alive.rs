@@ -42,6 +42,7 @@ impl Raft {
         else {
             return;
         };
+
         // Repeat the fetch only if the log is persisted up to the fetch offset. Observers do not flush, so the log may
         // be unflushed if the fetched records have just turned this member into a voter.
         let request = if self.is_persisted(log_end.1) {
@@ -51,6 +52,7 @@ impl Raft {
         } else {
             RequestState::Due(self.next_keep_alive(now))
         };
+
         if let Role::Follower(follower) = &mut self.role {
             follower.keep_alive = Some(KeepAlive { log_end, request });
         }
@@ -67,6 +69,7 @@ impl Raft {
         let request = RequestState::Due(self.next_keep_alive(now));
         let Role::Follower(follower) = &mut self.role else { unreachable!("`is_keep_alive` has matched the role") };
         follower.keep_alive = follower.keep_alive.map(|keep_alive| KeepAlive { request, ..keep_alive });
+
         if matches!(response.and_then(messages::parse_fetch_response), Some((FetchResult::Records(_), _))) {
             follower.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         }

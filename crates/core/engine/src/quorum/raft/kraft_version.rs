@@ -35,6 +35,7 @@ impl Raft {
         if !self.has_committed_in_epoch() {
             return Err("The new quorum leader has not committed a record in its epoch yet.".to_string());
         }
+
         let own = self.as_voter();
         let found = |id: NodeId| if id == self.setup.node { Some(&own) } else { leader.static_voters.get(&id) };
         let voter = |id: NodeId| {

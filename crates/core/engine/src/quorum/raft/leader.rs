@@ -90,6 +90,7 @@ impl Progress {
         } else if let Some((at, _)) = self.last_fetch.filter(|(_, previous_end)| end_offset >= *previous_end) {
             self.caught_up_at = Some(at);
         }
+
         self.last_fetch = Some((now, leader_end));
     }
 }
@@ -112,6 +113,7 @@ impl Leader {
             .map(|replica| replica.last_contact)
             .collect();
         seen.sort_unstable_by(|a, b| b.cmp(a));
+
         let majority_seen_at = seen.get(needed.checked_sub(1)?)?;
         Some(majority_seen_at.plus_ms(self.check_quorum_timeout_ms).max(self.no_quorum_check_before))
     }
@@ -124,6 +126,7 @@ impl Raft {
         let current = self.voters.current().to_vec();
         self.leader_and_epoch.leader = Some(self.setup.node);
         self.leader_and_epoch.endpoint = self.setup.endpoint();
+
         let others = current.iter().filter(|voter| !voter.key.matches(me));
         let progress = Progress::new(now.mono, Some(RequestState::Due(now.mono)));
         let leader = Leader {
@@ -139,10 +142,12 @@ impl Raft {
             no_quorum_check_before: now.mono.plus_ms(self.backoff_ms()),
         };
         self.transition_to(Role::Leader(leader), effects);
+
         let mut controls = Vec::from([voters::leader_change(self.setup.node, &current, granting)]);
         if self.log.is_new() && self.log.end_offset() == Offset::ZERO {
             controls.extend(self.voters.latest().to_controls());
         }
+
         let batch = batches::encode_controls(&controls, now.wall)
             .expect("the control records that start an epoch are always encodable");
         self.append_batch(batch, controls.into_iter().map(Content::Control), now.wall, effects);
@@ -154,13 +159,16 @@ impl Raft {
         let needed = self.other_voters_needed();
         let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let has_lost_quorum = leader.check_quorum_deadline(needed).is_some_and(|at| at <= now.mono);
+
         leader.replicas.retain(|_, replica| {
             replica.begin_epoch_request.is_some()
                 || now.mono < replica.last_contact.plus_ms(OBSERVER_SESSION_TIMEOUT_MS)
         });
+
         if has_lost_quorum || self.must_resign() {
             return self.resign(now, effects);
         }
+
         self.send_begin_quorum_epoch(now);
         self.expire_fetches(now);
         self.expire_change(now);
@@ -189,11 +197,13 @@ impl Raft {
     pub(super) fn update_voter_states(&mut self, now: Now) {
         let me = self.me();
         let Role::Leader(leader) = &mut self.role else { return };
+
         let voters = self.voters.current();
         // The keys of static voters have no directory ids, but the upgrade to `kraft.version` 1 adds them. Move each
         // voter's progress from its old key to its new key.
         let named = |key: ReplicaKey| voters.iter().find(|voter| key.matches(voter.key)).map_or(key, |voter| voter.key);
         leader.replicas = core::mem::take(&mut leader.replicas).into_iter().map(|(key, it)| (named(key), it)).collect();
+
         for (key, replica) in &mut leader.replicas {
             match voters.iter().any(|voter| voter.key.matches(*key)) {
                 true if replica.begin_epoch_request.is_none() => {
@@ -204,6 +214,7 @@ impl Raft {
                 false => replica.begin_epoch_request = None,
             }
         }
+
         for voter in voters.iter().filter(|voter| !voter.key.matches(me)) {
             if !leader.replicas.keys().any(|key| voter.key.matches(*key)) {
                 leader.replicas.insert(voter.key, Progress::new(now.mono, Some(RequestState::Due(now.mono))));
@@ -221,6 +232,7 @@ impl Raft {
             if !replica.begin_epoch_request.is_some_and(|request| request.is_due(now.mono)) {
                 continue;
             }
+
             replica.begin_epoch_request = Some(match self.voters.endpoint_of(*key) {
                 Some(to) => {
                     let own = &self.setup.endpoints;
@@ -258,6 +270,7 @@ impl Raft {
     pub(super) fn record_progress(&mut self, now: Now, replica: ReplicaKey, end_offset: Offset, effects: &mut Effects) {
         let leader_end = self.log.end_offset();
         let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
+
         // Look up the key with `matches`, because a static voter is tracked without its directory id.
         let known = leader.replicas.keys().copied().find(|known| known.matches(replica)).unwrap_or(replica);
         let progress = leader.replicas.entry(known).or_insert(Progress::new(now.mono, None));
@@ -293,6 +306,7 @@ impl Raft {
         if batch.size_bytes() > MAX_BATCH_BYTES {
             return Err(AppendError::TooLarge);
         }
+
         self.append_batch(batch, records.into_iter().map(|versioned| Content::Record(versioned.record)), now, effects);
         Ok(())
     }
@@ -326,6 +340,7 @@ impl Raft {
         let entries =
             offsets.zip(contents).map(|(offset, content)| Entry { offset, timestamp: now, content }).collect();
         self.snapshots.on_appended(size_bytes.into());
+
         let batch = Batch { base_offset, end_offset: self.log.end_offset(), epoch, size_bytes, entries };
         self.voters.on_appended(&batch);
         self.committed.on_appended(batch);
@@ -345,6 +360,7 @@ impl Raft {
         let me = self.me();
         let majority = self.majority();
         let Role::Leader(leader) = &self.role else { return };
+
         let durable = self.log.flushed_offset();
         let own = if self.pending_state_writes == 0 { durable } else { durable.min(leader.epoch_start) };
         let end_of = |voter: &voters::Voter| {
@@ -354,13 +370,16 @@ impl Raft {
             let replica = leader.replicas.iter().find(|(key, _)| voter.key.matches(**key));
             replica.and_then(|(_, progress)| progress.end_offset).unwrap_or(Offset::ZERO)
         };
+
         let mut ends: Vec<Offset> = self.voters.current().iter().map(end_of).collect();
         ends.sort_unstable_by(|a, b| b.cmp(a));
+
         let reached = ends.get(majority - 1).copied().unwrap_or(Offset::ZERO);
         if reached > self.high_watermark && (reached > leader.epoch_start || self.is_own_majority()) {
             self.high_watermark = reached;
             self.speed.leaderless_epochs = 0;
         }
+
         self.complete_fetches(effects);
         self.deliver_committed(effects);
         self.finish_change();

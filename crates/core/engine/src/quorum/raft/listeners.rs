@@ -45,6 +45,7 @@ impl Raft {
                 })
             };
         }
+
         match response {
             ResponseBody::Vote(body) => translate!(body),
             ResponseBody::BeginQuorumEpoch(body) => translate!(body),

@@ -120,6 +120,7 @@ impl MetadataLog {
             segment_ms: self.config.segment_ms,
             ..LogConfig::default()
         };
+
         let log = LogId::METADATA;
         let topic = METADATA_TOPIC.into();
         let config = Arc::new(config);
@@ -136,6 +137,7 @@ impl MetadataLog {
         if (self.start_offset..=self.end_offset).contains(&from) {
             return Ok(());
         }
+
         Err(Fatal(format!(
             "{METADATA_TOPIC}-0 has offsets {} to {}, but the newest snapshot ends at {from}: log segments or \
              snapshots are missing",
@@ -156,6 +158,7 @@ impl MetadataLog {
         self.directory = state.log_dir;
         self.is_new = state.log_end_offset == Offset::ZERO;
         self.derived = state.derived.clone();
+
         self.epoch_before = snapshot.map_or(0, |id| id.epoch);
         self.last_epoch = self.derived.epochs().latest().map_or(self.epoch_before, LeaderEpoch::get);
         self.start_offset = state.log_start_offset;
@@ -258,6 +261,7 @@ impl MetadataLog {
         for view in batches(bytes) {
             let epoch = self.derived.with_epochs(|epochs| epochs.epoch_at(next));
             let header = view.ok().filter(|view| view.check_crc().is_ok()).map(|view| *view.header());
+
             let is_next =
                 |it: &BatchHeader| it.base_offset == next || (it.base_offset..it.next_offset()).contains(&from);
             let header = header.filter(|it| is_next(it) && (epoch.is_none() || it.leader_epoch == epoch));
@@ -265,6 +269,7 @@ impl MetadataLog {
                 .ok_or_else(|| format!("the batch at offset {next} of {METADATA_TOPIC}-0 is corrupt"))?
                 .next_offset();
         }
+
         Ok(())
     }
 
@@ -300,6 +305,7 @@ impl MetadataLog {
         self.release(snapshot.map_or(Offset::ZERO, |id| id.end_offset));
         self.start_offset = self.first_in_memory();
         self.epoch_before = snapshot.map_or(0, |id| id.epoch);
+
         let batches = self.in_memory.iter().map(|(_, bytes)| &bytes[..]).collect::<Vec<_>>().concat().into();
         let rebuild =
             MetadataRebuild { open: self.open_request(), start: self.start_offset, batches, salvaged: Bytes::new() };
@@ -336,16 +342,20 @@ impl MetadataLog {
             let header = view.header();
             let base_offset = header.base_offset;
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+
             if base_offset != next {
                 return Err(format!("a batch starts at offset {base_offset}, expected {next}"));
             }
+
             next = header.next_offset();
             pending.push(PendingBatch { bytes: bytes.slice_ref(view.bytes()), summary, base_offset, leader_epoch });
         }
+
         let size_bytes = pending.iter().map(|batch| u64::from(batch.summary.size_bytes)).sum();
         if let Some(last) = pending.last() {
             self.last_epoch = last.leader_epoch.get();
         }
+
         self.end_offset = next;
         self.retain(bytes);
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: LogId::METADATA, batches: pending, now })));
@@ -382,17 +392,20 @@ impl MetadataLog {
         if (end_offset == self.start_offset && is_start_known) || newest.is_some_and(is_at) {
             return LogComparison::Prefix;
         }
+
         let (first, found) = self.derived.with_epochs(|epochs| {
             let epochs = epochs.as_leader(LeaderEpoch::new(own.0), own.1, self.end_offset);
             let first = epochs.entries().first().map_or(0, |(first, _)| first.get());
             (first, epochs.end_offset_for(LeaderEpoch::new(epoch), self.end_offset))
         });
+
         // A replica whose last epoch precedes this log's first retained epoch also needs a snapshot, because the end
         // offsets of earlier epochs are no longer known.
         let needs_snapshot = self.start_offset > Offset::ZERO && (end_offset < self.start_offset || epoch < first);
         if needs_snapshot && let Some(id) = newest {
             return LogComparison::NeedsSnapshot(id);
         }
+
         match found {
             Some(found) if found.leader_epoch.get() == epoch && end_offset <= found.end_offset => LogComparison::Prefix,
             Some(found) => LogComparison::Diverging(found.leader_epoch.get(), found.end_offset),
@@ -426,6 +439,7 @@ impl MetadataLog {
         self.last_epoch = id.epoch;
         self.start_offset = at;
         self.end_offset = at;
+
         self.written_offset = at;
         self.flushed_offset = at;
         self.flush_limit = self.flush_limit.map(|_| at);
@@ -447,6 +461,7 @@ impl MetadataLog {
             let epoch = self.derived.with_epochs(|epochs| epochs.epoch_at(last));
             self.last_epoch = epoch.map_or(self.epoch_before, LeaderEpoch::get);
         }
+
         self.end_offset = end_offset;
         self.written_offset = self.written_offset.min(end_offset);
         self.flushed_offset = self.flushed_offset.min(end_offset);
@@ -462,6 +477,7 @@ impl MetadataLog {
         if !self.is_stable() {
             return None;
         }
+
         self.set_end_offset(self.written_offset);
         self.pending_truncations.push_back(self.end_offset);
         effects.push(self.open_effect());
@@ -475,14 +491,18 @@ impl MetadataLog {
     /// Fails if storage reports an unexpected log end offset.
     pub(super) fn on_truncated(&mut self, state: &LogState) -> Result<(), Fatal> {
         self.derived = state.derived.clone();
+
         let known = self.pending_truncations.pop_front();
         let found = state.log_end_offset;
         let known = known.unwrap_or(self.end_offset);
+
         // Appends from before the truncation may have been reported after those that replace them were requested.
         self.written_offset = self.written_offset.min(found);
+
         if found == known {
             return Ok(());
         }
+
         Err(Fatal(format!(
             "{METADATA_TOPIC}-0 ends at offset {found} after a truncation or a failed append, expected {known}"
         )))

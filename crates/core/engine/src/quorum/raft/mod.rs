@@ -319,6 +319,7 @@ impl Raft {
         } else {
             self.disk.completed_jobs += 1;
         }
+
         match report {
             DiskReport::Opened(_, report) => self.on_opened(now, report.map_err(storage_error)?, effects)?,
             DiskReport::RecordsLoaded(_, report) => self.on_loaded(now, report, effects)?,
@@ -364,6 +365,7 @@ impl Raft {
                     Err(error) if error.kind == StorageErrorKind::Missing => Offset::ZERO,
                     report => report.map_err(storage_error)?.up_to,
                 });
+
                 self.on_log_written(now, effects);
                 self.advance_high_watermark(effects);
             }
@@ -391,6 +393,7 @@ impl Raft {
             DiskReport::MetadataLogRebuilt(report) => self.on_rebuilt(now, report)?,
             report => unreachable!("unexpected disk report for the quorum: {report:?}"),
         }
+
         self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
         self.time_state_write(now);
@@ -408,6 +411,7 @@ impl Raft {
             Role::Leader(_) => self.tick_leader(now, effects),
             Role::Resigned(_) => self.tick_resigned(now, effects),
         }
+
         self.tick_salvage(now, effects);
         self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
@@ -449,6 +453,7 @@ impl Raft {
         if self.pending_state_writes > 0 {
             self.responses = responses.extract_if(.., |(_, response)| !self.may_respond_early(response)).collect();
         }
+
         responses.iter_mut().for_each(|(request, response)| self.translate_endpoints(*request, response));
         responses
     }
@@ -556,6 +561,7 @@ impl Raft {
         if !self.is_log_damaged() {
             self.log.release(self.committed.next());
         }
+
         if let Role::Leader(leader) = &mut self.role
             && !leader.is_announced
             && self.committed.next() >= leader.epoch_start
@@ -564,6 +570,7 @@ impl Raft {
             self.mark_caught_up();
             self.events.push_back(RaftEvent::Elected { epoch: self.leader_and_epoch.epoch });
         }
+
         if self.catching_up_to.is_some_and(|end| end <= self.committed.next()) {
             self.mark_caught_up();
         }

@@ -11,6 +11,7 @@ impl Raft {
     pub(super) fn become_prospective(&mut self, now: Now, effects: &mut Effects) {
         let ballot = self.new_pre_vote(now);
         self.transition_to(Role::Prospective(ballot), effects);
+
         if self.is_own_majority() {
             self.become_candidate(now, effects);
         } else {

@@ -70,12 +70,15 @@ impl Raft {
         if candidacy.log_end != EMPTY_LOG {
             self.recover_if_empty(effects);
         }
+
         if !self.voter_ids().any(|id| id == candidacy.candidate.id) {
             return;
         }
+
         if candidacy.epoch == 0 {
             self.founders.insert(candidacy.candidate.id);
         }
+
         if let Some(recovery) = &mut self.recovery
             && recovery.log_ends.insert(candidacy.candidate.id, candidacy.log_end).is_none()
         {

@@ -80,6 +80,7 @@ impl Raft {
                 self.write_quorum_state(effects);
             }
         }
+
         if self.repair.damaged.is_empty() {
             self.repair.backoff_ms = 0;
         }
@@ -101,6 +102,7 @@ impl Raft {
         if self.log.is_offline() || matches!(self.role, Role::Starting) {
             return;
         }
+
         if is_verification_due && self.repair.damaged.is_empty() {
             let snapshot = self.snapshots.newest().map(|id| (id.end_offset, id.epoch));
             let quorum_state = self.persisted_file.clone();
@@ -108,6 +110,7 @@ impl Raft {
         } else if is_verification_due {
             self.schedule_verification(now);
         }
+
         // Wait for the pending appends. If one of them fails on a full disk, the new log must not contain its batch.
         let is_quiet = self.log.is_stable() && self.log.written_offset() == self.log.end_offset();
         let is_covered = !self.needs_snapshot_for_repair() && self.snapshot_end() <= self.log.end_offset();
@@ -123,6 +126,7 @@ impl Raft {
         self.repair.is_rebuilding = false;
         self.repair.backoff_ms = self.repair.backoff_ms.saturating_mul(2).clamp(MIN_BACKOFF_MS, i32::MAX.into());
         self.repair.rebuild_at = Some(now.mono.plus_ms(self.repair.backoff_ms));
+
         match report {
             Ok(state) => {
                 self.log.on_rebuilt(&state);

@@ -45,10 +45,12 @@ impl Raft {
             self.deferred_requests.push((request, body.clone()));
             return Ok(());
         }
+
         if let Some(response) = messages::reject_foreign_cluster(body, &self.setup.cluster_id) {
             self.responses.push((request, response));
             return Ok(());
         }
+
         // Match Fetch separately, because the API table lists it under the partition replicas and not under the quorum.
         if let RequestBody::Fetch(body) = body {
             self.on_fetch_request(now, request, body, effects);
@@ -60,6 +62,7 @@ impl Raft {
                 QuorumBody::FetchSnapshot(body) => self.on_fetch_snapshot_request(now, request, body, effects),
             }
         }
+
         self.time_state_write(now);
         self.check_epoch()
     }
@@ -81,8 +84,10 @@ impl Raft {
             self.maybe_transition(now, reported, effects);
         }
         self.on_discovery_response(now, id);
+
         let fetched = if let Some(ResponseBody::Fetch(body)) = &response { Some(body) } else { None };
         self.on_salvage_response(now, id, fetched, effects)?;
+
         match response {
             Some(ResponseBody::Vote(body)) => self.on_vote_response(now, id, Some(&body), effects),
             Some(ResponseBody::BeginQuorumEpoch(_)) => self.on_begin_epoch_response(now, id, true),
@@ -103,6 +108,7 @@ impl Raft {
                 self.on_fetch_snapshot_response(now, id, None, effects)?;
             }
         }
+
         self.tick(now, effects);
         self.check_epoch()
     }
@@ -136,12 +142,14 @@ impl Raft {
                     effects,
                 );
                 self.observe_candidacy(candidacy, effects);
+
                 let is_granted = self.can_grant_vote(candidacy);
                 if is_granted && !candidacy.is_pre_vote && self.voted.is_none() {
                     self.voted = Some(candidacy.candidate);
                     self.reset_election_timeout(now);
                     self.persist_quorum_state(effects);
                 }
+
                 messages::build_vote_response(ErrorCode::None, &self.leader_and_epoch, is_granted)
             }
         };
@@ -230,6 +238,7 @@ impl Raft {
             Some((reported, candidates)) => {
                 let leader = reported.leader;
                 self.maybe_transition(now, reported, effects);
+
                 if self.leader_and_epoch.leader == leader {
                     self.schedule_successor_election(now, &candidates);
                 }
@@ -253,6 +262,7 @@ impl Raft {
             }
             None => timeouts.election_backoff_max_ms,
         };
+
         if let Role::Follower(follower) = &mut self.role {
             // The leader has resigned, so clear the flag that makes this member reject pre-votes.
             follower.has_fetched = false;

@@ -50,6 +50,7 @@ impl Raft {
             let me = self.me();
             return self.voters.current().iter().map(|voter| voter.key).filter(|key| !key.matches(me)).collect();
         };
+
         let voters = leader.replicas.iter().filter(|(_, progress)| progress.is_voter());
         let mut ends: Vec<_> = voters.map(|(key, progress)| (progress.end_offset, *key)).collect();
         ends.sort_unstable_by(|a, b| b.cmp(a));
@@ -87,6 +88,7 @@ impl Raft {
             let epoch = self.leader_and_epoch.epoch.saturating_add(i32::from(bumps_epoch));
             return self.become_unattached(now, epoch, election_at, effects);
         }
+
         self.send_end_quorum_epoch(now);
     }
 

@@ -56,6 +56,7 @@ impl Salvage {
             let batch_epoch = header.leader_epoch.map_or(0, LeaderEpoch::get);
             let is_first =
                 header.base_offset == end_offset && (batch_epoch == epoch || previous == Some((epoch, end_offset)));
+
             let is_next =
                 previous.is_some_and(|(_, next)| next == header.base_offset) && to - from < LOAD_BYTES as usize;
             if from == to && !is_first {
@@ -63,9 +64,11 @@ impl Salvage {
             } else if from < to && !is_next {
                 break;
             }
+
             to += size;
             previous = Some((batch_epoch, header.next_offset()));
         }
+
         self.batches.slice(from..to)
     }
 }
@@ -91,12 +94,14 @@ impl Raft {
         if !self.salvage.request.is_due(now.mono) || !self.needs_salvage() {
             return;
         }
+
         self.salvage.request = RequestState::Due(now.mono.plus_ms(RETRY_MS));
         let own = self.salvage.continuation(self.log.end());
         // Batches that cannot be decoded are fetched like missing ones. Nothing is appended in that case.
         if !own.is_empty() && self.append_fetched(now, &Records::Memory(own), effects).is_ok() {
             return;
         }
+
         let peers = self.peer_endpoints();
         if let Some(to) = self.salvage.attempts.checked_rem(peers.len()).and_then(|at| peers.get(at)) {
             let position = FetchPosition { replica: None, max_wait_ms: 0, ..self.fetch_position() };
@@ -119,6 +124,7 @@ impl Raft {
         if self.salvage.request != RequestState::Sent(id) {
             return Ok(());
         }
+
         self.salvage.request = RequestState::Due(now.mono.plus_ms(RETRY_MS));
         match response.cloned().and_then(messages::parse_fetch_response) {
             Some((FetchResult::Records(records), _))
@@ -141,12 +147,14 @@ impl Raft {
         if body.replica_state.replica_id != DEBUGGING_REPLICA_ID {
             return false;
         }
+
         if self.log.continues(log_end) {
             self.log.load(log_end.1, LoadPurpose::Fetch(request, None), effects);
         } else {
             let salvaged = self.salvage.continuation(log_end);
             self.send_fetch_response(request, FetchResult::Records(Records::Memory(salvaged)));
         }
+
         true
     }
 }

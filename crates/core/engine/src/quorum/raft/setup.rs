@@ -83,19 +83,23 @@ impl RaftSetup {
             let (host, port) = listener.endpoint();
             voters_record::Endpoint { name: listener.name.clone(), host, port, ..Default::default() }
         };
+
         let quorum = &config.quorum;
         // A controller that is configured as the only voter bootstraps a standalone quorum, with the voter set in its
         // log.
         let is_standalone = config.is_controller && quorum.voters.len() == 1;
         let voters: &[_] = if is_standalone { &[] } else { &quorum.voters };
         let is_listed = voters.iter().any(|(id, _)| *id == config.node_id);
+
         let voter = |(id, endpoint): &(NodeId, Endpoint)| Voter {
             key: ReplicaKey { id: *id, directory: Uuid::ZERO },
             endpoint: Some(endpoint.clone()),
         };
+
         let listener = config.controller_listener_name();
         let mut endpoints: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(endpoint).collect();
         endpoints.sort_by_key(|endpoint| endpoint.name != listener);
+
         Self {
             node: config.node_id,
             cluster_id: config.cluster_id.clone(),

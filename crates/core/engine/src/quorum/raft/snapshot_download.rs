@@ -26,6 +26,7 @@ impl Raft {
         let FetchState::Snapshot(download) = &mut follower.fetch_state else {
             unreachable!("the caller is downloading")
         };
+
         if download.request.is_due(now.mono) {
             let position = i64::try_from(download.bytes.len()).unwrap_or(i64::MAX);
             let body = messages::build_fetch_snapshot_request(&self.setup.cluster_id, me, epoch, download.id, position);
@@ -48,7 +49,9 @@ impl Raft {
         if download.request != RequestState::Sent(id) {
             return Ok(());
         }
+
         download.request = RequestState::Due(retry_at);
+
         let chunk = match response.map(messages::parse_fetch_snapshot_response) {
             Some(Ok(chunk)) => chunk,
             // The leader has replaced the snapshot. The next Fetch response carries the new snapshot id.
@@ -58,25 +61,31 @@ impl Raft {
             }
             Some(Err(_)) | None => return Ok(()),
         };
+
         follower.deadline = deadline;
         if usize::try_from(chunk.position) != Ok(download.bytes.len()) {
             return Ok(());
         }
+
         download.bytes.extend_from_slice(chunk.bytes.in_memory().map_or(&[], |bytes| bytes));
         download.request = RequestState::Due(now.mono);
+
         if usize::try_from(chunk.size) == Ok(download.bytes.len()) {
             let id = download.id;
             let bytes = core::mem::take(&mut download.bytes).freeze();
             let entries = snapshot_file::read(&bytes)
                 .map_err(|reason| Fatal(alloc::format!("the leader sent a snapshot that cannot be read: {reason}")))?;
+
             // The fetch timeout is suspended during the write, so this member would not notice a dead leader. Clear
             // `has_fetched`, so that this member grants pre-votes and does not block an election.
             follower.has_fetched = false;
             follower.fetch_state = FetchState::PersistingSnapshot(id, entries);
+
             let SnapshotId { end_offset, epoch } = id;
             effects.push(Effect::Disk(DiskJob::WriteSnapshot { end_offset, epoch, batches: bytes }));
             return Ok(());
         }
+
         self.send_fetch_snapshot(now);
         Ok(())
     }
@@ -88,9 +97,11 @@ impl Raft {
         if !matches!(&follower.fetch_state, FetchState::PersistingSnapshot(id, _) if id.end_offset == end_offset) {
             return;
         }
+
         let previous_state = core::mem::replace(&mut follower.fetch_state, FetchState::Due(now.mono));
         let FetchState::PersistingSnapshot(id, entries) = previous_state else { unreachable!("checked above") };
         follower.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+
         // The recovery has dropped this member from the voter set, and not an operator's decision against it.
         self.was_voter &= !forced_recovery::is_between_epochs(self.log.end().0, id.epoch);
         self.log.reset_to_snapshot(id, effects);

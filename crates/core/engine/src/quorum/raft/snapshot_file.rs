@@ -34,13 +34,16 @@ pub fn write(
         out.extend_from_slice(&batch.base_offset(offset).leader_epoch(LeaderEpoch::new(id.epoch)).build());
         offset = Offset::new(offset.get() + i64::from(count));
     };
+
     let header = SnapshotHeaderRecord { last_contained_log_timestamp: last_timestamp.get(), ..Default::default() };
     let mut first = Vec::from([Control::SnapshotHeader(header)]);
     first.extend(quorum);
     push(encode_controls(&first, now)?);
+
     for chunk in records.chunks(RECORDS_PER_BATCH) {
         push(encode_records(chunk, now)?);
     }
+
     push(encode_controls(&[Control::SnapshotFooter(SnapshotFooterRecord::default())], now)?);
     Ok(out.freeze())
 }
@@ -54,12 +57,14 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Entry>, String> {
     let mut entries: Vec<Entry> = decode(bytes)?.into_iter().flat_map(|batch| batch.entries).collect();
     let is_header = |entry: &Entry| matches!(entry.content, Content::Control(Control::SnapshotHeader(_)));
     let is_footer = |entry: &Entry| matches!(entry.content, Content::Control(Control::SnapshotFooter(_)));
+
     if !entries.first().is_some_and(is_header) {
         return Err("the header record is missing".to_string());
     }
     if !entries.last().is_some_and(is_footer) {
         return Err("the footer record is missing, so the snapshot is incomplete".to_string());
     }
+
     entries.retain(|entry| !is_header(entry) && !is_footer(entry));
     Ok(entries)
 }

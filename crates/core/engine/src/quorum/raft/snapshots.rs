@@ -130,6 +130,7 @@ impl Raft {
         if self.needs_snapshot_for_repair() {
             return if self.snapshots.is_writing() { None } else { self.snapshots.postponed_until };
         }
+
         let deadline = self.snapshots.next_deadline()?;
         self.has_commits_since_snapshot().then_some(deadline)
     }
@@ -179,9 +180,11 @@ impl Raft {
             if before.is_some() || self.snapshots.newest.is_none() {
                 self.snapshots.newest = Some(id);
             }
+
             self.snapshots.postponed_until = None;
             self.on_repaired(MetadataFile::Snapshot);
             self.snapshots.schedule_next(now);
+
             // Retain the records after the previous snapshot, so that slightly lagging replicas do not need to fetch a
             // snapshot. A damaged segment is set aside instead of being deleted.
             if let Some(before) = before
@@ -189,6 +192,7 @@ impl Raft {
             {
                 self.log.trim(before, effects);
             }
+
             self.events.push_back(RaftEvent::SnapshotWritten(id));
         }
     }

@@ -31,6 +31,7 @@ impl Raft {
         let log_dir = self.log.directory()?;
         let has_queued_jobs = self.pending_state_writes > 0 || self.log.has_queued_jobs();
         let pending_job = has_queued_jobs.then_some(PendingJob::Write);
+
         let pending_flush = self.log.is_flushing().then_some(PendingJob::MetadataFlush);
         Some([
             DiskProgress { log_dir, pending: pending_job, position: self.disk.completed_jobs },
@@ -42,6 +43,7 @@ impl Raft {
     pub(crate) fn set_stalled(&mut self, is_stalled: bool, now: Now) {
         let has_begun = is_stalled && !self.disk.is_stalled;
         self.disk.is_stalled = is_stalled;
+
         // A fetch that counts as sent may be waiting for `quorum-state`.
         if has_begun
             && let Role::Follower(follower) = &mut self.role
@@ -49,6 +51,7 @@ impl Raft {
         {
             follower.fetch_state = FetchState::Due(now.mono);
         }
+
         if has_begun && let Role::Unattached(unattached) = &mut self.role {
             unattached.retry_at(now.mono);
         }

@@ -32,11 +32,13 @@ impl Raft {
                 Fatal(format!("the metadata snapshot that ends at {end_offset} cannot be read: {reason}"))
             })?;
             self.voters.reset_to_snapshot(id.end_offset, &entries);
+
             self.committed.reset_to(id.end_offset);
             self.high_watermark = id.end_offset;
             self.snapshots.set_newest(id);
             self.events.push_back(RaftEvent::Snapshot(id, entries));
         }
+
         self.assess_damage(found, effects)?;
         self.startup_rebuild = found.metadata_damage.as_ref().map(|damage| MetadataRebuild {
             open: self.log.open_request(),
@@ -44,13 +46,16 @@ impl Raft {
             batches: damage.intact.clone(),
             salvaged: found.salvaged_batches.clone(),
         });
+
         if let Some(saved) = self.persisted_state {
             self.leader_and_epoch = LeaderAndEpoch { epoch: saved.leader_epoch, leader: saved.leader, endpoint: None };
             self.voted = saved.voted.map(|(id, directory)| ReplicaKey { id, directory });
         }
+
         if self.is_recovering() {
             self.persist_quorum_state(effects);
         }
+
         self.snapshots.schedule_next(now);
         self.open_log(effects);
         Ok(())
@@ -73,14 +78,18 @@ impl Raft {
             if matches!(self.role, Role::Starting) {
                 return self.continue_loading(now, self.committed.next(), effects);
             }
+
             self.on_log_written(now, effects);
             return Ok(());
         }
+
         let newest = self.snapshots.newest();
         self.log.on_opened(&state, newest);
+
         if let Some(flushed) = state.lost_below.filter(|flushed| *flushed > self.snapshot_end()) {
             self.begin_recovery((self.log.end().0, flushed));
         }
+
         match newest.filter(|id| state.log_end_offset < id.end_offset || !self.log.matches_snapshot(*id)) {
             // A sole voter appends as soon as it starts, so it has to wait until the old log is gone.
             Some(id) if forced_recovery::is_between_offsets(state.log_end_offset, id.end_offset) => {
@@ -93,6 +102,7 @@ impl Raft {
             Some(id) if !self.is_standalone() => self.log.reset_to_snapshot(id, effects),
             _ => self.log.check_covers_snapshot(newest)?,
         }
+
         self.continue_loading(now, self.committed.next(), effects)
     }
 
@@ -108,10 +118,12 @@ impl Raft {
             self.log.load(from, LoadPurpose::Start, effects);
             return Ok(());
         }
+
         self.restore_role(now, effects)?;
         for (request, body) in core::mem::take(&mut self.deferred_requests) {
             self.on_request(now, request, &body, effects)?;
         }
+
         Ok(())
     }
 
@@ -126,23 +138,28 @@ impl Raft {
         if let LoadPurpose::Fetch(request, epoch) = purpose {
             return self.on_fetch_loaded(request, epoch, from, loaded);
         }
+
         // The startup scan has just verified these batches. If they are damaged now, the next startup repairs them.
         let bytes = &loaded.map_err(storage_error)?;
         let corrupt = |reason: String| Fatal(format!("{METADATA_TOPIC}-0 cannot be read: {reason}"));
         let batches = batches::decode(bytes).map_err(corrupt)?;
         let end = batches.last().map(|batch| batch.end_offset);
         let end = end.ok_or_else(|| corrupt(format!("it ends before offset {}", self.log.end_offset())))?;
+
         if purpose == LoadPurpose::Committed {
             self.committed.on_loaded(batches, self.high_watermark, &mut self.events);
             self.deliver_committed(effects);
             return Ok(());
         }
+
         self.snapshots.on_appended(bytes.len() as u64);
         self.log.retain(bytes);
+
         for batch in batches {
             self.voters.on_appended(&batch);
             self.committed.on_read(batch);
         }
+
         self.continue_loading(now, end, effects)
     }
 
@@ -158,16 +175,19 @@ impl Raft {
                     self.setup.cluster_id
                 )));
             }
+
             if self.log.is_new() {
                 self.voters.bootstrap(Voters::standalone(me, self.setup.endpoints.clone()));
             } else {
                 self.voters.set_standalone(me);
             }
         }
+
         self.enter_epoch(self.log.end().0);
         self.confirm_recovery()?;
         self.schedule_verification(now);
         self.check_epoch()?;
+
         let current = self.voters.current();
         let is_reachable = |voter: &voters::Voter| voter.key.id != me.id && voter.endpoint.is_some();
         if !self.is_voter() && self.setup.bootstrap.is_empty() && !current.iter().any(is_reachable) {
@@ -177,6 +197,7 @@ impl Raft {
                 voters::names(current)
             )));
         }
+
         if self.is_only_voter() {
             if !self.setup.is_controller {
                 return Err(Fatal(format!(
@@ -184,6 +205,7 @@ impl Raft {
                      --controller-port, and controller to its process.roles if that is set"
                 )));
             }
+
             if self.setup.sole_voter == SoleVoter::Forbidden {
                 return Err(Fatal(format!(
                     "this node ({me}) is the only voter in its metadata log, so it would run a cluster of its own \
@@ -191,8 +213,10 @@ impl Raft {
                      controller, start it without --join"
                 )));
             }
+
             return self.elect_self(now, effects);
         }
+
         match self.leader_and_epoch.leader {
             Some(leader) if leader == me.id => self.resign(now, effects),
             Some(leader) => self.become_follower(now, self.leader_and_epoch.epoch, leader, None, effects),
@@ -201,6 +225,7 @@ impl Raft {
                 self.become_unattached(now, self.leader_and_epoch.epoch, election_at, effects);
             }
         }
+
         Ok(())
     }
 

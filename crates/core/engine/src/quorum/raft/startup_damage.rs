@@ -24,27 +24,32 @@ impl Raft {
         let saved = found.quorum_state.as_ref().map(|bytes| QuorumState::from_json(bytes));
         self.persisted_state = saved.clone().and_then(Result::ok);
         self.persisted_file = found.quorum_state.clone().unwrap_or_default();
+
         let loss = found.metadata_damage.as_ref().map_or(MetadataLoss::None, |damage| damage.loss);
         let has_lost_log = !found.has_metadata_records && (found.has_metadata_checkpoint || !found.logs.is_empty());
         let lost_end = match loss {
             MetadataLoss::Certain(epoch, end_offset) => Some((epoch, end_offset)),
             MetadataLoss::None | MetadataLoss::Possible => has_lost_log.then_some((0, Offset::new(1))),
         };
+
         let may_have_forgotten = match self.persisted_state {
             Some(saved) => saved.leader.is_some() && !found.has_metadata_records,
             None => found.has_metadata_records || saved.is_some(),
         };
+
         let resumed = self.persisted_state.and_then(|saved| saved.recovering);
         if let Some(lost_end) = lost_end.max(resumed) {
             self.begin_recovery(lost_end);
         } else if may_have_forgotten || loss == MetadataLoss::Possible {
             self.begin_recovery(EMPTY_LOG);
         }
+
         if self.is_recovering() {
             self.salvage.batches = found.salvaged_batches.clone();
             let salvaged_voters = self.find_salvaged_voters(found);
             self.setup.bootstrap.extend(salvaged_voters);
         }
+
         if lost_end.is_some() && self.peer_endpoints().is_empty() {
             return Err(match &found.metadata_damage {
                 Some(damage) => Fatal(format!(
@@ -57,13 +62,16 @@ impl Raft {
                 None => missing_log(),
             });
         }
+
         if let Some(Err(reason)) = saved {
             self.on_damage(MetadataFile::QuorumState, format!("{METADATA_TOPIC}-0/quorum-state is corrupt: {reason}"));
             effects.push(Effect::Disk(DiskJob::SetAsideQuorumState));
         }
+
         if let Some(damage) = &found.metadata_damage {
             self.on_damage(MetadataFile::Segment, damage.detail.clone());
         }
+
         Ok(())
     }
 
@@ -77,6 +85,7 @@ impl Raft {
                 voters.on_appended(&batch);
             }
         }
+
         let others = voters.current().iter().filter(|voter| voter.key.id != self.setup.node);
         others.filter_map(|voter| voter.endpoint.clone()).collect()
     }

@@ -36,6 +36,7 @@ impl QuorumState {
     pub fn to_json(&self, voters: &[NodeId]) -> Bytes {
         let leader = self.leader.map_or(-1, NodeId::get);
         let (voted, directory) = self.voted.map_or((-1, Uuid::ZERO), |(node, directory)| (node.get(), directory));
+
         let epoch = self.leader_epoch;
         let recovering = self.recovering.map_or_else(String::new, |(epoch, offset)| {
             format!(r#","recovering":true,"lostEpoch":{epoch},"lostEndOffset":{offset}"#)
@@ -67,8 +68,10 @@ impl QuorumState {
         if checked.is_some_and(|(text, _)| file.get("crc") != Some(&crc32c(text.as_bytes()).into())) {
             return Err("its checksum does not match".into());
         }
+
         let optional = |name: &str| file.get(name).and_then(Value::as_i64).unwrap_or(0);
         let lost_end = (i32::try_from(optional("lostEpoch")).unwrap_or(0), Offset::new(optional("lostEndOffset")));
+
         let number = |name: &str| {
             let value = file.get(name).ok_or_else(|| format!("{name} is missing"))?;
             value
@@ -76,15 +79,18 @@ impl QuorumState {
                 .and_then(|number| i32::try_from(number).ok())
                 .ok_or_else(|| format!("{name} is not a 32-bit integer: {value}"))
         };
+
         let data_version = match number("data_version")? {
             0 => 0,
             1 => 1,
             other => return Err(format!("data_version {other} is not supported")),
         };
+
         let leader_epoch = number("leaderEpoch")?;
         if leader_epoch < 0 {
             return Err(format!("leaderEpoch is negative: {leader_epoch}"));
         }
+
         let directory =
             file.get("votedDirectoryId").and_then(Value::as_str).and_then(Uuid::parse).unwrap_or(Uuid::ZERO);
         Ok(Self {

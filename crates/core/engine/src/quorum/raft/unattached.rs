@@ -44,6 +44,7 @@ impl Raft {
             }
             self.defer_election(now);
         }
+
         self.discover_leader(now, effects);
     }
 
@@ -54,12 +55,14 @@ impl Raft {
         if !unattached.request.is_due(now.mono) {
             return;
         }
+
         // Persist the log first. The target may be the leader, and the leader counts the fetch offset toward the high
         // watermark.
         let may_fetch = self.may_fetch();
         if !may_fetch && self.must_flush() {
             self.log.flush(effects);
         }
+
         let endpoint = if may_fetch { self.next_discovery_endpoint() } else { None };
         let request = match endpoint {
             Some(endpoint) => {
@@ -70,6 +73,7 @@ impl Raft {
             }
             None => RequestState::Due(now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms)),
         };
+
         if let Role::Unattached(unattached) = &mut self.role {
             unattached.request = request;
         }

@@ -88,23 +88,28 @@ impl Raft {
                 self.events.push_back(RaftEvent::VotersChanged(change_id, Ok(())));
                 return Ok(());
             }
+
             return Err(VoterChangeError::new(
                 ErrorCode::UnsupportedVersion,
                 "The quorum is static (kraft.version 0): change controller.quorum.voters and restart all controllers.",
             ));
         };
+
         if !self.has_committed_in_epoch() {
             let message = "The new quorum leader has not committed a record in its epoch yet: try again in a moment.";
             return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
         }
+
         if self.log.check_appends().is_err() {
             let message = "The metadata log directory is full or has failed.";
             return Err(VoterChangeError::new(ErrorCode::KafkaStorageError, message));
         }
+
         if matches!(&self.role, Role::Leader(leader) if leader.voter_change.is_some()) {
             let message = "Another voter change is in progress: try again in a moment.";
             return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
         }
+
         let mut voters = record.voters.clone();
         match change {
             VoterChange::Add { voter, timeout_ms, ack_when_committed } => {
@@ -125,18 +130,22 @@ impl Raft {
                     let message = "Cannot remove the only voter: add another voter first.";
                     return Err(VoterChangeError::new(ErrorCode::InvalidRequest, message));
                 }
+
                 voters.remove(at);
             }
             VoterChange::Update(voter) => {
                 let at = position(&voters, key_of(&voter))?;
                 check_kraft_version(&voter.k_raft_version_feature, latest.kraft_version())?;
+
                 if voters[at] == voter {
                     self.events.push_back(RaftEvent::VotersChanged(change_id, Ok(())));
                     return Ok(());
                 }
+
                 voters[at] = voter;
             }
         }
+
         self.append_voters(now, Some(change_id), voters, effects);
         Ok(())
     }
@@ -159,6 +168,7 @@ impl Raft {
             );
             return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
         }
+
         if let Some(other) = find_by_address(voters, &voter.endpoints) {
             let message = format!(
                 "Voter {other} has the same address as node {}. If that node replaces it, first remove voter {other}.",
@@ -166,18 +176,21 @@ impl Raft {
             );
             return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
         }
+
         let Some(to) = super::listeners::select(&voter.endpoints, &self.setup.listener) else {
             return Err(VoterChangeError::new(
                 ErrorCode::InvalidRequest,
                 "The request must include a listener for the new voter.",
             ));
         };
+
         let call = self.calls.send(&to, peer::api_versions_request());
         let deadline = now.mono.plus_ms(timeout_ms.max(0));
         let new_voter = NewVoter { voter, deadline, ack_when_committed, requested_at: self.log.end_offset() };
         if let Role::Leader(leader) = &mut self.role {
             leader.voter_change = Some(Pending { change_id: Some(change_id), state: State::Probing(call, new_voter) });
         }
+
         Ok(())
     }
 
@@ -197,6 +210,7 @@ impl Raft {
         let Some(Pending { change_id, state: State::Probing(_, mut new_voter) }) = pending.take() else {
             unreachable!("checked above")
         };
+
         let checked = match response {
             None => {
                 let endpoint = new_voter.voter.endpoints.first();
@@ -211,9 +225,11 @@ impl Raft {
                     max_supported_version: feature.map_or(0, |feature| feature.max_version),
                     ..Default::default()
                 };
+
                 check_kraft_version(&new_voter.voter.k_raft_version_feature, kraft_version)
             }
         };
+
         match checked {
             Ok(()) => {
                 *pending = Some(Pending { change_id, state: State::CatchingUp(new_voter) });
@@ -263,11 +279,14 @@ impl Raft {
         let batch = batches::encode_controls(core::slice::from_ref(&control), now.wall)
             .expect("a voter set is always encodable");
         self.append_batch(batch, core::iter::once(Content::Control(control)), now.wall, effects);
+
         let end_offset = self.log.end_offset();
         self.update_voter_states(now);
+
         if let Role::Leader(leader) = &mut self.role {
             leader.voter_change = Some(Pending { change_id, state: State::Committing(end_offset) });
         }
+
         // Recompute the high watermark. After a voter is removed, a majority of the remaining voters may already be
         // past it.
         self.advance_high_watermark(effects);
@@ -349,9 +368,11 @@ impl Raft {
         if !self.must_update_endpoint() {
             return;
         }
+
         if let Role::Leader(leader) = &mut self.role {
             leader.is_endpoint_current = true;
         }
+
         let me = self.me();
         let own = self.as_voter();
         let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
@@ -397,6 +418,7 @@ fn check_kraft_version(supported: &KRaftVersionFeature, level: i16) -> Result<()
     if (min..=max).contains(&level) {
         return Ok(());
     }
+
     let message = format!("The cluster has kraft.version {level}, but the voter only supports {min} to {max}.");
     Err(VoterChangeError::new(ErrorCode::InvalidRequest, message))
 }

@@ -29,10 +29,12 @@ impl Raft {
     pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
         // The member may be removed again before its next request is due.
         self.remember_voting();
+
         let Role::Follower(follower) = &self.role else { unreachable!("the caller is a follower") };
         if !follower.voter_request.is_due(now.mono) {
             return;
         }
+
         let next = if follower.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering() {
             self.send_voter_request()
         } else {
@@ -54,6 +56,7 @@ impl Raft {
         let to = follower.endpoint.clone();
         let me = self.me();
         let own = self.as_voter();
+
         let cluster_id = &self.setup.cluster_id;
         let is_static = self.voters.latest().kraft_version() == 0;
         if self.is_voter() {
@@ -61,12 +64,15 @@ impl Raft {
             if !is_static && !self.has_endpoint_changed() {
                 return RequestState::Done;
             }
+
             let request = messages::build_update_voter_request(cluster_id, self.leader_and_epoch.epoch, own);
             return RequestState::Sent(self.calls.send(&to, request));
         }
+
         if is_static || !self.setup.auto_join || self.was_voter {
             return RequestState::Done;
         }
+
         let previous = self.voters.current().iter().find(|voter| voter.key.id == me.id);
         RequestState::Sent(match previous {
             Some(previous) => self.calls.send(&to, messages::build_remove_voter_request(cluster_id, previous.key)),

@@ -91,6 +91,7 @@ impl Voters {
             let record = KRaftVersionRecord { k_raft_version: self.kraft_version, ..Default::default() };
             controls.push(Control::KRaftVersion(record));
         }
+
         controls.extend(self.record.clone().map(Control::Voters));
         controls
     }
@@ -157,6 +158,7 @@ impl VoterHistory {
         if !entries.iter().any(|entry| matches!(entry.content, Content::Control(_))) {
             return;
         }
+
         let mut voters = self.latest();
         let mut has_changed = false;
         for entry in entries {
@@ -164,6 +166,7 @@ impl VoterHistory {
                 has_changed |= voters.replay(control);
             }
         }
+
         if has_changed {
             voters.members = voters.members_on(&self.listener);
             self.in_log.push((offset, voters));

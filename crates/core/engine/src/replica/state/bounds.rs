@@ -100,6 +100,7 @@ impl LogBounds {
             Proposer::Leader => !conditions.is_leader,
             Proposer::Tiering => true,
         };
+
         if is_entitled {
             self.target = self.target.max(to.min(conditions.next_offset));
         }
@@ -144,6 +145,7 @@ impl LogBounds {
             RetentionBy::Leader if conditions.is_stable => self.committed_target(conditions),
             RetentionBy::Leader => Offset::ZERO,
         };
+
         let local_log_start_offset =
             if conditions.is_stable { stored_end.min(conditions.high_watermark) } else { Offset::ZERO };
         RetentionLimits { log_start_offset, local_log_start_offset }
@@ -167,6 +169,7 @@ impl LogBounds {
                 self.local_start = self.local_start.max(local_start);
             }
         }
+
         self.local_start = self.local_start.max(self.start);
         self.target = self.target.max(self.start);
         self.epoch_before_start = Offset::from_wire(self.start.get() - 1).and_then(|last| epochs.epoch_at(last));

@@ -184,13 +184,16 @@ impl Leadership {
             follower.caught_up_at = None;
             follower.last_fetch = None;
         }
+
         let caught_up_at = match follower.last_fetch {
             _ if position.log_end_offset >= leader_end => Some(now),
             Some((at, end)) if position.log_end_offset >= end => Some(at),
             Some(_) | None => None,
         };
+
         let has_changed =
             follower.log_end_offset != Some(position.log_end_offset) || follower.is_eligible != position.is_eligible;
+
         follower.caught_up_at = follower.caught_up_at.max(caught_up_at);
         follower.last_fetch = Some((now, leader_end));
         follower.log_end_offset = Some(position.log_end_offset);
@@ -227,6 +230,7 @@ impl Leadership {
             let is_behind = follower.log_end_offset.is_none_or(|end| end < leader_end);
             if self.isr.contains(node) { is_behind } else { follower.is_eligible }
         };
+
         let is_unassigned = |node: &NodeId| *node != leader && !self.followers.contains_key(node);
         self.followers.iter().any(is_unsettled) || self.isr.iter().any(is_unassigned)
     }
@@ -265,6 +269,7 @@ impl Leadership {
                 Some(_) | None => {}
             }
         }
+
         Some(end)
     }
 
@@ -284,16 +289,19 @@ impl Leadership {
         if self.proposed.is_some() {
             return None;
         }
+
         let stays = |node: &NodeId| match self.followers.get(node) {
             Some(follower) => follower.is_caught_up(leader_log.end, now, lag_max_ms),
             None => *node == leader.0,
         };
+
         let mut isr: Vec<NodeId> = self.isr.iter().copied().filter(stays).collect();
         for excluded in self.excluded() {
             if isr.len() > rules.min_kept_size {
                 isr.retain(|node| *node != excluded);
             }
         }
+
         if isr.len() == self.isr.len() {
             let can_join = |(node, follower): &(&NodeId, &Follower)| {
                 // Require a recent fetch. While the ISR is smaller than `min.insync.replicas`, the high watermark does
@@ -304,10 +312,13 @@ impl Leadership {
                 let has_deleted = follower.log_start_offset >= leader_log.start;
                 !self.isr.contains(node) && follower.may_join() && fetches && has_enough && has_deleted
             };
+
             let joining = self.followers.iter().find(can_join).map(|(node, _)| *node)?;
             isr.push(joining);
         }
+
         isr.sort_unstable();
+
         let epoch = |node: &NodeId| {
             if *node == leader.0 { Some(leader.1) } else { self.followers.get(node).and_then(|it| it.broker_epoch) }
         };

@@ -66,8 +66,10 @@ impl Role {
         if hosted.partition_epoch < self.partition_epoch {
             return false;
         }
+
         let has_changed = hosted.partition_epoch > self.partition_epoch;
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
+
         self.partition_epoch = hosted.partition_epoch;
         self.leader_epoch = hosted.leader_epoch;
         self.has_resigned &= !is_new_epoch;
@@ -76,6 +78,7 @@ impl Role {
         self.adding.clone_from(&hosted.adding);
         self.has_eligible_replicas = hosted.has_eligible_replicas;
         self.is_in_sync = hosted.isr.contains(&self.node);
+
         match &mut self.leadership {
             _ if self.leader != Some(self.node) => self.leadership = None,
             Some(leadership) if !is_new_epoch => {
@@ -91,6 +94,7 @@ impl Role {
                 self.epoch_start = next_offset;
             }
         }
+
         true
     }
 
@@ -100,6 +104,7 @@ impl Role {
             return false;
         }
         let Some(leadership) = &mut self.leadership else { return false };
+
         match outcome {
             IsrOutcome::Changed { leader_epoch, partition_epoch, isr } => {
                 if *leader_epoch != self.leader_epoch {
@@ -111,6 +116,7 @@ impl Role {
             IsrOutcome::Rejected => leadership.clear_proposal(),
             IsrOutcome::Outdated => return false,
         }
+
         true
     }
 

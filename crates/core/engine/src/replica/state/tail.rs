@@ -101,6 +101,7 @@ impl LogTail {
         let append = self.in_flight.pop_front().expect("the caller has compared the append with its report");
         self.recent.on_append(self.end_offset, now);
         self.end_offset = append.end;
+
         if let Some(id) = append.producer_id {
             self.unwritten.written(id, append.end);
         }

@@ -50,6 +50,7 @@ impl Tier {
             if !is_found {
                 break;
             }
+
             if link.is_whole() {
                 self.found_end = link.offsets.end;
             }

@@ -56,8 +56,10 @@ impl Unwritten {
                 Some(marker) => _ = state.apply_marker(marker),
                 None => state.apply(batch, offsets.start),
             }
+
             self.producers.insert(producer.id, Assigned { state, end: offsets.end });
         }
+
         Ok(verdict)
     }
 

@@ -90,6 +90,7 @@ impl Verifications {
         if self.pending.get(&(id, epoch)).is_some_and(|it| it.lowest_sequence == base_sequence) {
             return Ok(());
         }
+
         self.insert((id, epoch), base_sequence, now);
         let detail = "The partition has no earlier batch from this producer, and accepts this one on a retry";
         Err(AppendError { code: ErrorCode::NotEnoughReplicas, detail: Some(detail.into()) })
@@ -100,6 +101,7 @@ impl Verifications {
         if self.pending.is_empty() {
             return;
         }
+
         let Some(producer) = batch.producer else { return };
         let last_epoch = match check {
             // The marker carries the epoch of the next transaction. The producer may already have begun that
@@ -108,6 +110,7 @@ impl Verifications {
             TransactionCheck::Marker(_) => i16::MAX,
             TransactionCheck::None | TransactionCheck::Verified { .. } => producer.epoch.get(),
         };
+
         let [first, last] = [i16::MIN, last_epoch].map(|epoch| (producer.id, ProducerEpoch::new(epoch)));
         while let Some(key) = self.pending.range(first..=last).next().map(|(key, _)| *key) {
             self.pending.remove(&key);
@@ -164,6 +167,7 @@ impl Verifications {
             return Ok(());
         }
         let Some(producer) = batch.producer else { return Ok(()) };
+
         match (*check, state) {
             (TransactionCheck::None, _) | (TransactionCheck::Marker(_), None) => Ok(()),
             (TransactionCheck::Marker(marker), Some(state)) => {
@@ -182,6 +186,7 @@ impl Verifications {
                 if !opens_transaction {
                     return Ok(());
                 }
+
                 let pending = self.pending.get(&(producer.id, producer.epoch));
                 let verification = pending.filter(|it| Some(it.guard) == guard);
                 let lowest = verification.ok_or(ErrorCode::ConcurrentTransactions)?.lowest_sequence;

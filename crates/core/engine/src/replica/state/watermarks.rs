@@ -70,6 +70,7 @@ impl Watermarks {
             if next.needs_flush && next.end > flushed_offset {
                 break;
             }
+
             self.awaiting_flush.pop_front();
             self.ackable_offset = next.end;
             self.awaiting_commit.push_back(next);
@@ -84,9 +85,12 @@ impl Watermarks {
         if to <= from {
             return None;
         }
+
         self.high_watermark = to;
+
         let mut visible_bytes = 0;
         let mut counted_to = from;
+
         // A partly committed append counts in full at every advance, so that the total is never too low.
         while counted_to < to
             && let Some(next) = self.awaiting_commit.front()
@@ -97,6 +101,7 @@ impl Watermarks {
                 self.awaiting_commit.pop_front();
             }
         }
+
         // Report at least one byte, so that waiters are notified of every advance. The count is zero if the newly
         // committed records were written before the log was opened.
         let visible_bytes = visible_bytes.max(1);
@@ -110,6 +115,7 @@ impl Watermarks {
         if to <= self.last_stable_offset {
             return None;
         }
+
         self.last_stable_offset = to;
         Some(if to == self.high_watermark { core::mem::take(&mut self.unstable_bytes) } else { self.unstable_bytes })
     }

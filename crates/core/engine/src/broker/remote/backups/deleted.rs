@@ -109,6 +109,7 @@ impl DeletedLogs {
         let tracked = self.track(DeletedLog { log, partition: None });
         tracked.local = LocalLog::Closing;
         tracked.full_dir = full_dir;
+
         // A broker that has skipped metadata may have been deposed.
         tracked.was_leader = was_leader && tracked.deleted.partition.is_some();
         cx.effects.push(Effect::Disk(DiskJob::KeepDeleted(Box::new(tracked.deleted.clone()))));
@@ -124,6 +125,7 @@ impl DeletedLogs {
         let Some(tracked) = self.logs.get_mut(&log).filter(|tracked| tracked.local == LocalLog::Closing) else {
             return;
         };
+
         tracked.local = match (has_succeeded, tracked.was_leader) {
             (false, _) => LocalLog::Absent,
             (true, false) => LocalLog::Kept,
@@ -169,6 +171,7 @@ impl DeletedLogs {
                 first_entry,
             });
         }
+
         for (transaction, first_entry) in self.transactions.values_mut() {
             round.transactions.push((*transaction, *first_entry.get_or_insert(round.entry)));
         }
@@ -179,6 +182,7 @@ impl DeletedLogs {
         for log in &progress.released_logs {
             self.release(*log, cx);
         }
+
         for transaction in &progress.released_transactions {
             self.transactions.remove(&(transaction.topic_id, transaction.producer.id));
         }
@@ -240,6 +244,7 @@ impl DeletedLogs {
                 });
             }
         }
+
         topics
     }
 }

@@ -140,6 +140,7 @@ impl BackupHealth {
         self.listed_at = None;
         self.missing.clone_from(&progress.missing);
         self.refresh_at = cx.now.mono;
+
         match step {
             BackupStep::Read { .. } => {}
             BackupStep::Copy { .. } => {
@@ -223,6 +224,7 @@ impl BackupHealth {
         if cannot_start {
             return self.error.as_deref().map(failure);
         }
+
         if is_late {
             let BackupProblem { reason: cause, awaited } = self.cause(is_late, cx);
             let reason = match self.summary.complete {
@@ -231,6 +233,7 @@ impl BackupHealth {
             };
             return Some(BackupProblem { reason: reason.into(), awaited });
         }
+
         let sweep_error = self.sweep_error.as_ref().filter(|(since, _)| since.plus_ms(interval_ms) < cx.now.mono);
         self.missing.as_deref().or(sweep_error.map(|(_, reason)| reason.as_str())).map(failure)
     }

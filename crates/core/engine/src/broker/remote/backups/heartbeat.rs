@@ -24,14 +24,17 @@ impl Heartbeat {
             return;
         }
         let Some(history) = ids.history() else { return };
+
         let interval_ms = interval_ms(cx).unwrap_or(i64::MAX).min(MAX_HEARTBEAT_INTERVAL_MS);
         self.next_at = cx.now.mono.plus_ms(interval_ms);
         cx.timers.set(self.next_at, Timer::Remote(RemoteTimer::Backup));
+
         let job = match self.has_backup {
             None => RemoteJob::FindBackup(history),
             Some(_) if is_first_broker(cx) => RemoteJob::Heartbeat { id: ids.next(), interval_ms },
             Some(_) => return,
         };
+
         self.is_running = true;
         start(job, cx);
     }
@@ -46,6 +49,7 @@ impl Heartbeat {
         } else {
             self.is_running = false;
         }
+
         if let Ok(RemoteOutcome::HasBackup(exists)) = result {
             self.has_backup.get_or_insert(*exists);
         }

@@ -145,6 +145,7 @@ impl Backups {
     pub(super) fn flush(&mut self, ids: &mut Ids, throttle: &Throttle, replicas: &Replicas, cx: &mut Context<'_>) {
         let now = cx.now.mono;
         self.heartbeat.flush(ids, cx);
+
         let requests = cx.config.remote_storage.backup_requests;
         if requests != self.requests || !self.health.is_enabled() {
             self.requests = requests;
@@ -152,6 +153,7 @@ impl Backups {
             self.next_audit = now;
             self.is_round_due = true;
         }
+
         self.health.update(&self.deleted, cx);
         let Some(period_ms) = period_ms(cx) else {
             self.last_rounds = None;
@@ -160,12 +162,15 @@ impl Backups {
             }
             return;
         };
+
         if self.last_rounds.is_some_and(|(_, deadline)| deadline <= now) {
             return self.abandon_last_rounds("it takes too long", cx);
         }
+
         if !self.is_running && !self.backoff.is_running(now) && ids.history().is_some() {
             self.advance(period_ms, ids, throttle, replicas, cx);
         }
+
         // The health must also be updated while a job hangs.
         self.wake_at(now.plus_ms(period_ms), cx);
     }
@@ -186,6 +191,7 @@ impl Backups {
             }
             self.end_scan(cx);
         }
+
         let step = match &self.phase {
             Phase::Idle if self.next_round(period_ms) > now => return self.wake_at(self.next_round(period_ms), cx),
             Phase::Idle => self.start_round(ids, now),
@@ -197,6 +203,7 @@ impl Backups {
             Phase::Sweeping => BackupStep::Sweep,
             Phase::Reading | Phase::Scanning(..) | Phase::Encoding(_) => return,
         };
+
         let history = ids.history().expect("the caller has checked that");
         self.is_running = true;
         start(RemoteJob::BackUp(BackupJob { history, id: ids.next(), now: self.health.time(cx), step }), cx);
@@ -235,14 +242,17 @@ impl Backups {
         self.started_at = now;
         self.jitter_percent = ids.next().to_bytes()[15] % MAX_JITTER_PERCENT;
         self.is_round_due = false;
+
         if let Some((remaining, _)) = &mut self.last_rounds {
             *remaining = remaining.saturating_sub(1);
         }
+
         // The storage remembers an audit that has failed.
         let audits = self.next_audit <= now;
         if audits {
             self.next_audit = now.plus_ms(AUDIT_INTERVAL_MS);
         }
+
         BackupStep::Read { audits }
     }
 
@@ -250,6 +260,7 @@ impl Backups {
         let Phase::Scanning(mut round, _) = core::mem::take(&mut self.phase) else { unreachable!("a scan has ended") };
         round.metadata_end = cx.image.end_offset;
         self.deleted.add_to(&mut round);
+
         if self.health.summary().metadata_end.is_none_or(|end| end < round.metadata_end) {
             scan::encode_metadata(cx);
             self.is_running = true;
@@ -262,6 +273,7 @@ impl Backups {
     pub(super) fn on_encoded(&mut self, result: Result<Box<MetadataBackup>, EncodeError>, cx: &mut Context<'_>) {
         let Phase::Encoding(round) = core::mem::take(&mut self.phase) else { unreachable!("the phase has waited") };
         self.is_running = false;
+
         match result {
             Ok(metadata) => self.phase = Phase::Copying(Arc::new(BackupRound { metadata: Some(*metadata), ..round })),
             Err(error) => self.fail(&format!("cannot encode the metadata: {error}"), cx),
@@ -278,6 +290,7 @@ impl Backups {
         self.heartbeat.on_report(job, result);
         let RemoteJob::BackUp(job) = job else { return };
         self.is_running = false;
+
         match result {
             Ok(RemoteOutcome::BackedUp(progress)) => {
                 throttle.record(cx.now.mono, progress.uploaded_bytes);
@@ -312,11 +325,14 @@ impl Backups {
                 for (log, point) in &progress.truncated {
                     warn_of_truncation(*log, *point, cx);
                 }
+
                 self.deleted.on_progress(progress, cx);
                 self.backoff = Backoff::default();
+
                 if progress.has_more && (has_time || is_stopping) {
                     return;
                 }
+
                 if is_first_broker(cx) && !is_stopping {
                     self.phase = Phase::Sweeping;
                 } else {

@@ -39,6 +39,7 @@ fn state_of(replica: &Replica) -> Option<LogBackup> {
     if replica.check_leader(None).is_err() || !has_backup(&replica.name.topic) {
         return None;
     }
+
     // Until the lineage is loaded, it is unknown which records need no copy.
     let lineage = if replica.is_tiered() { Some(replica.lineage()?.clone()) } else { None };
     Some(LogBackup {
@@ -66,12 +67,15 @@ fn encode(image: Arc<Image>, defaults: Properties) -> Result<Box<MetadataBackup>
             partitions.push((LogId { topic_id: topic.id, partition }, Arc::clone(&topic.name), state.leader_epoch));
         }
     }
+
     let brokers = image.brokers.iter().filter(|(_, broker)| !broker.is_fenced).map(|(id, _)| *id).collect();
     let end_offset = image.end_offset;
     let next_producer_id = image.producer_ids.next_producer_id;
     let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
+
     // While the image is shared, the node has to copy it in order to apply a record.
     drop(image);
+
     let id = SnapshotId { end_offset: Offset::ZERO, epoch: 0 };
     let snapshot = snapshot_file::write(id, Vec::new(), &records, Timestamp::new(0), Timestamp::new(0))?;
     Ok(Box::new(MetadataBackup { end_offset, snapshot, partitions, brokers, next_producer_id, defaults }))

@@ -116,6 +116,7 @@ impl Candidate<'_> {
         if end.epoch.is_none_or(|last_epoch| last_epoch <= epoch) {
             return Ok(end);
         }
+
         let found = self.prefixes.iter().find(|(queried, _)| *queried == epoch);
         found.map(|(_, prefix)| *prefix).ok_or(Choice::NeedsPrefix(self.node, epoch))
     }
@@ -168,6 +169,7 @@ pub(super) fn choose(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch
         Ok(None) => return None,
         Err(query) => return Some(query),
     };
+
     for rival in &current {
         match disputes(rival, &winner, anchor) {
             Ok(false) => {}
@@ -175,6 +177,7 @@ pub(super) fn choose(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch
             Err(query) => return Some(query),
         }
     }
+
     Some(Choice::Leader(winner.node))
 }
 
@@ -188,6 +191,7 @@ fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd
         {
             anchor = anchor.max(committed);
         }
+
         let Some(last_epoch) = end.epoch else { continue };
         // A replica truncates only for another leader. So its log is current if none was elected after its last record.
         let later_elections = leaderless_epoch.get() - 1 - last_epoch.get();
@@ -195,6 +199,7 @@ fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd
         if later_elections <= own_elections {
             anchor = anchor.max(end);
         }
+
         // Of two complete replicas, at least one has a current disk.
         for other in candidates {
             if candidate.was_complete
@@ -208,6 +213,7 @@ fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd
             }
         }
     }
+
     anchor
 }
 
@@ -220,6 +226,7 @@ fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candi
         }
         return Ok(best(&others).map(|(winner, _)| winner));
     };
+
     while let Some((contender, end)) = best(&others) {
         let is_longer = end.offset > base.offset && end.is_ahead_of(base);
         if is_longer && contender.contains(base)? {
@@ -230,8 +237,10 @@ fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candi
                 return Ok(Some(contender));
             }
         }
+
         others.retain(|other| other.node != contender.node);
     }
+
     Ok(Some(fallback))
 }
 
@@ -242,15 +251,18 @@ fn disputes(rival: &Candidate<'_>, winner: &Candidate<'_>, anchor: LogEnd) -> Re
         // An unclean election may have abandoned the winner's deleted records, and the rival's may be newer.
         return Ok(rival.was_complete && !winner.was_complete && rival_end.epoch > winner.last_epoch());
     }
+
     if rival_end.epoch.is_none() {
         coverage::UNCLEAN_RECOVERY_COMPARES_EMPTY_LOG.hit();
         // The rival's records were committed and then deleted, so they cannot be compared with the winner's.
         return Ok(!winner.is_verified_up_to(rival_end.offset, anchor)?);
     }
+
     let reaches_anchor = rival.end_up_to(winner_end.epoch)? >= anchor;
     if !reaches_anchor {
         return Ok(false);
     }
+
     // The logs have diverged if the winner lacks the rival's last record.
     Ok(rival_end > winner.end_up_to(rival_end.epoch)?)
 }
@@ -261,6 +273,7 @@ fn best<'a>(candidates: &[Candidate<'a>]) -> Option<(Candidate<'a>, LogEnd)> {
     let Some((finalist, finalist_end)) = furthest(candidates, |_, end| end.epoch.is_some()) else {
         return furthest(candidates, |_, end| end.epoch.is_none());
     };
+
     let (winner, winner_end) = furthest(candidates, |node, end| end.epoch.is_none() || node == finalist.node)?;
     let end = if winner_end.offset == finalist_end.offset { finalist_end } else { winner_end };
     Some((winner, end))

@@ -48,6 +48,7 @@ pub(super) fn assign_balanced<T>(members: &[usize], items: Vec<Item<T>>) -> Vec<
     for (kind, _) in kinds.iter().zip(&items).filter(|(_, item)| item.previous_owner.is_none()) {
         table.add_unowned(*kind, average);
     }
+
     let mut steps_left = MAX_STEPS;
     loop {
         while table.balance() {}
@@ -109,6 +110,7 @@ impl Table {
         let cohorts =
             members.iter().map(|members| Cohort { members: *members, load: 0, counts: OrdMap::new() }).collect();
         let mut table = Self { cohorts, kinds: Vec::new(), may_change_loads };
+
         let mut known: OrdMap<&[Candidate], usize> = OrdMap::new();
         let mut kinds = Vec::with_capacity(items.len());
         for item in items {
@@ -119,8 +121,10 @@ impl Table {
             if let Some(previous_owner) = item.previous_owner {
                 table.add(previous_owner, kind);
             }
+
             kinds.push(kind);
         }
+
         (table, kinds)
     }
 
@@ -140,9 +144,11 @@ impl Table {
         let cohort = &mut self.cohorts[cohort];
         let Some(count) = cohort.counts.get_mut(&kind) else { return false };
         *count -= 1;
+
         if *count == 0 {
             cohort.counts.remove(&kind);
         }
+
         cohort.load -= 1;
         true
     }
@@ -165,6 +171,7 @@ impl Table {
         let mut fullest: Vec<usize> =
             (0..self.cohorts.len()).filter(|at| self.cohorts[*at].max_load() > min_load + 1).collect();
         fullest.sort_by_key(|at| core::cmp::Reverse(self.cohorts[*at].max_load()));
+
         let mut has_moved = false;
         for from in fullest {
             if let Some(step) = self.best_move(from) {
@@ -172,6 +179,7 @@ impl Table {
                 has_moved = true;
             }
         }
+
         has_moved
     }
 
@@ -186,6 +194,7 @@ impl Table {
                 ((self.cohorts[to.cohort].min_load(), loss), *kind, to.cohort)
             })
         });
+
         let best = moves.filter(|((min_load, _), ..)| min_load + 1 < self.cohorts[from].max_load()).min();
         best.map(|(_, kind, to)| Step { from, to, kind: Some(kind) })
     }
@@ -214,6 +223,7 @@ impl Table {
                 }
             }
         }
+
         has_moved
     }
 
@@ -232,6 +242,7 @@ impl Table {
         let skips_dead_ends = !dead_ends[first];
         let mut predecessors: Vec<Option<Step>> = vec![None; self.cohorts.len()];
         let mut reached = VecDeque::new();
+
         let local = self.kinds[kind]
             .iter()
             .filter(|candidate| candidate.is_local && !(skips_dead_ends && dead_ends[candidate.cohort]));
@@ -239,6 +250,7 @@ impl Table {
             predecessors[candidate.cohort] = Some(Step { from: first, to: candidate.cohort, kind: Some(kind) });
             reached.push_back(candidate.cohort);
         }
+
         while let Some(at) = reached.pop_front() {
             *steps_left = steps_left.checked_sub(self.cohorts.len())?;
             for step in self.next_steps(at) {
@@ -247,14 +259,17 @@ impl Table {
                     predecessors[step.to] = Some(step);
                     reached.push_back(step.to);
                 }
+
                 if step.to == first {
                     return Some(trace(first, &predecessors));
                 }
             }
         }
+
         for (is_dead_end, _) in dead_ends.iter_mut().zip(&predecessors).filter(|(_, step)| step.is_some()) {
             *is_dead_end = true;
         }
+
         None
     }
 
@@ -264,6 +279,7 @@ impl Table {
         let min_load = self.cohorts[from].min_load();
         let fuller =
             (0..self.cohorts.len()).filter(move |to| self.may_change_loads && self.cohorts[*to].max_load() > min_load);
+
         let passed_on = counts.keys().flat_map(move |kind| {
             let is_local = self.is_local(*kind, from);
             let candidates = self.kinds[*kind].iter().filter(move |candidate| candidate.is_local || !is_local);
@@ -282,12 +298,14 @@ impl Table {
                 Some(_) | None => moving.push((item.value, *kind)),
             }
         }
+
         for (value, kind) in moving {
             let cohorts: Vec<usize> = self.kinds[kind].iter().map(|candidate| candidate.cohort).collect();
             if let Some(cohort) = cohorts.into_iter().find(|cohort| self.take(*cohort, kind)) {
                 shares[cohort].push(value);
             }
         }
+
         shares
     }
 }
@@ -303,6 +321,7 @@ fn trace(first: usize, predecessors: &[Option<Step>]) -> Vec<Step> {
             break;
         }
     }
+
     cycle
 }
 

@@ -37,18 +37,21 @@ pub(super) fn cohorts(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, rac
     for (at, (member, rack)) in members.iter().zip(effective_racks(members, racks)).enumerate() {
         by_subscription_and_rack.entry((&member.topics, rack)).or_default().push(at);
     }
+
     let mut cohorts_by_topic: OrdMap<TopicId, Vec<(usize, Option<&str>)>> = OrdMap::new();
     let mut previous_owners: OrdMap<TopicIdPartition, (usize, usize)> = OrdMap::new();
     for (cohort, ((subscribed, rack), member_indexes)) in by_subscription_and_rack.iter().enumerate() {
         for topic in *subscribed {
             cohorts_by_topic.entry(*topic).or_default().push((cohort, *rack));
         }
+
         for member in member_indexes.iter().filter_map(|at| members.get(*at)) {
             for (nth, tp) in member.subscribed_targets().enumerate() {
                 previous_owners.entry(tp).or_insert((nth, cohort));
             }
         }
     }
+
     let mut items = Vec::new();
     for (topic, cohorts) in &cohorts_by_topic {
         for tp in partitions_of(*topic, topics.get(topic).copied().unwrap_or(0)) {
@@ -59,9 +62,11 @@ pub(super) fn cohorts(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, rac
             items.push(Item { value: tp, candidates, previous_owner });
         }
     }
+
     // Sort by position in the previous owner's assignment. Earlier items have priority for staying with their owner, so
     // the members with the most partitions lose partitions first.
     items.sort_by_key(|item| previous_owners.get(&item.value).map_or(usize::MAX, |(nth, _)| *nth));
+
     let sizes: Vec<usize> = by_subscription_and_rack.values().map(Vec::len).collect();
     let shares = assign_balanced(&sizes, items);
     let cohort =
@@ -81,8 +86,10 @@ pub(super) fn exchange_ranges(
     for (at, rack) in members.iter().enumerate() {
         by_rack.entry(*rack).or_default().push(at);
     }
+
     let mut items = Vec::new();
     let lengths: Vec<usize> = ranges.iter().map(Vec::len).collect();
+
     for (rack, range) in members.iter().zip(ranges) {
         let previous_owner = by_rack.keys().position(|other| other == rack);
         for number in range {
@@ -98,6 +105,7 @@ pub(super) fn exchange_ranges(
             items.push(Item { value: number, candidates: candidates.collect(), previous_owner });
         }
     }
+
     let sizes: Vec<usize> = by_rack.values().map(Vec::len).collect();
     let mut ranges: Vec<(usize, Vec<PartitionId>)> = Vec::new();
     for (member_indexes, mut share) in by_rack.into_values().zip(exchange(&sizes, items)) {
@@ -108,6 +116,7 @@ pub(super) fn exchange_ranges(
             (at, share.by_ref().take(length).collect())
         }));
     }
+
     ranges.sort_unstable_by_key(|(at, _)| *at);
     ranges.into_iter().map(|(_, range)| range).collect()
 }

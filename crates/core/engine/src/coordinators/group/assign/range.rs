@@ -20,12 +20,14 @@ pub fn range(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Rack
     // Static members come first, sorted by instance id, so that they keep their ranges after a restart.
     let rank =
         |at: &usize| members.get(*at).map(|m| (m.instance_id.is_none(), m.instance_id.clone(), m.member_id.clone()));
+
     // Group the topics by subscribers and partition count.
     let mut copartitioned: OrdMap<(Vec<usize>, i32), Vec<TopicId>> = OrdMap::new();
     for (topic, member_indexes) in subscribers(members) {
         let count = topics.get(&topic).copied().unwrap_or(0);
         copartitioned.entry((member_indexes, count)).or_default().push(topic);
     }
+
     let in_racks = effective_racks(members, racks);
     let mut assigned = vec![Partitions::new(); members.len()];
     for ((mut member_indexes, count), topics) in copartitioned {
@@ -35,12 +37,14 @@ pub fn range(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Rack
             let in_racks: Vec<_> = member_indexes.iter().filter_map(|at| in_racks.get(*at).copied()).collect();
             ranges = exchange_ranges(&in_racks, ranges, &topics, racks);
         }
+
         for (at, partitions) in member_indexes.iter().zip(ranges).filter(|(_, partitions)| !partitions.is_empty()) {
             if let Some(assignment) = assigned.get_mut(*at) {
                 assignment.extend(topics.iter().map(|topic| (*topic, partitions.iter().copied().collect())));
             }
         }
     }
+
     assigned
 }
 

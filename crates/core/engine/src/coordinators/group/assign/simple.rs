@@ -20,6 +20,7 @@ pub fn simple(members: &[Subscriber], assignable: &Partitions) -> Vec<Partitions
             pools.entry(subscribers).or_default().extend(partitions.iter().map(|partition| (topic, *partition)));
         }
     }
+
     let mut targets = vec![Partitions::new(); members.len()];
     for (indexes, partitions) in pools {
         let pool: Vec<&Subscriber> = indexes.iter().map(|index| &members[*index]).collect();
@@ -29,6 +30,7 @@ pub fn simple(members: &[Subscriber], assignable: &Partitions) -> Vec<Partitions
             }
         }
     }
+
     targets
 }
 
@@ -39,6 +41,7 @@ fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<
     let quota = slots / members.len();
     let mut above_quota = slots % members.len();
     let mut holders = vec![Vec::new(); partitions.len()];
+
     let mut loads = vec![0; members.len()];
     let topics: OrdSet<_> = partitions.iter().map(|(topic, _)| topic).collect();
     for limit in [quota, quota + 1] {
@@ -49,6 +52,7 @@ fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<
                 if loads[member] == limit || (loads[member] == quota && above_quota == 0) {
                     break;
                 }
+
                 if holders[index].len() < sharing && !holders[index].contains(&member) {
                     above_quota -= usize::from(loads[member] == quota);
                     holders[index].push(member);
@@ -57,6 +61,7 @@ fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<
             }
         }
     }
+
     let mut by_load: OrdSet<(usize, usize)> = loads.into_iter().zip(0..).collect();
     for holders in &mut holders {
         while holders.len() < sharing {
@@ -67,6 +72,7 @@ fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<
             holders.push(member);
         }
     }
+
     holders
 }
 

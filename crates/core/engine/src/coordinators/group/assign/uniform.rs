@@ -30,6 +30,7 @@ pub fn uniform(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Ra
             subscribed.into_iter().flat_map(|topic| partitions_of(topic, topics.get(&topic).copied().unwrap_or(0)));
         return spread(&members.iter().collect::<Vec<_>>(), partitions.collect());
     }
+
     let mut assigned = vec![Partitions::new(); members.len()];
     for cohort in cohorts(members, topics, racks) {
         let cohort_members: Vec<&Subscriber> = cohort.members.iter().filter_map(|at| members.get(*at)).collect();
@@ -39,6 +40,7 @@ pub fn uniform(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Ra
             }
         }
     }
+
     assigned
 }
 
@@ -52,11 +54,13 @@ fn spread(members: &[&Subscriber], mut unassigned: OrdSet<TopicIdPartition>) -> 
             }
         }
     }
+
     for tp in unassigned {
         if let Some((_, least_loaded)) = spread.least_loaded(tp.0) {
             spread.add(least_loaded, tp);
         }
     }
+
     while spread.balance() {}
     spread.shares.into_iter().map(|member| member.partitions).collect()
 }
@@ -87,6 +91,7 @@ impl Spread {
             let class = *known.entry(&member.topics).or_insert_with(|| {
                 let class = spread.classes.len();
                 spread.classes.push(OrdSet::new());
+
                 for topic in &member.topics {
                     spread.classes_by_topic.entry(*topic).or_default().push(class);
                 }
@@ -95,6 +100,7 @@ impl Spread {
             spread.classes[class].insert((0, at));
             spread.shares.push(Share { partitions: Partitions::new(), load: 0, class });
         }
+
         spread
     }
 
@@ -118,6 +124,7 @@ impl Spread {
         if partitions.is_empty() {
             assigned.remove(&topic);
         }
+
         self.set_load(at, self.shares[at].load - 1);
         Some((topic, partition))
     }
@@ -135,6 +142,7 @@ impl Spread {
         let overloaded = self.classes.iter().flat_map(|class| class.range((min_load + 2, 0)..));
         let mut fullest: Vec<(usize, usize)> = overloaded.copied().collect();
         fullest.sort_unstable_by_key(|(load, at)| (core::cmp::Reverse(*load), *at));
+
         let mut has_moved = false;
         for (_, from) in fullest {
             let topics = self.shares[from].partitions.keys();
@@ -147,6 +155,7 @@ impl Spread {
                 has_moved = true;
             }
         }
+
         has_moved
     }
 }

@@ -25,14 +25,18 @@ impl ClassicGroup {
             // The client is not a group member and uses manual partition assignment.
             return Ok(());
         }
+
         if generation < 0 && member_id.is_empty() && instance_id.is_none() {
             return Err(ErrorCode::UnknownMemberId);
         }
+
         let key = self.validate(member_id, instance_id)?;
         self.validate_generation(generation)?;
+
         if self.state == State::CompletingRebalance {
             return Err(ErrorCode::RebalanceInProgress);
         }
+
         self.restart_session_timer(key, now);
         Ok(())
     }

@@ -25,6 +25,7 @@ impl ClassicGroup {
             assignment: member.assignment.clone(),
             ..MemberMetadata::default()
         };
+
         GroupMetadataValue {
             protocol_type: self.protocol_type.clone().unwrap_or_default(),
             generation: self.generation,
@@ -50,6 +51,7 @@ impl ClassicGroup {
             member_assignment: if is_stable { member.assignment.clone() } else { Bytes::new() },
             ..DescribedGroupMember::default()
         };
+
         DescribedGroup {
             group_id: self.id.clone(),
             group_state: self.state.name().to_string(),

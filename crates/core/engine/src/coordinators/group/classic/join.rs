@@ -41,6 +41,7 @@ impl ClassicGroup {
             }
             Ok(()) => self.join_with_id(caller, request, settings, now, out),
         };
+
         if let Err(code) = result {
             out.reply(caller.request, join_error_response(caller.version, &request.member_id, code));
         }
@@ -69,6 +70,7 @@ impl ClassicGroup {
             // Below the limit, there is no need to count the members that have rejoined.
             return true;
         }
+
         // Replacing a static member does not grow the group.
         let replaced = request.group_instance_id.as_ref().and_then(|id| self.static_member(id));
         let known = self.members.by_id(replaced.as_ref().unwrap_or(&request.member_id));
@@ -143,10 +145,12 @@ impl ClassicGroup {
             // Static members never get a pending id.
             return Err(ErrorCode::UnknownMemberId);
         }
+
         if self.remove_pending(member_id) {
             self.add(caller, request, member_id.clone(), settings, now, out);
             return Ok(());
         }
+
         let key = self.validate(member_id, request.group_instance_id.as_deref())?;
         self.rejoin(caller, request, key, now, out);
         Ok(())
@@ -178,14 +182,17 @@ impl ClassicGroup {
         if let Some(instance_id) = &request.group_instance_id {
             self.static_members.insert(instance_id.clone(), member_id.clone());
         }
+
         let key = self.next_key();
         self.insert_member(Member::new(member_id.clone(), key, caller, request));
         self.park_join(caller, key, now, out);
         out.changes.push(Change::Joined { member_id });
+
         if self.state == State::Empty {
             self.begin_initial_rebalance(settings.initial_rebalance_delay_ms, now, out);
             return;
         }
+
         if let Some(initial) = &mut self.initial {
             initial.new_member_added = true;
         }
@@ -206,6 +213,7 @@ impl ClassicGroup {
             self.insert_member(member);
             is_changed
         };
+
         let leader_rejoins = self.state == State::Stable && self.leader.as_ref() == Some(&request.member_id);
         let has_generation = matches!(self.state, State::CompletingRebalance | State::Stable);
         if has_generation && !is_changed && !leader_rejoins {
@@ -214,6 +222,7 @@ impl ClassicGroup {
             self.restart_session_timer(key, now);
             return;
         }
+
         self.park_join(caller, key, now, out);
         let trigger = if is_changed { Trigger::ProtocolsChanged } else { Trigger::LeaderRejoined };
         self.on_membership_changed(trigger, now, out);
@@ -227,6 +236,7 @@ impl ClassicGroup {
             // lets the client keep its member id.
             out.reply(older.request, join_error_response(older.version, &member.id, ErrorCode::RebalanceInProgress));
         }
+
         member.restart_session_timer(&mut self.timers, now);
     }
 
@@ -276,5 +286,6 @@ fn hyphenated(id: Uuid) -> String {
         }
         text.push(digit);
     }
+
     text
 }

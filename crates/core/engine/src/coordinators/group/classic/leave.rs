@@ -15,6 +15,7 @@ impl ClassicGroup {
     pub fn leave(&mut self, caller: &Caller<'_>, request: &LeaveGroupRequest, now: Now, out: &mut Outcome) {
         let mut response = LeaveGroupResponse::default();
         let before = self.members.len();
+
         if request.group_id.is_empty() {
             response.error_code = ErrorCode::InvalidGroupId.code();
         } else if self.state == State::Dead {
@@ -33,8 +34,10 @@ impl ClassicGroup {
                     ..MemberResponse::default()
                 });
             }
+
             response.members = members;
         }
+
         out.reply(caller.request, response);
         if self.members.len() < before {
             self.on_membership_changed(Trigger::MemberLeft, now, out);
@@ -48,6 +51,7 @@ impl ClassicGroup {
         if self.remove_pending(member_id) {
             return Ok(());
         }
+
         // Admin clients identify a static member by instance id only.
         let holder =
             if member_id.is_empty() { instance_id.and_then(|id| self.static_members.get(id)).cloned() } else { None };

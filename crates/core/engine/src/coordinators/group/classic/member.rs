@@ -69,12 +69,14 @@ impl Member {
         self.session_timeout_ms = request.session_timeout_ms;
         self.rebalance_timeout_ms =
             if version >= 1 { request.rebalance_timeout_ms } else { request.session_timeout_ms };
+
         // Copy, so that a small slice does not keep the whole request frame in memory.
         let copy = |metadata: &Bytes| Bytes::copy_from_slice(metadata);
         if !self.has_same_protocols(request) {
             self.protocols = request.protocols.iter().map(|p| (p.name.clone(), copy(&p.metadata))).collect();
             return true;
         }
+
         let mut is_changed = false;
         for ((_, metadata), requested) in self.protocols.iter_mut().zip(&request.protocols) {
             if *metadata != requested.metadata {
@@ -82,6 +84,7 @@ impl Member {
                 is_changed = true;
             }
         }
+
         is_changed
     }
 

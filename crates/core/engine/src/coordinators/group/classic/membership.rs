@@ -45,12 +45,14 @@ impl ClassicGroup {
         if let Some(key) = self.members.find(&member.id) {
             self.extract_member(key);
         }
+
         for name in member.protocol_names().collect::<OrdSet<_>>() {
             match self.supported_protocols.get_mut(name) {
                 Some(count) => *count += 1,
                 None => drop(self.supported_protocols.insert(name.into(), 1)),
             }
         }
+
         self.held_bytes += member.held_bytes();
         self.members.insert(member);
     }
@@ -59,6 +61,7 @@ impl ClassicGroup {
     pub(super) fn extract_member(&mut self, key: MemberKey) -> Option<Member> {
         let member = self.members.remove(key)?;
         self.held_bytes -= member.held_bytes();
+
         for name in member.protocol_names().collect::<OrdSet<_>>() {
             if let Some(count) = self.supported_protocols.get_mut(name) {
                 *count -= 1;
@@ -67,6 +70,7 @@ impl ClassicGroup {
                 }
             }
         }
+
         Some(member)
     }
 
@@ -109,6 +113,7 @@ impl ClassicGroup {
         if let Some(instance_id) = &member.instance_id {
             self.static_members.remove(instance_id);
         }
+
         if self.leader.as_ref() == Some(&member.id) {
             self.leader = None;
         }
@@ -119,12 +124,14 @@ impl ClassicGroup {
     pub(super) fn detach(&mut self, key: MemberKey, code: ErrorCode, out: &mut Outcome) -> Member {
         let mut member = self.extract_member(key).expect("the caller has looked the key up");
         self.timers.cancel(&Timer::Session(key));
+
         if let Some(parked) = member.join.take() {
             out.reply(parked.request, join_error_response(parked.version, "", code));
         }
         if let Some(parked) = member.sync.take() {
             out.reply(parked.request, sync_error_response(code));
         }
+
         member
     }
 }

@@ -213,20 +213,24 @@ impl ClassicGroup {
     pub fn load(id: String, record: GroupMetadataValue, now: Now) -> Self {
         let mut group = Self::new(id, now);
         group.state = if record.members.is_empty() { State::Empty } else { State::Stable };
+
         // Older record versions have no timestamp.
         group.state_since = Timestamp::from_wire(record.current_state_timestamp).unwrap_or(now.wall);
         group.generation = record.generation;
         group.protocol_type = if record.protocol_type.is_empty() { None } else { Some(record.protocol_type) };
         group.leader = record.leader.filter(|id| !id.is_empty());
+
         for member in record.members {
             if let Some(instance_id) = &member.group_instance_id {
                 group.static_members.insert(instance_id.clone(), member.member_id.clone());
             }
+
             let protocol = record.protocol.as_deref().unwrap_or_default();
             let key = group.next_key();
             group.insert_member(Member::load(key, protocol, member));
             group.restart_session_timer(key, now);
         }
+
         group.protocol = if group.state == State::Stable { record.protocol } else { None };
         group
     }
@@ -316,6 +320,7 @@ impl ClassicGroup {
                 out.reply(parked.request, sync_error_response(code));
             }
         }
+
         self.state = State::Dead;
         self.supported_protocols.clear();
         self.static_members.clear();

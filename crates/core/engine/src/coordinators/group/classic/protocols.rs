@@ -32,6 +32,7 @@ impl ClassicGroup {
         for vote in self.members.iter().filter_map(|m| m.protocol_names().find(|name| candidates.contains(name))) {
             *votes.entry(vote).or_default() += 1;
         }
+
         let most = votes.values().max()?;
         first.protocol_names().find(|name| votes.get(name) == Some(most)).map(String::from)
     }
@@ -43,11 +44,13 @@ impl ClassicGroup {
         if self.protocol_type.as_deref() != Some(consumer::PROTOCOL_TYPE) {
             return None;
         }
+
         let mut topics = OrdSet::new();
         for member in self.members.iter() {
             let subscription = member.metadata(self.protocol.as_deref()?)?;
             topics.extend(consumer::subscribed_topics(subscription.clone()).ok()?);
         }
+
         Some(topics)
     }
 }

@@ -29,6 +29,7 @@ impl ClassicGroup {
             self.complete_join(now, out);
             return;
         }
+
         let remaining_ms = self.rebalance_timeout_ms().saturating_sub(delay_ms).max(0);
         self.initial = Some(InitialDelay { delay_ms, round_ms: delay_ms, remaining_ms, new_member_added: false });
         self.timers.set(Timer::Join, now.mono.plus_ms(i64::from(delay_ms)));
@@ -43,6 +44,7 @@ impl ClassicGroup {
             self.timers.cancel(&Timer::Sync);
             self.arm_rebalance_timer(now);
         }
+
         self.try_complete_join(now, out);
     }
 
@@ -51,6 +53,7 @@ impl ClassicGroup {
         for member in self.members.iter_mut() {
             self.held_bytes -= core::mem::take(&mut member.assignment).len();
             member.is_pending_sync = false;
+
             if let Some(parked) = member.sync.take() {
                 out.reply(parked.request, sync_error_response(code));
                 member.restart_session_timer(&mut self.timers, now);
@@ -79,6 +82,7 @@ impl ClassicGroup {
         if self.state != State::PreparingRebalance {
             return;
         }
+
         if let Some(initial) = self.initial.as_mut().filter(|i| i.new_member_added && i.remaining_ms > 0) {
             let round_ms = initial.delay_ms.min(initial.remaining_ms);
             initial.remaining_ms = initial.remaining_ms.saturating_sub(initial.round_ms).max(0);
@@ -87,6 +91,7 @@ impl ClassicGroup {
             self.timers.set(Timer::Join, now.mono.plus_ms(i64::from(round_ms)));
             return;
         }
+
         self.complete_join(now, out);
     }
 
@@ -108,18 +113,22 @@ impl ClassicGroup {
     fn complete_join(&mut self, now: Now, out: &mut Outcome) {
         self.timers.cancel(&Timer::Join);
         self.initial = None;
+
         // Keep static members that have not rejoined. They may be restarting, so they are removed only when their
         // sessions time out (KIP-345).
         let should_remove = |m: &Member| m.join.is_none() && m.instance_id.is_none();
         self.remove_where(should_remove, LeaveReason::DidNotRejoin, out);
+
         if self.members.is_empty() {
             self.become_empty(now, out);
             return;
         }
+
         let Some(leader) = self.elect_leader() else {
             self.arm_rebalance_timer(now);
             return;
         };
+
         self.leader = Some(leader);
         self.generation = self.generation.saturating_add(1);
         self.protocol = self.select_protocol();
@@ -154,6 +163,7 @@ impl ClassicGroup {
     fn send_join_responses(&mut self, now: Now, out: &mut Outcome) {
         let mut list = self.member_list();
         let first = out.replies.len();
+
         let mut leader_at = out.replies.len();
         let mut members = core::mem::take(&mut self.members);
         for member in members.iter_mut() {
@@ -163,11 +173,13 @@ impl ClassicGroup {
                 leader_at = out.replies.len();
                 visible_members = core::mem::take(&mut list);
             }
+
             out.reply(parked.request, join::success_response(self, parked.version, &member.id, visible_members));
             member.is_new = false;
             member.is_pending_sync = true;
             member.restart_session_timer(&mut self.timers, now);
         }
+
         self.members = members;
         if leader_at != first {
             out.replies.swap(first, leader_at);

@@ -41,22 +41,27 @@ impl ClassicGroup {
         let key = self.members.find(old_id).expect("`static_member` has found the member");
         let old = self.detach(key, ErrorCode::FencedInstanceId, out);
         let instance_id = old.instance_id.clone().expect("`static_member` has checked the instance id");
+
         let old_leader = self.leader.clone();
         let mut member = Member::new(member_id.clone(), old.key, caller, request);
         member.assignment = old.assignment.clone();
         member.is_new = old.is_new;
         self.insert_member(member);
         self.static_members.insert(instance_id.clone(), member_id.clone());
+
         if self.leader.as_deref() == Some(old_id) {
             self.leader = Some(member_id.clone());
         }
+
         self.park_join(caller, old.key, now, out);
         out.changes.push(Change::Left { member_id: old_id.to_string(), reason: LeaveReason::Replaced });
         out.changes.push(Change::Joined { member_id: member_id.clone() });
+
         if self.state != State::Stable || self.select_protocol() != self.protocol {
             self.on_membership_changed(Trigger::StaticMemberReplaced, now, out);
             return;
         }
+
         let join = Parked { request: caller.request, version: caller.version };
         let old_id = old_id.to_string();
         let generation = self.generation;
@@ -79,10 +84,12 @@ impl ClassicGroup {
         if self.state != State::Stable || self.generation != replacement.generation || !is_waiting {
             return;
         }
+
         if let Err(code) = result {
             self.restore(replacement, code, now, out);
             return;
         }
+
         let version = replacement.join.version;
         let mut response = self.join_response(version, member_id);
         if version >= 9 {
@@ -94,6 +101,7 @@ impl ClassicGroup {
             response.leader = replacement.old_leader.unwrap_or_default();
             response.members = Vec::new();
         }
+
         out.reply(replacement.join.request, response);
         if let Some(member) = self.members.get_mut(replacement.old.key) {
             member.join = None;
@@ -109,9 +117,11 @@ impl ClassicGroup {
         self.timers.cancel(&Timer::Session(key));
         out.reply(join.request, join_error_response(join.version, "", code));
         self.static_members.insert(instance_id, old_id.clone());
+
         if self.leader.as_ref() == Some(&member_id) {
             self.leader = Some(old_id.clone());
         }
+
         self.insert_member(old);
         self.restart_session_timer(key, now);
         out.changes.push(Change::Left { member_id, reason: LeaveReason::WriteFailed });

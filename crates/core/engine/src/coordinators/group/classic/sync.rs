@@ -26,6 +26,7 @@ impl ClassicGroup {
             Ok(key) => key,
             Err(code) => return out.reply(caller.request, sync_error_response(code)),
         };
+
         match self.state {
             State::Empty | State::Dead => out.reply(caller.request, sync_error_response(ErrorCode::UnknownMemberId)),
             State::PreparingRebalance => out.reply(caller.request, sync_error_response(ErrorCode::RebalanceInProgress)),
@@ -40,6 +41,7 @@ impl ClassicGroup {
                     member.is_pending_sync = false;
                     member.restart_session_timer(&mut self.timers, now);
                 }
+
                 if let Some(member) = self.members.get(key) {
                     out.reply(caller.request, self.assignment_of(member, caller.version));
                 }
@@ -55,6 +57,7 @@ impl ClassicGroup {
             self.restart_session_timer(key, now);
             if self.state == State::PreparingRebalance { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
         });
+
         let error_code = result.err().unwrap_or(ErrorCode::None).code();
         out.reply(caller.request, HeartbeatResponse { error_code, ..HeartbeatResponse::default() });
     }
@@ -72,6 +75,7 @@ impl ClassicGroup {
         if self.state == State::Dead {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
+
         let key = self.validate(member_id, instance_id)?;
         self.validate_generation(generation)?;
         Ok(key)
@@ -88,23 +92,27 @@ impl ClassicGroup {
         if version >= FIRST_VERSION_WITH_PROTOCOL && lacks_name {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         let differs = |requested: &Option<String>, actual: &Option<String>| {
             requested.as_ref().is_some_and(|requested| *requested != actual.as_deref().unwrap_or_default())
         };
         if differs(&request.protocol_type, &self.protocol_type) || differs(&request.protocol_name, &self.protocol) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         Ok(())
     }
 
     fn park_sync(&mut self, caller: &Caller<'_>, key: MemberKey, now: Now, out: &mut Outcome) {
         let member = self.members.get_mut(key).expect("the caller has looked the key up");
         member.is_pending_sync = false;
+
         let parked = Parked { request: caller.request, version: caller.version };
         if let Some(older) = member.sync.replace(parked) {
             // Fail the older request, which the client has abandoned.
             out.reply(older.request, sync_error_response(ErrorCode::RebalanceInProgress));
         }
+
         member.restart_session_timer(&mut self.timers, now);
     }
 
@@ -117,9 +125,11 @@ impl ClassicGroup {
             // The leader retried. A generation has only one assignment, so keep the first.
             return;
         }
+
         for member in self.members.iter_mut() {
             self.held_bytes -= core::mem::take(&mut member.assignment).len();
         }
+
         for entry in &request.assignments {
             let key = self.members.find(&entry.member_id);
             if let Some(member) = key.and_then(|key| self.members.get_mut(key)) {
@@ -128,6 +138,7 @@ impl ClassicGroup {
                 self.held_bytes = self.held_bytes + member.assignment.len() - before.len();
             }
         }
+
         self.write(Purpose::Assignment { generation }, out);
     }
 
@@ -142,14 +153,17 @@ impl ClassicGroup {
         if self.state != State::CompletingRebalance || self.generation != generation {
             return;
         }
+
         if let Err(code) = result {
             self.reject_syncs(code, now, out);
             self.on_membership_changed(Trigger::WriteFailed, now, out);
             return;
         }
+
         self.state = State::Stable;
         self.state_since = now.wall;
         out.changes.push(Change::Stable { generation });
+
         let mut members = core::mem::take(&mut self.members);
         for member in members.iter_mut() {
             if let Some(parked) = member.sync.take() {
@@ -157,6 +171,7 @@ impl ClassicGroup {
                 member.restart_session_timer(&mut self.timers, now);
             }
         }
+
         self.members = members;
     }
 

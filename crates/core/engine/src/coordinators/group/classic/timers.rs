@@ -56,6 +56,7 @@ impl ClassicGroup {
             if !matches!(timer, Timer::Session(_)) {
                 self.end_sessions(&core::mem::take(&mut expired), now, out);
             }
+
             match timer {
                 Timer::Join => self.join_phase_timed_out(now, out),
                 Timer::Sync => self.sync_timed_out(now, out),
@@ -66,6 +67,7 @@ impl ClassicGroup {
                 }
             }
         }
+
         self.end_sessions(&expired, now, out);
     }
 
@@ -80,6 +82,7 @@ impl ClassicGroup {
         if !matches!(self.state, State::CompletingRebalance | State::Stable) {
             return;
         }
+
         if self.remove_where(|member| member.is_pending_sync, LeaveReason::DidNotSync, out) {
             self.on_membership_changed(Trigger::SyncMissed, now, out);
         }

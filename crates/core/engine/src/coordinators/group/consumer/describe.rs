@@ -20,6 +20,7 @@ impl ConsumerGroup {
             for (topic, revoking) in partitions(&member.current.revoking) {
                 assigned.entry(topic).or_default().extend(revoking);
             }
+
             DescribedMember {
                 member_id: member_id.to_string(),
                 instance_id: member.metadata.instance_id.clone(),
@@ -39,6 +40,7 @@ impl ConsumerGroup {
                 ..Default::default()
             }
         };
+
         DescribedGroup {
             group_id: self.id.clone(),
             group_state: self.state().name().to_string(),

@@ -27,9 +27,11 @@ impl ConsumerGroup {
         out: &mut Outcome,
     ) -> Result<ConsumerGroupHeartbeatResponse, ApiError> {
         let owned = request.topic_partitions.as_deref().map(owned_partitions);
+
         // In version 0, the client may leave the member id empty for the coordinator to generate.
         let generated_id = request.member_id.is_empty().then(|| new_uuid().to_string());
         let member_id = generated_id.as_deref().unwrap_or(&request.member_id);
+
         // Run every check before the first mutation.
         let sender = self.admit(Header { member_id, ..Consumer::header(request) }, owned.as_ref(), cx)?;
         let before = self.previous_member_state(&sender);
@@ -43,6 +45,7 @@ impl ConsumerGroup {
                 self.transient.begin(cx);
             }
         }
+
         let member_id = self.update_member(sender, &before, metadata, owned.as_ref(), cx, out);
         Ok(self.heartbeat_response(&member_id, request, &before.current, cx))
     }
@@ -63,6 +66,7 @@ impl ConsumerGroup {
             || metadata.subscribed_topic_names != before.metadata.subscribed_topic_names;
         let has_changed_rack = metadata.rack_id != before.metadata.rack_id;
         let assignor = self.assignor(cx.settings);
+
         let member_id = self.enroll(sender, metadata, out);
         let has_new_matches = self.update_patterns(cx, out);
         let trigger = if has_resubscribed {
@@ -76,6 +80,7 @@ impl ConsumerGroup {
         } else {
             None
         };
+
         self.advance(&member_id, trigger, owned, cx, out);
         member_id
     }
@@ -95,6 +100,7 @@ impl ConsumerGroup {
         let is_full_request = request.rebalance_timeout_ms != -1
             && (request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some())
             && request.topic_partitions.is_some();
+
         let has_changed = || assigned != partitions(&before.assigned);
         let assignment = (request.member_epoch == 0 || is_full_request || has_changed()).then(|| to_wire(&assigned));
         ConsumerGroupHeartbeatResponse {
@@ -118,6 +124,7 @@ fn updated_metadata(
     let mut names = request.subscribed_topic_names.clone().unwrap_or_else(|| metadata.subscribed_topic_names.clone());
     names.sort_unstable();
     names.dedup();
+
     let timeout = request.rebalance_timeout_ms;
     ConsumerGroupMemberMetadataValue {
         instance_id: or(&request.instance_id, &metadata.instance_id),

@@ -58,6 +58,7 @@ impl Member {
             (&request.server_assignor, &metadata.server_assignor),
         ];
         let texts = texts.into_iter().filter(|(new, _)| new.is_some()).filter_map(|(_, old)| old.as_ref());
+
         // Count the old pattern's bytes as replaced only if the heartbeat repeats that pattern. A different pattern may
         // match many more topics, so it must count as growth whatever its length.
         let texts =

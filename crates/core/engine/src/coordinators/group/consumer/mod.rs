@@ -87,18 +87,22 @@ impl Protocol for Consumer {
         for name in &member.metadata.subscribed_topic_names {
             count(&mut self.names, name, is_added);
         }
+
         if let Some(pattern) = member.pattern() {
             count(&mut self.patterns, pattern, is_added);
         }
+
         if let Some(assignor) = &member.metadata.server_assignor {
             count(&mut self.assignors, assignor, is_added);
         }
         if let Some(rack) = &member.metadata.rack_id {
             count(&mut self.racks, rack, is_added);
         }
+
         if let Some(classic) = &member.metadata.classic_member_metadata {
             self.classic_members =
                 if is_added { self.classic_members + 1 } else { self.classic_members.saturating_sub(1) };
+
             // A JoinGroup request may repeat a protocol. Count it only once, because the count is compared with the
             // number of members.
             let names: OrdSet<&String> = classic.supported_protocols.iter().map(|protocol| &protocol.name).collect();
@@ -106,6 +110,7 @@ impl Protocol for Consumer {
                 count(&mut self.classic_protocols, name, is_added);
             }
         }
+
         for (topic, partition) in member.current.held() {
             set_owner(&mut self.owners, &(*topic, partition), member_id, is_added);
         }
@@ -149,6 +154,7 @@ impl Protocol for Consumer {
         if request.member_epoch >= 0 {
             return group.join_or_heartbeat(caller, request, cx, new_uuid, out);
         }
+
         group.leave(Self::header(request), cx, out)?;
         let member_id = Some(request.member_id.clone());
         let member_epoch = request.member_epoch;

@@ -81,6 +81,7 @@ pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError>
     let mut topics = OrdSet::new();
     let mut name_bytes = 0;
     let mut found_bytes = 0;
+
     // Filter out hidden topics before matching. Otherwise the cost of matching would leak information about their
     // names.
     let is_visible = |name: &str| match cx.visible_topics {
@@ -88,6 +89,7 @@ pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError>
         VisibleTopics::Describable(access) => access.may_describe_topic(name),
         VisibleTopics::Unknown => false,
     };
+
     for name in cx.topics.iter().map(|topic| &topic.name).filter(|name| is_visible(name)) {
         let is_match = regex.is_match(name).ok_or_else(|| {
             invalid_regex(format!(
@@ -95,12 +97,14 @@ pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError>
                  pattern."
             ))
         })?;
+
         name_bytes += name.len();
         if is_match {
             found_bytes += size_of::<i16>() + name.len();
             topics.insert(name.to_string());
         }
     }
+
     let max_bytes = cx.settings.common.member_max_bytes;
     if found_bytes > max_bytes {
         let count = topics.len();
@@ -109,6 +113,7 @@ pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError>
              limit is {max_bytes}. Use a narrower pattern."
         )));
     }
+
     let cost_bytes = COMPILE_COST_BYTES + regex.growth_bytes() + name_bytes / NAME_BYTES_PER_COST;
     Ok(Matches { topics, cost_bytes })
 }
@@ -124,9 +129,11 @@ impl ConsumerGroup {
         for pattern in stale {
             self.write_pattern(&pattern, None, cx.version, cx.now.wall, out);
         }
+
         if matches!(cx.visible_topics, VisibleTopics::Unknown) {
             return false;
         }
+
         let Resolution { version, at, round } = &mut self.transient;
         let is_refresh_due = at.is_none_or(|at| cx.now.mono >= at.plus_ms(REFRESH_INTERVAL_MS));
         if round.is_none()
@@ -139,6 +146,7 @@ impl ConsumerGroup {
             *at = Some(cx.now.mono);
             *round = Some(Round { last: String::new(), next_at: cx.now.mono, has_changed: false, is_first });
         }
+
         round.take_if(|round| cx.now.mono >= round.next_at).is_some_and(|round| self.continue_round(round, cx, out))
     }
 
@@ -156,6 +164,7 @@ impl ConsumerGroup {
                 self.transient.round = Some(round);
                 return false;
             }
+
             match find(&pattern, cx) {
                 Ok(found) => {
                     cost_bytes += found.cost_bytes;
@@ -168,8 +177,10 @@ impl ConsumerGroup {
                     out.changes.push(Change::PatternFailed { reason: message });
                 }
             }
+
             round.last = pattern;
         }
+
         round.has_changed
     }
 
@@ -190,6 +201,7 @@ impl ConsumerGroup {
         if before == Some(topics) {
             return false;
         }
+
         let has_changed = before.is_some() || !topics.is_empty();
         self.write_pattern(pattern, Some(topics), cx.version, cx.now.wall, out);
         has_changed

@@ -28,6 +28,7 @@ impl ConsumerGroup {
         if self.durable.protocol.racks.is_empty() {
             return Racks::new();
         }
+
         let mut names: OrdMap<&str, Arc<str>> = OrdMap::new();
         let mut of_brokers: OrdMap<NodeId, Arc<str>> = OrdMap::new();
         for (node, broker) in cx.brokers {
@@ -35,6 +36,7 @@ impl ConsumerGroup {
                 of_brokers.insert(*node, names.entry(rack).or_insert_with(|| rack.into()).clone());
             }
         }
+
         let of = |partition: &Partition, rack: &Arc<str>| {
             partition.replicas.iter().any(|node| of_brokers.get(node).is_some_and(|other| Arc::ptr_eq(other, rack)))
         };
@@ -42,6 +44,7 @@ impl ConsumerGroup {
         if topics.iter().all(|topic| topic.partitions.iter().all(is_everywhere)) {
             return Racks::new();
         }
+
         let racks = |partition: &Partition| names.values().filter(|rack| of(partition, rack)).cloned().collect();
         topics.iter().map(|topic| (topic.id, topic.partitions.iter().map(racks).collect::<Vec<_>>())).collect()
     }

@@ -44,6 +44,7 @@ pub(super) fn replay(durable: &mut DurableState, record: &GroupRecord) {
             let size = |topics: &OrdSet<String>| topics.iter().map(|topic| text_bytes(topic)).sum();
             let topics: Option<OrdSet<String>> = value.as_ref().map(|value| value.topics.iter().cloned().collect());
             durable.held_bytes += topics.as_ref().map_or(0_usize, size);
+
             let before = match topics {
                 Some(topics) => durable.protocol.resolved.insert(key.regular_expression.clone(), topics),
                 None => durable.protocol.resolved.remove(&key.regular_expression),
@@ -113,6 +114,7 @@ fn current_to_record(current: &CurrentAssignment) -> ConsumerGroupCurrentMemberA
         assignment_epochs: Some(partitions.values().copied().collect()),
         ..Default::default()
     };
+
     let topics = |held: &AssignmentWithEpochs<TopicId>| held.iter().map(topic).collect::<Vec<_>>();
     ConsumerGroupCurrentMemberAssignmentValue {
         member_epoch: current.epoch,
@@ -133,6 +135,7 @@ fn current_from_record(record: &ConsumerGroupCurrentMemberAssignmentValue) -> Cu
         }
         held
     };
+
     CurrentAssignment {
         epoch: record.member_epoch,
         previous_epoch: record.previous_member_epoch,
@@ -158,6 +161,7 @@ impl ConsumerGroup {
             regular_expression: pattern.to_string(),
             ..Default::default()
         };
+
         let value = topics.map(|topics| ConsumerGroupRegularExpressionValue {
             topics: topics.iter().cloned().collect(),
             version: i64::try_from(version).unwrap_or(i64::MAX),

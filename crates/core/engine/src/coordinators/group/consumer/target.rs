@@ -24,6 +24,7 @@ impl ConsumerGroup {
         let topics = subscribers.iter().flat_map(|member| &member.topics).collect::<OrdSet<_>>();
         let topics: Vec<_> = topics.into_iter().filter_map(|id| cx.topics.by_id(*id)).collect();
         let racks = self.racks(&topics, cx);
+
         let count = |topic: &Arc<Topic>| Some((topic.id, i32::try_from(topic.partitions.len()).ok()?));
         let topics = topics.into_iter().filter_map(count).collect();
         match self.assignor(cx.settings) {
@@ -42,10 +43,12 @@ impl ConsumerGroup {
                 last.metadata.subscribed_topic_names == member.metadata.subscribed_topic_names
                     && last.pattern() == member.pattern()
             };
+
             let topics = match subscribers.last() {
                 Some(neighbour) if last.is_some_and(is_same) => neighbour.topics.clone(),
                 Some(_) | None => self.topics_of(member, cx),
             };
+
             last = Some(member);
             subscribers.push(Subscriber {
                 member_id: member_id.clone(),
@@ -55,6 +58,7 @@ impl ConsumerGroup {
                 target: self.durable.targets.get(member_id).cloned().unwrap_or_default(),
             });
         }
+
         subscribers
     }
 

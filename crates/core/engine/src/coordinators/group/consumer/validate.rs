@@ -27,10 +27,12 @@ fn validate_size(request: &ConsumerGroupHeartbeatRequest, settings: &Settings) -
     if texts.map(|text| text.len() + size_of::<i16>()).sum::<usize>() > settings.common.member_max_bytes {
         return Err(invalid("The subscription and metadata are too large for a member's record."));
     }
+
     let owned = request.topic_partitions.iter().flatten().map(|topic| 1 + topic.partitions.len());
     if owned.sum::<usize>() > MAX_OWNED_PARTITIONS {
         return Err(invalid("TopicPartitions has too many entries."));
     }
+
     Ok(())
 }
 
@@ -44,11 +46,13 @@ pub(super) fn validate(
     let epoch = request.member_epoch;
     // From version 1, the client generates its member id (KIP-1082).
     Consumer::header(request).validate(version >= 1 || epoch > 0 || epoch == -1, request.rack_id.as_deref())?;
+
     if epoch == 0 {
         validate_join(request)?;
     } else if epoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         return Err(invalid("MemberEpoch is invalid."));
     }
+
     match &request.server_assignor {
         Some(name) if !Assignor::parse(name).is_some_and(|assignor| settings.assignors.contains(&assignor)) => {
             let supported: Vec<_> = settings.assignors.iter().map(|assignor| assignor.name()).collect();
@@ -67,9 +71,11 @@ fn validate_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), ApiError
     if request.topic_partitions.as_ref().is_none_or(|owned| !owned.is_empty()) {
         return Err(invalid("TopicPartitions must be empty when (re-)joining."));
     }
+
     if request.subscribed_topic_names.is_none() && request.subscribed_topic_regex.is_none() {
         let message = "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.";
         return Err(invalid(message));
     }
+
     Ok(())
 }

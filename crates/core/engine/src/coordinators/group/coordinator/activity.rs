@@ -65,6 +65,7 @@ impl ActivityIndex {
         if *indexed == current {
             return;
         }
+
         match current {
             Some(Activity::Active) => _ = self.active.insert(id.clone()),
             Some(Activity::Empty { cohort, since }) => {
@@ -72,6 +73,7 @@ impl ActivityIndex {
             }
             None => {}
         }
+
         match core::mem::replace(indexed, current) {
             Some(Activity::Active) => _ = self.active.remove(id),
             Some(Activity::Empty { cohort, since }) => {
@@ -102,6 +104,7 @@ pub(super) fn select_empty<'a>(shards: impl Iterator<Item = &'a ActivityIndex>, 
         *size += groups.len();
         shards.push(groups.iter());
     }
+
     let mut selected = Vec::new();
     let mut round = 0;
     while selected.len() < max && !cohorts.is_empty() {
@@ -110,16 +113,20 @@ pub(super) fn select_empty<'a>(shards: impl Iterator<Item = &'a ActivityIndex>, 
             if round >= SAMPLE_ROUNDS && *size > max.saturating_mul(OVERSIZED_FACTOR) {
                 return false;
             }
+
             let group = if round % 2 == 0 { take_last(shards) } else { take_first(shards) };
             taken.extend(group);
             group.is_some()
         });
+
         // If the round does not fit, prefer the groups that were active last.
         taken.sort_unstable();
+
         let remaining = max - selected.len();
         selected.extend(taken.into_iter().rev().take(remaining).map(|(_, id)| (round, id.clone())));
         round += 1;
     }
+
     selected
 }
 

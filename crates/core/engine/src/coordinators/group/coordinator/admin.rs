@@ -57,9 +57,11 @@ impl GroupCoordinator {
         if let Err(code) = self.check_all_loaded() {
             return cx.respond(request.id, body.error_response(request.version, &code.into()).into());
         }
+
         let is_selected =
             |filter: &[String], name: &str| filter.is_empty() || filter.iter().any(|it| it.eq_ignore_ascii_case(name));
         let mut response = ListGroupsResponse::default();
+
         let find = |(_, id): (usize, Arc<str>)| self.find(&id, cx.image).ok()?.1.groups.get_key_value(&id);
         let monitoring = body.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MONITORED_GROUPS_TAG);
         let candidates: Vec<_> = if let Some((_, max_empty)) = monitoring {
@@ -73,6 +75,7 @@ impl GroupCoordinator {
         } else {
             self.monitored(0).groups.into_iter().filter_map(find).collect()
         };
+
         let groups = candidates
             .into_iter()
             .filter(|(_, group)| !group.is_hidden_from(request, cx))
@@ -96,6 +99,7 @@ impl GroupCoordinator {
         if let Some(response) = self.shared.deletions.insert(request.id, response, body.groups_names.len()) {
             cx.respond(request.id, response.into());
         }
+
         for (index, id) in body.groups_names.iter().enumerate() {
             if let Err(code) = self.execute(id, cx, |groups, cx| groups.delete_group(request.id, index, id, cx)) {
                 self.shared.on_group_deleted(request.id, index, code, cx);
@@ -110,6 +114,7 @@ fn describe(id: &str, group: Option<&Group>, version: i16) -> DescribedGroup {
         Some(None) => format!("Group {id} is not a classic group."),
         None => format!("Group {id} not found."),
     };
+
     let has_error = version >= FIRST_VERSION_WITH_NOT_FOUND;
     DescribedGroup {
         group_id: id.to_string(),
@@ -136,10 +141,12 @@ impl Groups<'_> {
             self.after_pending_writes(Completion::DeleteGroup(request, index, ErrorCode::NonEmptyGroup), cx);
             return Ok(());
         }
+
         // A share group is deleted only after its state, which could otherwise not be found again.
         if self.delete_share_state(request, index, id, cx)? {
             return Ok(());
         }
+
         let group = self.state.groups.get_mut(id).expect("the group was just found");
         let mut records = group.offsets.tombstones(id);
         if group.pending_commits > 0 {
@@ -152,6 +159,7 @@ impl Groups<'_> {
                 }
             }
         }
+
         records.extend(group.members.delete(id));
         let completion = Completion::DeleteGroup(request, index, ErrorCode::None);
         self.write(id, records, Some(completion), Cause::Request(request), cx);

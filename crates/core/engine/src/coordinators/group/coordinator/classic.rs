@@ -25,6 +25,7 @@ pub(super) fn join(
 ) -> Result<(), ErrorCode> {
     let settings = cx.config.groups.classic;
     let is_known = groups.state.groups.contains_key(body.group_id.as_str());
+
     // Check the timeout first. Otherwise an invalid request could turn an empty consumer group into a classic group.
     if !settings.allows_session_timeout(body.session_timeout_ms) {
         return Err(ErrorCode::InvalidSessionTimeout);
@@ -32,15 +33,19 @@ pub(super) fn join(
     if !is_known && !body.member_id.is_empty() {
         return Err(ErrorCode::UnknownMemberId);
     }
+
     groups.admit_member(&MemberRequest::Join(body), request, cx).map_err(|error| error.code)?;
     let is_new = !groups.has_member(&body.group_id, &body.member_id);
     if is_new {
         groups.before_join(&body.group_id, request, cx);
     }
+
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
     group.note_sender(Some(&body.protocol_type), request, cx);
+
     let mut new_uuid = || groups.shared.new_member_uuid();
     let caller = caller(request);
+
     let cause = Cause::Request(request.id);
     let mut modern_out = modern::Outcome::default();
     if let Members::Modern(modern) = &mut group.members {
@@ -54,18 +59,22 @@ pub(super) fn join(
                 .enter(&id, |cx| consumer.classic_join(&caller, body, cx, &mut new_uuid, &mut modern_out));
         }
     }
+
     let mut out = Outcome::default();
     if let Members::Classic(classic) = &mut group.members {
         classic.join(&caller, body, &settings, &mut new_uuid, cx.now, &mut out);
     }
+
     groups.park(request.id, &id, out.replies.iter().chain(&modern_out.replies));
     if !modern_out.replies.is_empty() || !modern_out.records.is_empty() {
         groups.apply_modern_outcome(&id, modern_out, cause, cx);
     }
+
     groups.apply_outcome(&id, out, cause, cx);
     if is_new {
         groups.after_join(&body.member_id, request);
     }
+
     Ok(())
 }
 
@@ -79,6 +88,7 @@ pub(super) fn sync(
     if !body.assignments.is_empty() {
         groups.admit_member(&MemberRequest::Assignments(body), request, cx).map_err(|error| error.code)?;
     }
+
     groups.with_group(
         request,
         &body.group_id,
@@ -100,6 +110,7 @@ pub(super) fn leave(
         _ => (&body.member_id, ""),
     };
     let departure = groups.before_leave(&body.group_id, member_id, request);
+
     groups.with_group(
         request,
         &body.group_id,
@@ -107,11 +118,13 @@ pub(super) fn leave(
         |group, caller, now, out| group.leave(caller, body, now, out),
         |group, caller, group_cx, out| group.classic_leave(caller, body, group_cx, out),
     )?;
+
     if let Some(departure) = departure
         && !groups.has_member(&body.group_id, member_id)
     {
         groups.after_leave(departure, reason, request, cx);
     }
+
     Ok(())
 }
 
@@ -122,6 +135,7 @@ impl GroupCoordinator {
                 if let Some(group) = groups.state.groups.get_mut(body.group_id.as_str()) {
                     group.note_sender(None, request, cx);
                 }
+
                 groups.with_group(
                     request,
                     &body.group_id,
@@ -131,6 +145,7 @@ impl GroupCoordinator {
                 )
             })
         });
+
         if let Err(code) = result {
             // Report success while the group is loading, so that its members do not rejoin.
             let code = if code == ErrorCode::CoordinatorLoadInProgress { ErrorCode::None } else { code };
@@ -151,6 +166,7 @@ impl Groups<'_> {
     ) -> Result<(), ErrorCode> {
         let id = self.state.groups.get_key_value(group_id).ok_or(ErrorCode::UnknownMemberId)?.0.clone();
         let group = self.state.groups.get_mut(&id).ok_or(ErrorCode::UnknownMemberId)?;
+
         let caller = caller(request);
         let cause = Cause::Request(request.id);
         match &mut group.members {
@@ -167,6 +183,7 @@ impl Groups<'_> {
                 self.apply_modern_outcome(&id, out, cause, cx);
             }
         }
+
         Ok(())
     }
 

@@ -45,6 +45,7 @@ impl GroupCoordinator {
         if let Some(response) = if_disabled(request, body, cx) {
             return cx.respond(request.id, response);
         }
+
         let authorized_operations = authorized_operations(body.include_authorized_operations);
         self.describe_modern_groups::<Consumer, _>(
             request,

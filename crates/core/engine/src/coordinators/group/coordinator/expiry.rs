@@ -33,8 +33,10 @@ impl Groups<'_> {
             is_for_topic.then(|| key.clone())
         });
         let uncommitted: Vec<_> = uncommitted.collect();
+
         self.write_tombstones(|id, group| group.offsets.topic_tombstones(id, topic, topic_id), cx);
         self.remove_orphaned_share_topics(cx);
+
         for key in uncommitted {
             let id = key.group.clone();
             self.write(&id, [GroupRecord::OffsetCommit(key, None)].into(), None, Cause::Node, cx);
@@ -91,15 +93,18 @@ fn expired(id: &str, group: &mut Group, retention_ms: i64, now: Timestamp) -> Ve
     if group.members.get::<Share>().is_some() {
         return Vec::new();
     }
+
     // A pending commit may refresh an offset that looks expired, so skip the group until the next check.
     if group.pending_commits > 0 || group.offsets.has_open_transaction() {
         return Vec::new();
     }
+
     let retention = group.members.retention();
     let mut records = group.offsets.expired(id, retention, retention_ms, now, group.members.subscription_filter());
     let committed = group.offsets.iter().map(|(_, partitions)| partitions.len()).sum::<usize>();
     if group.members.is_empty() && records.len() == committed && group.members.generation() > 0 {
         records.extend(group.members.delete(id));
     }
+
     records
 }

@@ -76,6 +76,7 @@ impl Group {
         if !self.members.is_empty() || self.uncommitted_changes > 0 {
             return Activity::Active;
         }
+
         // Only a classic group stores when its last member left. The history is lost when the coordinator moves.
         let emptied_at = match self.members.retention() {
             Retention::SinceEmpty(since) => Some(since),

@@ -252,6 +252,7 @@ impl Members {
                 }
             }
         }
+
         owners
     }
 }
@@ -287,6 +288,7 @@ impl ReplayedMembers {
             (None, GroupType::Streams) => unreachable!("only a build with streams groups writes their records"),
             (None, GroupType::Classic) => unreachable!("a classic group is not a modern group"),
         };
+
         group.load(record);
         if group.has_durable_state() {
             self.modern.push(group);

@@ -36,6 +36,7 @@ impl Group {
         if members == 0 && (self.members.generation() == 0 || !self.offsets.is_empty()) {
             return 0;
         }
+
         let active_bytes = if members > 0 { ACTIVE_GROUP_BYTES } else { 0 };
         empty_group_bytes(id) + active_bytes + self.history.held_bytes() + members
     }
@@ -144,6 +145,7 @@ impl Groups<'_> {
     ) -> Result<(), ApiError> {
         let memory = &self.shared.member_memory;
         let usage = memory.usage(cx);
+
         let sent_bytes = sent.bytes(request.client_id.as_deref()) as u64;
         let growth = if usage.with(sent_bytes).is_low() {
             Growth::New(sent_bytes)
@@ -176,6 +178,7 @@ impl Groups<'_> {
             Some(group) if !group.offsets.is_empty() => Growth::Existing(group.offsets.growth_bytes(records) as u64),
             Some(_) | None => Growth::New((empty_group_bytes(id) + Offsets::default().growth_bytes(records)) as u64),
         };
+
         let memory = &self.shared.offset_memory;
         let growth = growth.map(|bytes| memory.with_reserve(bytes));
         cx.admit(memory.usage(cx), growth, request.into()).map_err(|_| ErrorCode::CoordinatorNotAvailable)

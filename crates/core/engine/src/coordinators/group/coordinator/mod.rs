@@ -172,6 +172,7 @@ impl GroupCoordinator {
         self.shared.deletions.remove(&request);
         self.shared.reads.remove(&request);
         self.shared.unverified.remove(&request);
+
         let Some(id) = self.shared.parked.remove(&request) else { return };
         // Ignore the error: a shard that is no longer active has no parked requests.
         let _ = self.execute(&id, cx, |groups, cx| {

@@ -55,6 +55,7 @@ impl GroupCoordinator {
             let error = result.expect_err("every protocol rejects an empty group id");
             return cx.respond(request.id, body.error_response(request.version, &error).into());
         }
+
         let handler = |groups: &mut Groups<'_>, request: &Request, body: &_, cx: &mut Context<'_>| {
             groups.modern_heartbeat(request, body, convert, cx);
             Ok(())
@@ -129,11 +130,14 @@ impl Groups<'_> {
             0 => self.before_join(header.group_id, request, cx),
             1.. => {}
         }
+
         let mut environment = Environment::of(cx);
         let access = Access::of(&request.origin, cx.config, cx.image);
         environment.visible_topics = access.map_or(VisibleTopics::All, VisibleTopics::Describable);
+
         let caller = caller(request);
         let mut out = Outcome::default();
+
         let mut new_uuid = || self.shared.new_member_uuid();
         let (id, group) = self.state.get_or_create(header.group_id, cx.now);
         environment.enter(&id, |group_cx| {
@@ -141,7 +145,9 @@ impl Groups<'_> {
                 group.heartbeat(&caller, body, group_cx, &mut new_uuid, &mut out);
                 return;
             }
+
             group.remember_listing();
+
             let created = P::validate(request.version, body, group_cx.settings).and_then(|()| match &group.members {
                 members if members.is_dead() || group.is_unused() => Ok(ModernGroup::new(id.to_string())),
                 // Make the client retry: the classic group cannot be converted until its pending write has completed.
@@ -149,6 +155,7 @@ impl Groups<'_> {
                 Members::Classic(classic) => convert(&id, classic, body, group_cx, &mut out),
                 Members::Modern(_) => Err(P::TYPE.mismatch(&id)),
             });
+
             match created {
                 Err(error) => out.reply(request.id, body.error_response(request.version, &error)),
                 Ok(mut created) => {
@@ -162,8 +169,10 @@ impl Groups<'_> {
                 }
             }
         });
+
         let has_changed = !out.changes.is_empty();
         self.apply_modern_outcome(&id, out, Cause::Request(request.id), cx);
+
         if header.member_epoch == 0 {
             self.after_join(header.member_id, request);
         } else if let Some(departure) = departure
@@ -184,14 +193,17 @@ impl Groups<'_> {
         } else {
             None
         };
+
         let Outcome { replies, records, changes, topics_to_create } = out;
         if !topics_to_create.is_empty() {
             self.shared.topics_to_create = Some((id.clone(), topics_to_create));
         }
+
         group.record_modern_history(&changes, cx.now);
         for change in changes {
             cx.events.report(cause, || EventKind::Group { group: id.clone(), change: GroupChange::Modern(change) });
         }
+
         let mut classic_out = None;
         if let Some(record) = downgraded {
             let mut classic = ClassicGroup::load(id.to_string(), record, cx.now);
@@ -199,9 +211,11 @@ impl Groups<'_> {
             group.members = Members::Classic(Box::new(classic));
             group.owners = group.members.owners();
         }
+
         for (request, _) in &replies {
             self.shared.parked.remove(request);
         }
+
         if records.is_empty() && (replies.is_empty() || self.writes.is_idle()) {
             replies.into_iter().for_each(|(request, body)| cx.respond(request, body));
         } else {
@@ -209,6 +223,7 @@ impl Groups<'_> {
             // not committed yet.
             self.write(id, records, Some(Completion::Responses(replies)), cause, cx);
         }
+
         if let Some(out) = classic_out {
             self.apply_outcome(id, out, cause, cx);
         }

@@ -89,6 +89,7 @@ impl Groups<'_> {
         if !viewer.is_restore() || self.share_group_mut(&body.group_id).is_some() {
             self.check_commit(request.version, body, cx)?;
         }
+
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
         let Admission { response, mut records } =
             offsets::admit(body, request.version, viewer, cx.image, max_metadata, cx.now.wall);
@@ -100,6 +101,7 @@ impl Groups<'_> {
             let completion = Completion::OffsetCommit(request.id, Box::new(response));
             self.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
         }
+
         Ok(())
     }
 
@@ -132,6 +134,7 @@ pub(super) fn delete(
     if group.members.classic().is_some() && !group.members.is_empty() && group.members.protocol_type() != "consumer" {
         return Err(ErrorCode::NonEmptyGroup);
     }
+
     let mut response = OffsetDeleteResponse::default();
     let mut records = Vec::new();
     let may_subscribe = group.members.subscription_filter();
@@ -145,9 +148,11 @@ pub(super) fn delete(
                 (true, true) => ErrorCode::GroupSubscribedToTopic,
                 (true, false) => ErrorCode::None,
             };
+
             let partition = PartitionId::new(index);
             let is_stored = group.offsets.get(&topic.name, None, partition).is_some()
                 || group.offsets.is_pending(&topic.name, partition);
+
             // A successor of this coordinator may have an offset that this one lacks.
             if code == ErrorCode::None && (is_stored || group.pending_commits > 0 || cx.may_be_fenced) {
                 let key = OffsetCommitKey {
@@ -158,14 +163,17 @@ pub(super) fn delete(
                 };
                 records.push(GroupRecord::OffsetCommit(key, None));
             }
+
             OffsetDeleteResponsePartition { partition_index: index, error_code: code.code(), ..Default::default() }
         });
+
         response.topics.push(OffsetDeleteResponseTopic {
             name: topic.name.clone(),
             partitions: partitions.collect(),
             ..Default::default()
         });
     }
+
     drop(may_subscribe);
     if records.is_empty() && group.uncommitted_changes == 0 {
         cx.respond(request.id, response.into());
@@ -173,5 +181,6 @@ pub(super) fn delete(
         let completion = Completion::OffsetDelete(request.id, Box::new(response));
         groups.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
     }
+
     Ok(())
 }

@@ -45,14 +45,17 @@ impl Groups<'_> {
             self.shared.parked.remove(&request);
             cx.respond(request, body);
         }
+
         for write in out.writes {
             let key = GroupMetadataKey { group: (**id).into(), ..Default::default() };
             let records = [GroupRecord::GroupMetadata(key, Some(write.record))].into();
             self.write(id, records, Some(Completion::Classic(id.clone(), write.token)), cause, cx);
         }
+
         if let Some(group) = self.state.groups.get_mut(id) {
             group.record_history(&out.changes, cx);
         }
+
         for change in out.changes {
             cx.events.report(cause, || EventKind::Group { group: id.clone(), change: GroupChange::Classic(change) });
         }
@@ -66,14 +69,18 @@ impl Groups<'_> {
         let is_unused = group.is_unused();
         let memory_bytes = if is_unused { 0 } else { group.memory_bytes(id) };
         self.shared.member_memory.charge(self.log, &mut group.held_bytes, memory_bytes);
+
         let offset_bytes = group.offset_memory_bytes(id);
         self.shared.offset_memory.charge(self.log, &mut group.offset_bytes, offset_bytes);
+
         let activity = (!is_unused).then(|| group.activity(id));
         self.state.activity.update(id, &mut group.indexed, activity);
+
         match group.members.next_deadline() {
             Some(at) if !is_unused => self.timers.set(Timer::Group(id.clone()), at),
             Some(_) | None => self.timers.cancel(&Timer::Group(id.clone())),
         }
+
         if is_unused {
             self.state.groups.remove(id);
         }
@@ -117,6 +124,7 @@ impl Group {
     /// Updates the rebalance history from the changes of a modern group.
     pub(super) fn record_modern_history(&mut self, changes: &[modern::Change], now: Now) {
         use modern::Change;
+
         let mut member = None;
         for change in changes {
             match change {

@@ -109,6 +109,7 @@ impl Groups<'_> {
         if !Header::ids_fit_record(group_id, member_id) {
             return None;
         }
+
         let was_removed = !group.members.contains(member_id);
         let max_poll_interval_ms = if was_removed {
             let membership = self.shared.poll_timeouts.memberships.get(&request.origin.connection);
@@ -116,6 +117,7 @@ impl Groups<'_> {
         } else {
             group.members.max_poll_interval_ms(member_id)?
         };
+
         let timeout = PollTimeout {
             max_poll_interval_ms,
             member_id: member_id.to_string(),
@@ -140,15 +142,18 @@ impl Groups<'_> {
         } else if !group.members.contains(&departure.timeout.member_id) {
             departure.rebalance = group.history.last_began_at();
         }
+
         if !reason.is_empty() {
             group.history.set_leave_reason(&departure.timeout.member_id, truncated(reason));
             self.reschedule(&departure.group);
+
             if STATED_REASONS.contains(&reason) {
                 departure.timeout.is_guess = false;
                 self.report_poll_timeout(departure, request, cx);
             }
             return;
         }
+
         // The client's timer starts with the poll that makes it join, a little before its request arrives.
         let shortest_stay_ms = i64::from(departure.timeout.max_poll_interval_ms) * 9 / 10;
         if let Some(membership) = self.shared.poll_timeouts.memberships.get_mut(&request.origin.connection)
@@ -167,6 +172,7 @@ impl Groups<'_> {
             group.history.set_poll_timeout(began_at, &timeout);
             self.reschedule(&id);
         }
+
         let is_alarm = self.shared.poll_timeouts.admit_alarm(&id, cx.now.mono);
         let change = GroupChange::Stalled { timeout: timeout.into(), is_alarm };
         cx.events.report(Cause::Request(request.id), || EventKind::Group { group: id, change });

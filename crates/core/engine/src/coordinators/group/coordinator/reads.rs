@@ -62,12 +62,14 @@ impl GroupCoordinator {
             let (log, shard) = self.find(id, cx.image).ok()?;
             (shard.groups.get(id)?.uncommitted_changes > 0).then_some(log)
         };
+
         let logs: OrdSet<LogId> = groups.into_iter().filter_map(uncommitted_log).collect();
         let fallback = (!logs.is_empty()).then(|| build(self, Visibility::Committed, cx));
         let read = DeferredRead { response: build(self, Visibility::Latest, cx), fallback };
         if let Some(read) = self.shared.reads.insert(request, read, logs.len()) {
             cx.respond(request, read.response);
         }
+
         for log in logs {
             self.execute_on(log, cx, |groups, cx| groups.after_pending_writes(Completion::Read(request), cx))
                 .expect("the shard was active a moment ago");
@@ -108,6 +110,7 @@ impl Shared {
                 read.response = fallback;
             }
         };
+
         if let Some(read) = self.reads.add_result(&request, record) {
             cx.respond(request, read.response);
         }

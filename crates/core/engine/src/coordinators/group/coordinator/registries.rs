@@ -22,6 +22,7 @@ impl Group {
         if protocol_type.unwrap_or_else(|| self.members.protocol_type()) != REGISTRY_PROTOCOL_TYPE {
             return;
         }
+
         let access = Access::of(&request.origin, cx.config, cx.image);
         if access.is_none_or(|it| it.may(Operation::Write, ResourceType::Topic, &cx.config.registry.topic)) {
             self.registry_seen_at = Some(cx.now.mono);

@@ -67,11 +67,13 @@ impl GroupShard {
                 group.remember_listing();
             }
         }
+
         let start = self.prepared.last.clone().map_or(Bound::Unbounded, Bound::Excluded);
         for (id, group) in self.groups.range_mut::<Arc<str>, _>((start, Bound::Unbounded)) {
             pacer.spend(GROUP_ITEMS, cx.now.mono)?;
             self.prepared.last = Some(id.clone());
             self.prepared.topics.extend(group.offsets.topic_ids());
+
             let is_idle = group.members.is_empty() && group.members.next_deadline().is_none();
             if is_idle && !group.offsets.is_empty() && group.memory_bytes(id) == 0 {
                 let activity = group.activity(id);
@@ -82,6 +84,7 @@ impl GroupShard {
                 self.prepared.to_start.push(id.clone());
             }
         }
+
         Ok(())
     }
 
@@ -113,6 +116,7 @@ impl GroupShard {
         if let Some(value) = &value {
             group.last_commit_at = Timestamp::new(value.commit_timestamp);
         }
+
         match (value, transaction) {
             (Some(value), Some(producer_id)) => {
                 group.offsets.replay_pending(producer_id, key, value, offset);
@@ -138,6 +142,7 @@ impl GroupShard {
             };
             group.offsets.end_transaction(producer_id, result, report);
         }
+
         ids
     }
 }
@@ -147,6 +152,7 @@ impl Groups<'_> {
     pub(super) fn activate(&mut self, took_us: u64, cx: &mut Context<'_>) {
         let Prepared { to_start, offset_bytes, topics, .. } = core::mem::take(&mut self.state.prepared);
         self.shared.offset_memory.charge(self.log, &mut 0, offset_bytes);
+
         for id in to_start {
             let mut out = Outcome::default();
             if let Some(group) = self.state.classic_mut(&id) {
@@ -154,6 +160,7 @@ impl Groups<'_> {
             }
             self.apply_outcome(&id, out, Cause::Node, cx);
         }
+
         let partition = self.log.partition;
         let groups = self.state.groups.len();
         self.remove_orphaned_offsets(&topics, cx);

@@ -130,16 +130,20 @@ impl Shard for GroupShard {
         groups.cancel_changes(cx);
         groups.shared.member_memory.on_unloaded(groups.log);
         groups.shared.offset_memory.on_unloaded(groups.log);
+
         let mut out = classic::Outcome::default();
         let mut shard = core::mem::take(groups.state);
+
         // Only members have parked requests.
         for id in shard.activity.active() {
             if let Some(group) = shard.groups.get_mut(id).and_then(|group| group.members.classic_mut()) {
                 group.unload(ErrorCode::NotCoordinator, &mut out);
             }
         }
+
         let entries = shard.groups.len() + shard.replayed.len();
         groups.pacer.free(shard, entries, cx.now.mono);
+
         for (request, body) in out.replies {
             groups.shared.parked.remove(&request);
             cx.respond(request, body);

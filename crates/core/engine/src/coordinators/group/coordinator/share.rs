@@ -54,8 +54,10 @@ impl GroupCoordinator {
         if !check_enabled(request, body, cx) {
             return;
         }
+
         let convert: Convert<Share> = |id, _, _, _, _| Err(GroupType::Share.mismatch(id));
         self.modern_heartbeat::<Share>(request, body, convert, cx);
+
         // Ignore the error, with which the heartbeat has failed too.
         let _ = self.execute(&body.group_id, cx, |groups, cx| {
             groups.initialize_partitions(&body.group_id, request, cx);
@@ -72,6 +74,7 @@ impl GroupCoordinator {
         if !check_enabled(request, body, cx) {
             return;
         }
+
         let authorized_operations = authorized_operations(body.include_authorized_operations);
         let describe = |id: &str,
                         group: Result<&ShareGroup, ApiError>,
@@ -85,6 +88,7 @@ impl GroupCoordinator {
                 |group| DescribedGroup { authorized_operations, ..group.describe(group_cx) },
             )
         };
+
         let respond = |groups| ShareGroupDescribeResponse { groups, ..Default::default() }.into();
         self.describe_modern_groups::<Share, _>(request, &body.group_ids, describe, respond, cx);
     }
@@ -124,10 +128,12 @@ pub(super) fn alter_offsets(
             let log =
                 locate_for(Viewer::of(request), cx.image, TopicRef::Name(&topic.topic_name), partition.partition_index);
             start_offsets.extend(log.map(|log| (log, Offset::from_wire(partition.start_offset))));
+
             let partition_index = partition.partition_index;
             let error_code = log.err().map_or(0, ErrorCode::code);
             AlterShareGroupOffsetsResponsePartition { partition_index, error_code, ..Default::default() }
         });
+
         AlterShareGroupOffsetsResponseTopic {
             topic_name: topic.topic_name.clone(),
             topic_id: cx.image.topics.by_name(&topic.topic_name).map(|it| it.id).unwrap_or_default(),
@@ -135,11 +141,13 @@ pub(super) fn alter_offsets(
             ..Default::default()
         }
     });
+
     let response = AlterShareGroupOffsetsResponse { responses: topics.collect(), ..Default::default() };
     if start_offsets.is_empty() {
         groups.respond_after_writes(request.id, response.into(), cx);
         return Ok(());
     }
+
     let mut created = is_new.then(|| Box::new(ShareGroup::new(body.group_id.clone())));
     if is_new {
         let header = Header { group_id: &body.group_id, member_id: "", instance_id: None, member_epoch: 0 };
@@ -147,6 +155,7 @@ pub(super) fn alter_offsets(
         let sent = MemberRequest::Heartbeat { header, bytes, replaced_bytes: &|_| None };
         groups.admit_member(&sent, request, cx)?;
     }
+
     let mut out = Outcome::default();
     let usage = groups.shared.member_memory.usage(cx);
     let group = created.as_deref_mut().or_else(|| groups.share_group_mut(&body.group_id).map(|(_, group)| group));
@@ -154,11 +163,13 @@ pub(super) fn alter_offsets(
     let operations = Environment::of(cx).enter(&body.group_id, |group_cx| {
         group.begin_reset(start_offsets, &mut |growth| admit_members(usage, growth, request, cx), group_cx, &mut out)
     })?;
+
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
     if let Some(created) = created {
         group.remember_listing();
         group.members = Members::Modern(created);
     }
+
     groups.start_change(&id, out, operations, Purpose::AlterOffsets(request.id, Box::new(response)), cx);
     Ok(())
 }
@@ -173,6 +184,7 @@ pub(super) fn delete_offsets(
     let not_found = || ApiError::new(ErrorCode::GroupIdNotFound, format!("Group {} not found.", body.group_id));
     let (id, group) = groups.idle_share_group(&body.group_id)?.ok_or_else(not_found)?;
     let with_state = group.topics_with_state();
+
     let mut deleted = OrdSet::new();
     let topics = body.topics.iter().map(|topic| {
         let result =
@@ -185,9 +197,11 @@ pub(super) fn delete_offsets(
             Some(_) => "There is no offset information to delete.",
             None => "The topic does not exist.",
         };
+
         let error_code = ErrorCode::UnknownTopicOrPartition.code();
         DeleteShareGroupOffsetsResponseTopic { error_code, error_message: Some(message.into()), ..result }
     });
+
     let response = DeleteShareGroupOffsetsResponse { responses: topics.collect(), ..Default::default() };
     let mut out = Outcome::default();
     let operations = Environment::of(cx).enter(&id, |cx| group.begin_deletion(&deleted, cx, &mut out));
@@ -196,6 +210,7 @@ pub(super) fn delete_offsets(
     } else {
         groups.start_change(&id, out, operations, Purpose::DeleteOffsets(request.id, Box::new(response)), cx);
     }
+
     Ok(())
 }
 
@@ -211,10 +226,12 @@ impl Groups<'_> {
         if self.state.groups.get(id).is_none_or(|group| group.is_unused() || group.members.is_dead()) {
             return Ok(None);
         }
+
         let (id, group) = self.share_group_mut(id).ok_or_else(|| GroupType::Share.mismatch(id))?;
         if !group.is_empty() {
             return Err(ErrorCode::NonEmptyGroup.into());
         }
+
         // Clients retry after this error.
         group.transient.pending.map_or(Ok(()), |_| Err(ErrorCode::CoordinatorLoadInProgress))?;
         Ok(Some((id, group)))
@@ -223,6 +240,7 @@ impl Groups<'_> {
     fn initialize_partitions(&mut self, id: &str, request: &Request, cx: &mut Context<'_>) {
         let usage = self.shared.member_memory.usage(cx);
         let Some((id, group)) = self.share_group_mut(id) else { return };
+
         let mut out = Outcome::default();
         let operations = Environment::of(cx).enter(&id, |group_cx| {
             group.begin_initialization(&mut |growth| admit_members(usage, growth, request, cx), group_cx, &mut out)
@@ -248,12 +266,14 @@ impl Groups<'_> {
         }
         let Some((id, group)) = self.idle_share_group(id).map_err(|error| error.code)? else { return Ok(false) };
         let topics = group.topics_with_state();
+
         let mut out = Outcome::default();
         let operations = Environment::of(cx).enter(&id, |cx| group.begin_deletion(&topics, cx, &mut out));
         let has_state = !operations.is_empty();
         if has_state {
             self.start_change(&id, out, operations, Purpose::DeleteGroup(request, index), cx);
         }
+
         Ok(has_state)
     }
 

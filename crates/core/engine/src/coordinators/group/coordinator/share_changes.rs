@@ -45,6 +45,7 @@ impl GroupCoordinator {
         for (requester, key, operation) in changes.unsubmitted.drain(..) {
             persister.submit(requester, key, operation);
         }
+
         // A retried deletion could otherwise remove the state that the next coordinator has initialized.
         for number in changes.cancelled.drain(..) {
             persister.cancel(StateRequester::Group(number));
@@ -66,6 +67,7 @@ impl GroupCoordinator {
             (Err(ErrorCode::UnknownTopicOrPartition), Purpose::DeleteOffsets(..) | Purpose::DeleteGroup(..)) => {}
             (Err(_), _) => drop(change.results.insert(log.topic_id, result)),
         }
+
         change.remaining -= 1;
         if change.remaining == 0 {
             let shard = change.shard;
@@ -86,12 +88,14 @@ impl Groups<'_> {
         cx: &mut Context<'_>,
     ) {
         self.apply_modern_outcome(id, out, Cause::Request(purpose.request()), cx);
+
         let changes = &mut self.shared.share_changes;
         let results = operations.iter().map(|(log, _)| (log.topic_id, Ok(()))).collect();
         let shard = self.log;
         let group = id.clone();
         let remaining = operations.len();
         changes.last_number += 1;
+
         let number = changes.last_number;
         changes.pending.insert(number, PendingChange { shard, group, purpose, operations, remaining, results });
         self.after_pending_writes(Completion::ShareChange(number), cx);
@@ -108,6 +112,7 @@ impl Groups<'_> {
             }
             return self.shared.fail_change(change.purpose, code, cx);
         }
+
         let operations = change.operations.drain(..).map(|(log, operation)| {
             (StateRequester::Group(number), SharePartitionKey { group: change.group.clone(), log }, operation)
         });
@@ -120,6 +125,7 @@ impl Groups<'_> {
         let (_, group) = self.share_group_mut(&id).expect("a group is not deleted during a change");
         let mut out = Outcome::default();
         Environment::of(cx).enter(&id, |cx| group.end_change(&results, cx, &mut out));
+
         let error_code = |topic: TopicId| results.get(&topic).and_then(|result| result.err()).map(ErrorCode::code);
         let cause = Cause::Request(purpose.request());
         let mut deletion = None;
@@ -141,6 +147,7 @@ impl Groups<'_> {
             }
             Purpose::DeleteGroup(request, index) => deletion = Some((request, index)),
         }
+
         self.apply_modern_outcome(&id, out, cause, cx);
         if let Some((request, index)) = deletion {
             let result = results.into_values().collect::<Result<(), _>>();

@@ -70,12 +70,14 @@ impl GroupCoordinator {
         if !check_enabled(request, body, cx) {
             return;
         }
+
         let mut response = DescribeShareGroupOffsetsResponse::default();
         let mut reads = Vec::new();
         for (group_index, requested) in body.groups.iter().enumerate() {
             let found = self.group(&requested.group_id, Visibility::Latest, cx);
             let group = found.ok().flatten().and_then(|group| group.members.get::<Share>());
             let topics = found.map(|_| unknown_offsets(requested, group, cx.image)).unwrap_or_default();
+
             let id: Arc<str> = requested.group_id.as_str().into();
             for (topic_index, topic) in topics.iter().enumerate() {
                 let Some(initialized) = group.and_then(|group| group.initialized_of(topic.topic_id)) else { continue };
@@ -88,10 +90,12 @@ impl GroupCoordinator {
                     }
                 }
             }
+
             let group_id = requested.group_id.clone();
             let error_code = found.err().map_or(0, ErrorCode::code);
             response.groups.push(GroupResult { group_id, topics, error_code, ..Default::default() });
         }
+
         if let Some(response) = self.shared.lag.responses.insert(request.id, response, reads.len()) {
             cx.respond(request.id, response.into());
         }
@@ -112,8 +116,10 @@ impl GroupCoordinator {
             }
             Err(code) => return lag.complete(entry, result, Err(code), cx),
         };
+
         result.start_offset = state.start_offset.map_or(-1, |it| it.get());
         result.leader_epoch = outcome.leader_epoch.get();
+
         let delivery_complete_count = state.delivery_complete_count;
         match cx.image.topics.by_id(log.topic_id) {
             Some(topic) if result.start_offset >= 0 && delivery_complete_count >= 0 => {
@@ -142,6 +148,7 @@ impl GroupCoordinator {
                 ends.extend(topic.partitions.iter().map(|it| ((topic.name.as_str(), it.partition_index), it)));
             }
         }
+
         let lag = &mut self.shared.lag;
         for query in lag.calls.complete(call) {
             let end = ends.get(&(&*query.topic, query.log.partition.get()));
@@ -201,6 +208,7 @@ fn unknown_offsets(
         partitions,
         ..Default::default()
     };
+
     match &requested.topics {
         Some(topics) => {
             let topics = topics.iter().map(|requested| {
@@ -246,6 +254,7 @@ impl CallItem for EndOffsetQuery {
         for query in batch {
             topics.entry(&query.topic).or_default().insert(query.log.partition.get());
         }
+
         let latest =
             ListOffsetsPartition { current_leader_epoch: -1, timestamp: LATEST_TIMESTAMP, ..Default::default() };
         let topics = topics.into_iter().map(|(name, partitions)| ListOffsetsTopic {

@@ -65,6 +65,7 @@ impl GroupCoordinator {
         if !is_enabled(cx) {
             return reject_as_disabled(request, body, cx);
         }
+
         self.describe_modern_groups::<Streams, _>(
             request,
             &body.group_ids,

@@ -57,10 +57,12 @@ impl GroupCoordinator {
             producer.check_valid()?;
             Ok((log, replicas.get_mut(log).ok_or(ErrorCode::NotCoordinator)?))
         });
+
         let (log, replica) = match found {
             Ok(found) => found,
             Err(code) => return self.reject(request, &body, &body.group_id, code, cx),
         };
+
         let protocol = ClientProtocol::of(request.version, FIRST_VERSION_WITH_IMPLICIT_ADD);
         if !protocol.needs_coordinator(cx.config) {
             return self.write_transactional_offsets(request, &body, TransactionCheck::None, cx);
@@ -68,6 +70,7 @@ impl GroupCoordinator {
         let Some(guard) = replica.begin_verification(producer, None, cx.now.mono) else {
             return self.write_transactional_offsets(request, &body, verified(None), cx);
         };
+
         verifier.submit(Verification {
             requester: WriteRequest::TxnOffsetCommit(request.id),
             transactional_id: body.transactional_id.clone(),
@@ -91,6 +94,7 @@ impl GroupCoordinator {
         let Some(UnverifiedCommit { request, body, log, guard }) = self.shared.unverified.remove(&request) else {
             return;
         };
+
         let code = match verdicts.into_iter().collect() {
             Ok(()) => return self.write_transactional_offsets(&request, &body, verified(Some(guard)), cx),
             Err(VerificationError::Rejected(code)) => {
@@ -101,6 +105,7 @@ impl GroupCoordinator {
             }
             Err(VerificationError::Unavailable(_)) => cx.coordinator_error(ErrorCode::CoordinatorLoadInProgress),
         };
+
         // No group state was read, so the response need not wait for a commit.
         cx.respond(request.id, unverified_response(&body, request.version, code, cx.image).into());
     }
@@ -144,6 +149,7 @@ impl Groups<'_> {
     ) -> Result<(), ErrorCode> {
         let (commit, commit_version) = to_offset_commit(body, request.version);
         self.check_transactional_commit(&commit, commit_version, cx)?;
+
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
         let Admission { response, mut records } =
             offsets::admit(&commit, commit_version, Viewer::Client, cx.image, max_metadata, cx.now.wall);
@@ -151,8 +157,10 @@ impl Groups<'_> {
             cx.respond(request.id, to_response(response, request.version).into());
             return Ok(());
         }
+
         self.add_uncommitted_topics(Committer::Producer(&request.origin), &body.group_id, &mut records);
         self.admit_offsets(&body.group_id, &records, request, cx)?;
+
         let producer = ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch);
         let completion = Completion::TxnOffsetCommit(request.id, request.version, Box::new(response));
         let write = Write::new(records, Some(completion), Cause::Request(request.id));
@@ -194,6 +202,7 @@ fn unverified_response(
             }
         }
     }
+
     response
 }
 
@@ -211,10 +220,12 @@ fn to_offset_commit(body: &TxnOffsetCommitRequest, version: i16) -> (OffsetCommi
             committed_metadata: partition.committed_metadata.clone(),
             ..Default::default()
         });
+
         let name = topic.name.clone();
         let topic_id = topic.topic_id;
         OffsetCommitRequestTopic { name, topic_id, partitions: partitions.collect(), ..Default::default() }
     });
+
     let request = OffsetCommitRequest {
         group_id: body.group_id.clone(),
         generation_id_or_member_epoch: body.generation_id_or_member_epoch,

@@ -52,6 +52,7 @@ impl Groups<'_> {
                 *count += 1;
             }
         }
+
         // Index a new group at once, because it may always have another commit in flight.
         if group.indexed.is_none() && !group.is_unused() {
             self.reschedule(&id);
@@ -83,6 +84,7 @@ impl Groups<'_> {
                         let partition = PartitionId::new(key.partition);
                         report(&id, PartitionName { topic, partition }, Offset::new(value.offset));
                     }
+
                     self.state.apply_offset(&key, value, offset, transaction, now);
                 } else if is_last && let Some(group) = self.state.groups.get_mut(&id) {
                     // A committed tombstone resets a classic group, unless a member has joined during the write.
@@ -90,6 +92,7 @@ impl Groups<'_> {
                     {
                         classic.record_deleted();
                     }
+
                     // Replace a deleted modern group with an empty classic group. If an offset commit is queued
                     // behind the tombstones, its offset then goes into a classic group, as it would in a log replay.
                     if group.existing_members().is_none() {
@@ -97,6 +100,7 @@ impl Groups<'_> {
                     }
                     group.remember_listing();
                 }
+
                 if is_last {
                     self.reschedule(&id);
                 }
@@ -111,6 +115,7 @@ impl Groups<'_> {
             // log.
             self.writes.request_reload();
         }
+
         self.reschedule(&id);
     }
 

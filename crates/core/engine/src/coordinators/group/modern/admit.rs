@@ -38,6 +38,7 @@ impl Header<'_> {
         if !Self::ids_fit_record(self.group_id, self.member_id) {
             return Err(invalid("GroupId or MemberId is too long."));
         }
+
         let fields = [
             ("MemberId", needs_member_id.then_some(self.member_id)),
             ("GroupId", Some(self.group_id)),
@@ -87,12 +88,14 @@ impl<P: Protocol> ModernGroup<P> {
                 GroupType::Streams => "Streams group",
             })?;
         }
+
         self.check_max_size(member_id, instance_id, cx)?;
         if member_epoch != 0 {
             let member_id = self.validate_member(member_id, instance_id)?;
             self.check_epoch(&member_id, member_epoch, owned)?;
             return Ok(Sender::Existing(member_id));
         }
+
         let holder = instance_id.and_then(|id| self.durable.static_members.get(id));
         match (holder, self.durable.members.get_key_value(member_id)) {
             // Only a different member id counts as a replacement. A static member can therefore retry its join if it
@@ -117,6 +120,7 @@ impl<P: Protocol> ModernGroup<P> {
         if self.durable.members.len() < max_size || is_known {
             return Ok(());
         }
+
         let message = format!("The {} group has reached its maximum capacity of {max_size} members.", P::TYPE.name());
         Err(ApiError::new(ErrorCode::GroupMaxSizeReached, message))
     }
@@ -134,6 +138,7 @@ impl<P: Protocol> ModernGroup<P> {
         if self.durable.members.get(holder).is_some_and(is_replaceable) {
             return Ok(Sender::Successor { new_id: member_id.into(), old_id: holder.clone() });
         }
+
         let instance_id = instance_id.unwrap_or_default();
         let message = format!(
             "Static member {member_id} with instance id {instance_id} cannot join the group because the instance id \
@@ -163,18 +168,21 @@ impl<P: Protocol> ModernGroup<P> {
             );
             Err(ApiError::new(ErrorCode::FencedMemberEpoch, message))
         };
+
         // The member may have missed the response with its new epoch. So accept the previous epoch if the request lists
         // the owned partitions, and all of them are still assigned to the member.
         let missed_epoch_bump = || {
             received == current.previous_epoch
                 && owned.is_some_and(|owned| is_subset(owned, &partitions(&current.assigned)))
         };
+
         if received > current.epoch {
             return fenced("greater");
         }
         if received < current.epoch && !missed_epoch_bump() {
             return fenced("smaller");
         }
+
         if current.state == MemberState::Unknown && owned.is_none_or(|owned| !owned.is_empty()) {
             let message = format!(
                 "The {group_type} group member is in a unknown state. The member must abandon all its partitions and \
@@ -182,6 +190,7 @@ impl<P: Protocol> ModernGroup<P> {
             );
             return Err(ApiError::new(ErrorCode::FencedMemberEpoch, message));
         }
+
         Ok(())
     }
 
@@ -194,6 +203,7 @@ impl<P: Protocol> ModernGroup<P> {
         if let Some(instance_id) = instance_id {
             return self.validate_instance_id(instance_id, member_id);
         }
+
         let found = self.durable.members.get_key_value(member_id);
         found.map(|(member_id, _)| member_id.clone()).ok_or_else(|| {
             let message = format!("Member {member_id} is not a member of group {}.", self.id);
@@ -206,11 +216,13 @@ impl<P: Protocol> ModernGroup<P> {
             let message = format!("Instance id {instance_id} is unknown.");
             return Err(ApiError::new(ErrorCode::UnknownMemberId, message));
         };
+
         if **holder != *member_id {
             let message =
                 format!("Static member {member_id} with instance id {instance_id} was fenced by member {holder}.");
             return Err(ApiError::new(ErrorCode::FencedInstanceId, message));
         }
+
         Ok(holder.clone())
     }
 }

@@ -184,6 +184,7 @@ impl<P: Protocol> AnyGroup for ModernGroup<P> {
         if P::TYPE == GroupType::Share {
             return Err(ErrorCode::GroupIdNotFound);
         }
+
         let partitions = body.topics.iter().flat_map(|topic| {
             // Depending on its version, the request has either the name or the id.
             let known = image.topics.by_name(&topic.name).or_else(|| image.topics.by_id(topic.topic_id));

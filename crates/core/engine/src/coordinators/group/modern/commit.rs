@@ -28,11 +28,13 @@ impl<P: Protocol> ModernGroup<P> {
             // The sender is an admin client, or a consumer that uses manual partition assignment.
             return Ok(());
         }
+
         let member = self.durable.members.get(member_id).ok_or(ErrorCode::UnknownMemberId)?;
         let stale = if member.is_classic() { ErrorCode::IllegalGeneration } else { ErrorCode::StaleMemberEpoch };
         if version < COMMIT_WITH_EPOCHS && !member.is_classic() {
             return Err(ErrorCode::UnsupportedVersion);
         }
+
         let current = &member.current;
         let owned_at_epoch = |partition: Option<(P::Key, PartitionId)>| {
             let Some((key, partition)) = partition else { return false };
@@ -61,6 +63,7 @@ impl<P: Protocol> ModernGroup<P> {
         if member_id.is_none() && member_epoch < 0 {
             return Ok(());
         }
+
         let member = member_id.and_then(|id| self.durable.members.get(id)).ok_or(ErrorCode::UnknownMemberId)?;
         if member.current.epoch == member_epoch {
             Ok(())

@@ -30,7 +30,8 @@ pub(in crate::coordinators::group) struct DurableState<P: Protocol> {
     // The fields below are derived from the members, so that requests do not have to scan all members.
     /// Maps each instance id to its member id.
     pub(in crate::coordinators::group) static_members: OrdMap<String, Arc<str>>,
-    /// The approximate memory of the members and their assignments, in bytes. The protocol adds that of its own records.
+    /// The approximate memory of the members and their assignments, in bytes. The protocol adds that of its own
+    /// records.
     pub(in crate::coordinators::group) held_bytes: usize,
     /// The number of stable members in each epoch.
     stable_members: OrdMap<i32, usize>,
@@ -120,12 +121,14 @@ impl<P: Protocol> DurableState<P> {
     fn index(&mut self, member_id: &Arc<str>, member: &Member<P>, is_added: bool) {
         let held_bytes = text_bytes(member_id) + member.held_bytes();
         self.held_bytes = if is_added { self.held_bytes + held_bytes } else { self.held_bytes - held_bytes };
+
         if member.current.state == MemberState::Stable {
             count(&mut self.stable_members, &member.current.epoch, is_added);
         }
         if let Some(instance_id) = member.metadata.instance_id() {
             set_owner(&mut self.static_members, instance_id, member_id, is_added);
         }
+
         self.protocol.index(member_id, member, is_added);
     }
 }

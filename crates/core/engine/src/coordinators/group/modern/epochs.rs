@@ -125,11 +125,13 @@ pub(in crate::coordinators::group) fn metadata_hash(topics: &[&Arc<Topic>], rack
     if topics.is_empty() {
         return 0;
     }
+
     // The bytes 0 and 255 serve as separators, since they do not occur in rack names.
     let racks = racks
         .values()
         .flatten()
         .flat_map(|racks| racks.iter().flat_map(|rack| rack.bytes().chain([0])).chain([u8::MAX]));
+
     let bytes = topics.iter().flat_map(|topic| {
         topic.id.to_bytes().into_iter().chain(u64::try_from(topic.partitions.len()).unwrap_or(u64::MAX).to_le_bytes())
     });

@@ -28,6 +28,7 @@ impl<P: Protocol> ModernGroup<P> {
         let result = P::validate(caller.version, request, cx.settings)
             .and_then(|()| P::heartbeat(self, caller, request, cx, new_uuid, out));
         let is_accepted = result.is_ok();
+
         out.reply(caller.request, result.unwrap_or_else(|error| request.error_response(caller.version, &error)));
         self.report_if_stable(before, out);
         is_accepted
@@ -58,6 +59,7 @@ impl<P: Protocol> ModernGroup<P> {
                 let Member { metadata, current } = self.durable.members.get(&old_id).cloned().unwrap_or_default();
                 let target = self.durable.targets.get(&old_id).cloned().unwrap_or_default();
                 let current = CurrentAssignment { epoch: 0, previous_epoch: 0, ..current };
+
                 self.remove(&old_id, LeaveReason::Replaced, out);
                 self.update(Update::Member(&new_id, Some(metadata)), out);
                 self.update(Update::Target(&new_id, Some(&target)), out);
@@ -66,9 +68,11 @@ impl<P: Protocol> ModernGroup<P> {
                 new_id
             }
         };
+
         if self.durable.members.get(&member_id).is_none_or(|member| member.metadata != metadata) {
             self.update(Update::Member(&member_id, Some(metadata)), out);
         }
+
         member_id
     }
 
@@ -87,8 +91,10 @@ impl<P: Protocol> ModernGroup<P> {
         if !self.durable.epochs.exists {
             self.create(out);
         }
+
         let epoch = self.durable.epochs.group;
         self.maybe_bump_epoch(trigger, cx, out);
+
         // As in Apache Kafka, a share group's member loses a deleted topic without waiting for the next assignment.
         let has_resubscribed = trigger == Some(Trigger::SubscriptionChanged)
             || (P::TYPE == GroupType::Share && self.durable.epochs.group != epoch);
@@ -111,6 +117,7 @@ impl<P: Protocol> ModernGroup<P> {
         if member.current.is_reconciled_to(epoch) && !has_resubscribed {
             return;
         }
+
         let subscription = P::subscription(self, member, cx);
         let nothing = Assignment::new();
         let reconciliation = Reconciliation {
@@ -122,6 +129,7 @@ impl<P: Protocol> ModernGroup<P> {
             standby_key: P::standby_key,
             is_unreleased: &|key, partition| P::is_unreleased(self, member_id, key, partition),
         };
+
         let next = reconciliation.next(&member.current);
         if next != member.current {
             self.update(Update::Current(member_id, Some(&next)), out);

@@ -25,6 +25,7 @@ impl<P: Protocol> ModernGroup<P> {
             self.remove(&member_id, LeaveReason::Requested, out);
             self.on_members_left(Trigger::MemberLeft, cx, out);
         }
+
         Ok(())
     }
 
@@ -37,6 +38,7 @@ impl<P: Protocol> ModernGroup<P> {
             revoking: AssignmentWithEpochs::new(),
             ..member.current.clone()
         };
+
         // A commit with a stale epoch is accepted only for partitions that were assigned at or before that epoch
         // (KIP-1251). The replacement member starts at epoch 0, so record the partitions as assigned at epoch 0.
         current.assigned.values_mut().flat_map(|partitions| partitions.values_mut()).for_each(|epoch| *epoch = 0);
@@ -78,6 +80,7 @@ impl<P: Protocol> ModernGroup<P> {
     ) {
         P::on_members_left(self, cx, out);
         self.maybe_bump_epoch(Some(trigger), cx, out);
+
         if self.durable.members.is_empty() {
             // There is nothing to assign, so the assignment epoch catches up with the group epoch.
             self.update(Update::AssignmentEpoch(Some((self.durable.epochs.group, Timestamp::new(0)))), out);

@@ -48,6 +48,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
         for (key, partitions) in unsubscribed {
             revoking.entry(key).or_default().extend(partitions);
         }
+
         if self.owns_any(&revoking) {
             CurrentAssignment { state: MemberState::UnrevokedPartitions, assigned, revoking, ..current.clone() }
         } else {
@@ -60,6 +61,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
         let (mut assigned, mut revoking) =
             split(&current.assigned, |key, partition| target(key).is_some_and(|ids| ids.contains(&partition)));
         self.keep_standbys(current.epoch, &mut assigned, &mut revoking);
+
         if self.owns_any(&revoking) {
             return CurrentAssignment {
                 state: MemberState::UnrevokedPartitions,
@@ -68,6 +70,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
                 ..current.clone()
             };
         }
+
         let mut state = MemberState::Stable;
         for key in self.target.keys() {
             for partition in target(key).into_iter().flatten().copied() {
@@ -82,6 +85,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
                 }
             }
         }
+
         let previous_epoch = if current.epoch == self.epoch { current.previous_epoch } else { current.epoch };
         CurrentAssignment { epoch: self.epoch, previous_epoch, state, assigned, revoking: OrdMap::new() }
     }
@@ -99,11 +103,13 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
             let Some(standby) = (self.standby_key)(key) else { continue };
             kept.extend(partitions.iter().filter(|it| take(revoking, &standby, **it)).map(|it| (standby.clone(), *it)));
         }
+
         let demoted = flatten(revoking).filter_map(|(key, partition)| Some(((self.standby_key)(key)?, partition)));
         kept.extend(demoted.filter(|(standby, partition)| {
             self.target.get(standby).is_some_and(|it| it.contains(partition))
                 && !(self.is_unreleased)(standby, *partition)
         }));
+
         for (standby, partition) in kept {
             assigned.entry(standby).or_default().insert(partition, epoch);
         }
@@ -148,5 +154,6 @@ fn split<K: Ord + Clone>(
             }
         }
     }
+
     (first, second)
 }

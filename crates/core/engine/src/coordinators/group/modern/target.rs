@@ -15,8 +15,10 @@ impl<P: Protocol> ModernGroup<P> {
         if trigger.is_none() && (self.seen_version == Some(cx.version) || P::is_resolving(self)) {
             return;
         }
+
         let metadata_hash = P::metadata_hash(self, cx);
         self.seen_version = Some(cx.version);
+
         let has_changed = metadata_hash != self.durable.epochs.metadata_hash;
         if let Some(trigger) = trigger.or(has_changed.then_some(Trigger::TopicsChanged)) {
             let epoch = self.durable.epochs.group.saturating_add(1);
@@ -41,6 +43,7 @@ impl<P: Protocol> ModernGroup<P> {
         }
         let Some(targets) = P::assign(self, cx) else { return };
         assert_eq!(targets.len(), members, "the assignor of {} must return one target per member", self.id);
+
         let member_ids: Vec<_> = self.durable.members.keys().cloned().collect();
         let mut moved = 0;
         let nothing = Assignment::new();
@@ -51,6 +54,7 @@ impl<P: Protocol> ModernGroup<P> {
                 self.update(Update::Target(member_id, Some(target)), out);
             }
         }
+
         self.update(Update::AssignmentEpoch(Some((epoch, cx.now.wall))), out);
         out.changes.push(Change::Assigned { epoch, trigger: self.schedule.on_assigned(cx.now.mono), moved, members });
     }

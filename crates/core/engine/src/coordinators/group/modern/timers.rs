@@ -50,6 +50,7 @@ impl<P: Protocol> ModernGroup<P> {
             self.remove(&member_id, reason, out);
             first_reason.get_or_insert(reason);
         }
+
         if let Some(reason) = first_reason {
             let trigger = match reason {
                 LeaveReason::DidNotRevoke | LeaveReason::DidNotRejoin | LeaveReason::DidNotSync => {
@@ -59,6 +60,7 @@ impl<P: Protocol> ModernGroup<P> {
             };
             self.on_members_left(trigger, cx, out);
         }
+
         if is_protocol_due {
             P::on_timer(self, cx, out);
         }

@@ -37,6 +37,7 @@ pub fn admit(
 ) -> Admission {
     let expire_timestamp =
         if request.retention_time_ms < 0 { -1 } else { now.get().saturating_add(request.retention_time_ms) };
+
     let mut records = Vec::with_capacity(request.topics.iter().map(|topic| topic.partitions.len()).sum());
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
@@ -47,6 +48,7 @@ pub fn admit(
             if metadata.encode_utf16().count() > max_metadata as usize {
                 return Err(ErrorCode::OffsetMetadataTooLarge);
             }
+
             let topic = image.topics.by_id(located.topic_id).map_or_else(String::new, |topic| topic.name.to_string());
             let key = OffsetCommitKey {
                 group: request.group_id.clone(),
@@ -54,6 +56,7 @@ pub fn admit(
                 partition: partition.partition_index,
                 ..Default::default()
             };
+
             let value = OffsetCommitValue {
                 offset: partition.committed_offset,
                 // Drop the leader epoch if there is an expiry timestamp, since no record version stores both. Nothing
@@ -67,6 +70,7 @@ pub fn admit(
             };
             Ok(GroupRecord::OffsetCommit(key, Some(value)))
         };
+
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in &topic.partitions {
             let mut response =
@@ -75,11 +79,14 @@ pub fn admit(
                 Ok(record) => records.push(record),
                 Err(code) => response.error_code = code.code(),
             }
+
             partitions.push(response);
         }
+
         let name = topic.name.clone();
         topics.push(OffsetCommitResponseTopic { name, topic_id: topic.topic_id, partitions, ..Default::default() });
     }
+
     Admission { response: OffsetCommitResponse { topics, ..Default::default() }, records }
 }
 

@@ -45,6 +45,7 @@ impl Offsets {
                 }
             }
         }
+
         expired
     }
 

@@ -51,24 +51,28 @@ pub fn fetch_response<'a>(
             if let Some(offsets) = offsets.filter(|offsets| require_stable && offsets.has_open_transaction()) {
                 topics.iter_mut().for_each(|topic| withhold_unstable(topic, image, offsets));
             }
+
             if lists_uncommitted
                 && group.topics.is_none()
                 && let Some(offsets) = offsets
             {
                 topics.extend(uncommitted_topics(image, offsets));
             }
+
             OffsetFetchResponseGroup { group_id: group.group_id.clone(), topics, ..Default::default() }
         }
         Err(code) => {
             OffsetFetchResponseGroup { group_id: group.group_id.clone(), error_code: code.code(), ..Default::default() }
         }
     };
+
     if version >= FIRST_VERSION_WITH_GROUPS {
         return OffsetFetchResponse {
             groups: request.groups.iter().map(group_response).collect(),
             ..Default::default()
         };
     }
+
     let group = to_batched_group(request);
     let response = group_response(&group);
     single_group_offsets(&group, response, version)
@@ -108,6 +112,7 @@ fn reserve(
             topics.iter().map(of_topic).sum()
         }
     };
+
     let rest = left.get().checked_sub(needed);
     left.set(rest.unwrap_or(left.get()));
     rest.is_some()
@@ -145,6 +150,7 @@ fn topic_response(
         let committed = if is_unknown { None } else { committed(topic, known, *index, offsets) };
         partition_result(*index, committed, code.code())
     };
+
     OffsetFetchResponseTopics {
         name: topic.name.clone(),
         topic_id: topic.topic_id,
@@ -168,6 +174,7 @@ fn committed<'a>(
 fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets) -> Option<OffsetFetchResponseTopics> {
     let id: Option<TopicId> = image.topics.by_name(name).map(|topic| topic.id);
     let is_by_id = TopicIds::OFFSET_FETCH.are_used(version);
+
     let partitions = offsets.committed.get(name)?.keys();
     let partitions: Vec<_> = partitions
         .filter_map(|partition| Some(partition_result(partition.get(), Some(offsets.get(name, id, *partition)?), 0)))
@@ -175,6 +182,7 @@ fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets)
     if partitions.is_empty() || !Viewer::Client.sees(image, name) || (is_by_id && id.is_none()) {
         return None;
     }
+
     Some(OffsetFetchResponseTopics {
         name: if is_by_id { String::new() } else { name.to_string() },
         topic_id: if is_by_id { id.unwrap_or_default() } else { TopicId::ZERO },
@@ -193,6 +201,7 @@ fn uncommitted_topics(image: &Image, offsets: &Offsets) -> Vec<OffsetFetchRespon
             entries.push(OffsetFetchResponseTopics { name: name.into(), topic_id: topic.id, ..Default::default() });
         }
     }
+
     entries
 }
 

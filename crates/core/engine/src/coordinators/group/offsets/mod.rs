@@ -127,6 +127,7 @@ impl Offsets {
                 Committed::new(value, record_offset),
             );
         }
+
         remove(&mut self.committed, &mut self.held_bytes, &key.topic, partition);
         self.pending.retain(|_, table| {
             remove(table, &mut self.held_bytes, &key.topic, partition);
@@ -193,10 +194,12 @@ impl Offsets {
                 last_new_topic = Some(&key.topic);
                 bytes += topic_bytes(&key.topic);
             }
+
             let old = partitions.and_then(|it| it.get(&PartitionId::new(key.partition)));
             let new_bytes = offset_bytes(&value.metadata, &TopicNames::read(value));
             bytes += new_bytes.saturating_sub(old.map_or(0, Committed::held_bytes));
         }
+
         bytes
     }
 

@@ -23,7 +23,9 @@ pub(super) fn validate(request: &ShareGroupHeartbeatRequest, settings: &ModernGr
     if request.member_epoch < -1 {
         return Err(invalid("MemberEpoch is invalid."));
     }
+
     Share::header(request).validate(true, request.rack_id.as_deref())?;
+
     let names = request.subscribed_topic_names.as_deref().unwrap_or_default();
     let size_bytes: usize = names.iter().chain(&request.rack_id).map(|text| text.len() + size_of::<i16>()).sum();
     if request.member_id.chars().count() > MAX_MEMBER_ID_CHARS {
@@ -100,6 +102,7 @@ impl ShareGroup {
         if self.durable.epochs.is_assigning() || core::mem::replace(&mut self.transient.is_fully_assigned, true) {
             return false;
         }
+
         let targets = self.durable.targets.values().flatten();
         let assigned: OrdSet<_> = targets.flat_map(|(topic, ids)| ids.iter().map(move |id| (topic, id))).collect();
         self.assignable(cx).iter().any(|(topic, ids)| ids.iter().any(|id| !assigned.contains(&(topic, id))))

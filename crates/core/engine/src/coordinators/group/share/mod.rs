@@ -135,6 +135,7 @@ impl Protocol for Share {
         if request.member_epoch >= 0 {
             return group.join_or_heartbeat(caller, request, cx, out);
         }
+
         group.leave(Self::header(request), cx, out)?;
         Ok(ShareGroupHeartbeatResponse {
             member_id: Some(request.member_id.clone()),
@@ -207,6 +208,7 @@ impl ShareGroup {
                     ..Default::default()
                 })
             });
+
             described::Member {
                 member_id: member_id.to_string(),
                 rack_id: metadata.rack_id.clone(),
@@ -218,6 +220,7 @@ impl ShareGroup {
                 ..Default::default()
             }
         });
+
         described::DescribedGroup {
             group_id: self.id.clone(),
             group_state: self.state().name().to_string(),

@@ -111,6 +111,7 @@ impl ShareGroup {
             self.transient.initialized_epoch = Some(self.epoch());
             return Vec::new();
         }
+
         match self.plan_initialization(self.uninitialized(cx), OrdMap::new(), admit, cx) {
             Ok((topics, start_offsets)) => self.initialize(&topics, start_offsets, Pending::Subscription, out),
             Err(error) => {
@@ -134,6 +135,7 @@ impl ShareGroup {
         if self.is_dead() {
             self.create(out);
         }
+
         // The new epoch fences the state that partition leaders have cached (KAFKA-20910).
         self.on_members_left(Trigger::OffsetsReset, cx, out);
         Ok(self.initialize(&topics, start_offsets, Pending::Administration, out))
@@ -154,18 +156,21 @@ impl ShareGroup {
                 .entry(topic.id)
                 .or_insert_with(|| TopicState { name: topic.name.to_string(), ..Default::default() });
             state.initializing = topic.iter().map(|(id, _)| id).filter(|id| !state.initialized.contains(id)).collect();
+
             // A partition that is added later must not skip the records that it has received since (KAFKA-20742).
             let start_offset = (!state.initialized.is_empty()).then_some(Offset::ZERO);
             for partition in &state.initializing {
                 start_offsets.entry(LogId { topic_id: topic.id, partition: *partition }).or_insert(start_offset);
             }
         }
+
         // A topic can be listed twice, each time with its id, name and lengths.
         if size_bytes(&states, |name| 2 * (32 + name.len()), size_of::<i32>()) > cx.settings.member_max_bytes {
             let message = "The share group has too many partitions for its record. Delete the offsets of unused \
                  topics, or raise message.max.bytes.";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
+
         let existing = &self.durable.protocol.topics;
         let bytes = held_bytes(&states).saturating_sub(held_bytes(existing)) as u64;
         admit(if existing.is_empty() { Growth::New(bytes) } else { Growth::Existing(bytes) })?;
@@ -201,10 +206,12 @@ impl ShareGroup {
                 topic.iter().map(|(partition, _)| (LogId { topic_id: topic.id, partition }, StateOperation::Delete)),
             );
         }
+
         if !operations.is_empty() {
             self.write(record(&self.id, Some(&states)), out);
             self.transient.pending = Some(Pending::Administration);
         }
+
         operations
     }
 
@@ -223,10 +230,12 @@ impl ShareGroup {
             }
             !(is_done && state.is_deleting())
         });
+
         if states != self.durable.protocol.topics {
             self.write(record(&self.id, Some(&states)), out);
             self.transient.is_fully_assigned = false;
         }
+
         let failure = results.iter().find_map(|(id, result)| Some((cx.topics.by_id(*id)?, result.err()?)));
         if let (Some(Pending::Subscription), Some((topic, code))) = (self.transient.pending.take(), failure) {
             let reason = format!("The share coordinator could not initialize topic {}: {}.", topic.name, code.name());
@@ -275,6 +284,7 @@ pub(super) fn record(group_id: &str, states: Option<&TopicStates>) -> GroupRecor
             });
             topics.collect()
         };
+
         let deleting = states.iter().filter(|(_, state)| state.is_deleting());
         let deleting =
             deleting.map(|(id, it)| TopicInfo { topic_id: *id, topic_name: it.name.clone(), ..Default::default() });
@@ -285,6 +295,7 @@ pub(super) fn record(group_id: &str, states: Option<&TopicStates>) -> GroupRecor
             ..Default::default()
         }
     });
+
     let key = ShareGroupStatePartitionMetadataKey { group_id: group_id.to_string(), ..Default::default() };
     GroupRecord::SharePartitions(key, value)
 }
@@ -302,6 +313,7 @@ pub(super) fn replay(durable: &mut DurableState, value: Option<&ShareGroupStateP
             }
         }
     }
+
     durable.held_bytes = durable.held_bytes + held_bytes(&states) - held_bytes(&durable.protocol.topics);
     durable.protocol.topics = states;
 }

@@ -74,6 +74,7 @@ pub(super) fn build(group_id: String, update: Update<'_, Share>) -> GroupRecord 
                 });
                 ShareGroupTargetAssignmentMemberValue { topic_partitions: topics.collect(), ..Default::default() }
             });
+
             let key = ShareGroupTargetAssignmentMemberKey { group_id, member_id: id.to_string(), ..Default::default() };
             GroupRecord::ShareTargetAssignmentMember(key, value)
         }
@@ -92,6 +93,7 @@ pub(super) fn build(group_id: String, update: Update<'_, Share>) -> GroupRecord 
                     ..Default::default()
                 }
             });
+
             let key =
                 ShareGroupCurrentMemberAssignmentKey { group_id, member_id: id.to_string(), ..Default::default() };
             GroupRecord::ShareCurrentAssignment(key, value)

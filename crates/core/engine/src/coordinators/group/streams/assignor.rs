@@ -115,21 +115,25 @@ fn list_tasks<'a>(members: &[Candidate<'_>], sets: &[TaskSet<'a>], processes: us
         tasks.extend((0..*count).map(PartitionId::new).map(task));
         ranges.insert(&***subtopology, start..tasks.len());
     }
+
     let mut add_claim = |subtopology: &str, partition: PartitionId, claim, member| {
         let index = ranges.get(subtopology).zip(usize::try_from(partition.get()).ok());
         if let Some(index) = index.and_then(|(range, partition)| range.clone().nth(partition)) {
             tasks[index].claims.push((claim, member));
         }
     };
+
     for (index, member) in members.iter().enumerate() {
         for (key, partitions) in member.target.into_iter().flatten() {
             let claim = if key.role == Role::Active { Claim::Active } else { Claim::Standby };
             partitions.iter().for_each(|partition| add_claim(&key.subtopology, *partition, claim, index));
         }
+
         for (subtopology, partition, offset) in member.offsets {
             add_claim(subtopology, *partition, Claim::OnDisk(Reverse(*offset)), index);
         }
     }
+
     tasks.iter_mut().for_each(|task| task.claims.sort_unstable());
     tasks
 }
@@ -173,6 +177,7 @@ impl<'a> Loads<'a> {
     fn new(members: &'a [Candidate<'a>]) -> Self {
         let mut loads = Self::default();
         let has_zones = members.iter().map(|member| &member.tags).collect::<OrdSet<_>>().len() <= MAX_ZONES;
+
         let mut processes = OrdMap::new();
         let mut zones = OrdMap::new();
         for (index, member) in members.iter().enumerate() {
@@ -188,9 +193,11 @@ impl<'a> Loads<'a> {
             loads.processes[process].members.insert((0, index));
             loads.members.push((process, 0));
         }
+
         for (index, process) in loads.processes.iter().enumerate() {
             loads.zones[process.zone].1.insert(process.rank(index));
         }
+
         loads
     }
 
@@ -212,6 +219,7 @@ impl<'a> Loads<'a> {
         let ranks = &mut self.zones[process.zone].1;
         ranks.remove(&process.rank(index));
         process.members.remove(&(count, member));
+
         process.members.insert((count + 1, member));
         process.tasks += 1;
         ranks.insert(process.rank(index));

@@ -83,12 +83,14 @@ fn configure(topology: &Topology, topics: &Topics) -> Result<OrdMap<Arc<str>, i3
         let detail = format!("Source topics {} are missing.", summarize(missing.into_iter()));
         return Err(Problem::MissingSourceTopics(detail));
     }
+
     let mut counts = repartition_counts(&subtopologies, topics)?;
     for subtopology in &subtopologies {
         for group in &subtopology.copartition_groups {
             copartition(subtopology, group, topics, &mut counts)?;
         }
     }
+
     let mut tasks = OrdMap::new();
     let mut input_partitions = 0_usize;
     for subtopology in &subtopologies {
@@ -96,17 +98,20 @@ fn configure(topology: &Topology, topics: &Topics) -> Result<OrdMap<Arc<str>, i3
         let sizes: Vec<i32> = inputs(subtopology).filter_map(|name| effective_count(name, topics, &counts)).collect();
         let no_sources = || Problem::Invalid(format!("No source topics found for subtopology {id}"));
         let count = sizes.iter().copied().max().ok_or_else(no_sources)?;
+
         input_partitions =
             sizes.iter().fold(input_partitions, |sum, it| sum.saturating_add(it.unsigned_abs() as usize));
         counts.extend(subtopology.state_changelog_topics.iter().map(|topic| (topic.name.as_str(), count)));
         tasks.insert(id.into(), count);
     }
+
     if input_partitions > MAX_INPUT_PARTITIONS {
         return Err(Problem::IncorrectlyPartitioned(format!(
             "The topology reads {input_partitions} partitions, but the limit is {MAX_INPUT_PARTITIONS}. Split the \
              application, or use topics with fewer partitions."
         )));
     }
+
     check_internal_topics(topology, topics, &counts)?;
     Ok(tasks)
 }
@@ -120,6 +125,7 @@ fn in_kafka_order(subtopologies: &[Subtopology]) -> Vec<&Subtopology> {
         let hash = java_hash(&subtopology.subtopology_id).cast_unsigned();
         (hash ^ (hash >> 16)) as usize % buckets
     });
+
     ordered
 }
 
@@ -139,24 +145,28 @@ fn repartition_counts<'a>(subtopologies: &[&'a Subtopology], topics: &Topics) ->
             }
         }
     }
+
     let mut queue: OrdSet<_> = (0..subtopologies.len()).map(|position| (0_usize, position)).collect();
     let mut is_decided = alloc::vec![false; subtopologies.len()];
     while let Some((pass, position)) = queue.pop_first() {
         if is_decided[position] {
             continue;
         }
+
         let subtopology = subtopologies[position];
         let repartitioned =
             subtopology.repartition_source_topics.iter().filter_map(|it| counts.get(&*it.name).copied());
         let external = subtopology.source_topics.iter().filter_map(|name| partition_count(topics, name));
         let Some(count) = repartitioned.chain(external).max() else { continue };
         is_decided[position] = true;
+
         for sink in &subtopology.repartition_sink_topics {
             counts.entry(sink).or_insert(count);
             let waiting = readers.remove(sink.as_str()).into_iter().flatten();
             queue.extend(waiting.map(|reader| (pass + usize::from(reader < position), reader)));
         }
     }
+
     let failed =
         |why| Problem::Invalid(format!("Failed to compute number of partitions for all repartition topics{why}"));
     if subtopologies.iter().flat_map(|it| &it.repartition_sink_topics).any(|sink| !counts.contains_key(sink.as_str())) {
@@ -165,6 +175,7 @@ fn repartition_counts<'a>(subtopologies: &[&'a Subtopology], topics: &Topics) ->
     if readers.keys().any(|topic| !counts.contains_key(topic)) {
         return Err(failed(", because a repartition source topic is never used as a sink topic."));
     }
+
     Ok(counts)
 }
 
@@ -180,10 +191,12 @@ fn copartition<'a>(
         let selected = indexes.iter().map(|index| all.get(usize::try_from(*index).ok()?)).collect::<Option<_>>();
         selected.ok_or_else(|| Problem::Invalid("A co-partition group refers to a topic that is not listed.".into()))
     }
+
     let repartitioned = select(&subtopology.repartition_source_topics, &group.repartition_source_topics)?;
     let sources = select(&subtopology.source_topics, &group.source_topics)?;
     let entry = |name: &'a String| Some((name.as_str(), effective_count(name, topics, counts)?));
     let external: Counts<'_> = sources.into_iter().filter_map(entry).collect();
+
     let fixed = repartitioned.iter().filter(|topic| topic.partitions > 0);
     let fixed: Counts<'_> = fixed.filter_map(|topic| entry(&topic.name)).collect();
     let decisive = if external.is_empty() { &fixed } else { &external };
@@ -192,6 +205,7 @@ fn copartition<'a>(
         let detail = format!("Following topics do not have the same number of partitions: [{{{listed}}}]");
         return Err(Problem::IncorrectlyPartitioned(detail));
     }
+
     let highest = || repartitioned.iter().filter_map(|topic| Some(entry(&topic.name)?.1)).max();
     let Some(count) = decisive.values().next().copied().or_else(highest) else { return Ok(()) };
     if let Some((name, own)) = fixed.iter().find(|(_, own)| **own != count) {
@@ -200,6 +214,7 @@ fn copartition<'a>(
              of the source topic."
         )));
     }
+
     let flexible = repartitioned.iter().filter(|topic| topic.partitions <= 0);
     counts.extend(flexible.map(|topic| (topic.name.as_str(), count)));
     Ok(())
@@ -223,5 +238,6 @@ fn check_internal_topics(topology: &Topology, topics: &Topics, counts: &Counts<'
             Some(_) => {}
         }
     }
+
     if missing.is_empty() { Ok(()) } else { Err(Problem::MissingInternalTopics(missing)) }
 }

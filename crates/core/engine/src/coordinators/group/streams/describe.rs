@@ -41,6 +41,7 @@ impl StreamsGroup {
             offset: *offset,
             ..Default::default()
         };
+
         let endpoint = metadata.user_endpoint.as_ref();
         response::Member {
             member_id: member_id.to_string(),
@@ -69,6 +70,7 @@ fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> r
         names.sort_unstable();
         names
     };
+
     let topics = |topics: &[record::TopicInfo]| {
         let described = topics.iter().map(|topic| TopicInfo {
             name: topic.name.clone(),
@@ -80,10 +82,12 @@ fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> r
             topic_configs: topic.topic_configs.iter().map(|config| key_value(&config.key, &config.value)).collect(),
             ..Default::default()
         });
+
         let mut described: Vec<_> = described.collect();
         described.sort_by(|a, b| a.name.cmp(&b.name));
         described
     };
+
     let subtopologies = topology.record.subtopologies.iter().map(|subtopology| Subtopology {
         subtopology_id: subtopology.subtopology_id.clone(),
         source_topics: sorted(&subtopology.source_topics),
@@ -92,6 +96,7 @@ fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> r
         repartition_source_topics: topics(&subtopology.repartition_source_topics),
         ..Default::default()
     });
+
     response::Topology {
         epoch: topology.record.epoch,
         subtopologies: Some(subtopologies.collect()),

@@ -18,12 +18,14 @@ type Partitions<'a> = OrdMap<&'a str, OrdSet<i32>>;
 /// Hashes a member's endpoint and tasks. Returns 0 for a member without an endpoint.
 pub(super) fn fingerprint(member: &Member) -> u64 {
     let Some(endpoint) = &member.metadata.user_endpoint else { return 0 };
+
     let tasks = member.current.assigned.iter().flat_map(|(key, partitions)| {
         let partitions = partitions.keys().flat_map(|partition| partition.get().to_le_bytes());
         // The byte 255 serves as a separator, since it does not occur in UTF-8.
         [u8::MAX, key.role as u8].into_iter().chain(key.subtopology.bytes()).chain([u8::MAX]).chain(partitions)
     });
     let hash = hash_bytes(endpoint.host.bytes().chain(endpoint.port.to_le_bytes()).chain(tasks));
+
     // Mix the bits, because the sum of plain FNV hashes often stays the same when two members swap a task.
     (hash ^ (hash >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29)
 }
@@ -59,11 +61,13 @@ impl StreamsGroup {
                 }
             }
         }
+
         let topic = |(topic, partitions): (&str, OrdSet<i32>)| TopicPartition {
             topic: topic.to_string(),
             partitions: partitions.into_iter().collect(),
             ..Default::default()
         };
+
         let entries = endpoints.into_iter().map(|((host, port), lists)| {
             let [active_partitions, standby_partitions] = lists.map(|list| list.into_iter().map(topic).collect());
             let user_endpoint = Endpoint { host: host.clone(), port, ..Default::default() };

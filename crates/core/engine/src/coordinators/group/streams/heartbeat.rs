@@ -111,10 +111,12 @@ impl StreamsGroup {
         if self.durable.protocol.metadata.is_none() {
             self.create(out);
         }
+
         if self.durable.epochs.assignment == 0 {
             // A member that waits for the first assignment needs an epoch above 0, or its heartbeats would be joins.
             self.update(Update::AssignmentEpoch(Some((1, Timestamp::new(0)))), out);
         }
+
         let delay_ms = cx.settings.initial_rebalance_delay_ms;
         if self.durable.members.is_empty() && delay_ms > 0 {
             self.timers.set(Timer::Protocol, cx.now.mono.plus_ms(delay_ms.into()));
@@ -136,6 +138,7 @@ impl StreamsGroup {
         let has_changed = has_moved
             || metadata.topology_epoch != before.metadata.topology_epoch
             || metadata.client_tags != before.metadata.client_tags;
+
         let member_id = self.enroll(sender, metadata, out);
         if has_moved && !is_new && request.member_epoch == 0 {
             // The new process may already hold some of the member's tasks. The member owns nothing yet, so let it
@@ -143,9 +146,11 @@ impl StreamsGroup {
             let current = CurrentAssignment { state: MemberState::UnreleasedPartitions, ..Default::default() };
             self.update(Update::Current(&member_id, Some(&current)), out);
         }
+
         if is_successor {
             self.forget_departed_members();
         }
+
         self.update_task_offsets(&member_id, request);
         (member_id, if is_new { Some(Trigger::MemberJoined) } else { has_changed.then_some(Trigger::MemberChanged) })
     }
@@ -176,9 +181,11 @@ impl StreamsGroup {
             endpoint_information_epoch: self.endpoint_information_epoch(),
             ..Default::default()
         };
+
         if response.endpoint_information_epoch != request.endpoint_information_epoch {
             response.partitions_by_user_endpoint = Some(self.partitions_by_endpoint(cx));
         }
+
         let assigned = partitions(&current.assigned);
         // A member that reports other tasks may have missed a response. While an assignment is pending, the member gets
         // its tasks with its next epoch anyway, unless it must revoke some first.
@@ -188,6 +195,7 @@ impl StreamsGroup {
             let ids = |subtopology_id, partitions| TaskIds { subtopology_id, partitions, ..Default::default() };
             [response.active_tasks, response.standby_tasks, response.warmup_tasks] = to_lists(&assigned, ids).map(Some);
         }
+
         response
     }
 }
@@ -209,6 +217,7 @@ fn with_promotions(mut owned: Tasks, member: Option<&Member>) -> Tasks {
             owned.entry(key.clone()).or_default().insert(partition);
         }
     }
+
     owned
 }
 
@@ -220,10 +229,12 @@ fn check_tasks(configuration: &Configuration, owned: Option<&Tasks>, member: &Me
         Err(Problem::Invalid(message)) => return Err(invalid_topology(message.clone())),
         Err(_) => return Ok(()),
     };
+
     for (key, partitions) in owned.into_iter().flatten() {
         let id = &key.subtopology;
         let count =
             counts.get(id).ok_or_else(|| invalid(&format!("Subtopology {id} does not exist in the topology.")))?;
+
         let held = [&member.current.assigned, &member.current.revoking].map(|held| held.get(key));
         let was_given = |partition| held.iter().flatten().any(|tasks| tasks.contains_key(partition));
         if let Some(task) = partitions.iter().find(|it| !(0..*count).contains(&it.get()) && !was_given(*it)) {
@@ -232,5 +243,6 @@ fn check_tasks(configuration: &Configuration, owned: Option<&Tasks>, member: &Me
             )));
         }
     }
+
     Ok(())
 }

@@ -90,6 +90,7 @@ pub(super) fn updated_metadata(
         let sorted: OrdMap<_, _> = tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect();
         sorted.into_iter().map(|(key, value)| KeyValue { key, value, ..Default::default() }).collect()
     };
+
     // A join replaces the endpoint even with null, because a restarted static member may no longer have one.
     let old_endpoint = || if request.member_epoch == 0 { None } else { old.user_endpoint.clone() };
     let timeout = request.rebalance_timeout_ms;
@@ -127,8 +128,10 @@ impl StreamsGroup {
         if request.task_offsets.is_none() && request.task_end_offsets.is_none() {
             return;
         }
+
         let stored = self.transient.task_offsets.entry(member_id.clone()).or_default();
         self.transient.task_offset_bytes -= stored.held_bytes().into_iter().sum::<usize>();
+
         for (list, sent) in
             [(&mut stored.offsets, &request.task_offsets), (&mut stored.end_offsets, &request.task_end_offsets)]
         {
@@ -138,6 +141,7 @@ impl StreamsGroup {
             *list = sent.iter().map(entry).collect();
             list.sort_unstable();
         }
+
         self.transient.task_offset_bytes += stored.held_bytes().into_iter().sum::<usize>();
     }
 

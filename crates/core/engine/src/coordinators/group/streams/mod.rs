@@ -108,6 +108,7 @@ impl Protocol for Streams {
                 self.holders.remove(&holder);
             }
         }
+
         let fingerprint = endpoints::fingerprint(member);
         self.endpoints = self.endpoints.wrapping_add(if is_added { fingerprint } else { fingerprint.wrapping_neg() });
     }
@@ -153,8 +154,10 @@ impl Protocol for Streams {
         if request.member_epoch >= 0 {
             return group.join_or_heartbeat(caller, request, cx, out);
         }
+
         group.leave(Self::header(request), cx, out)?;
         group.note_shutdown_request(request, out);
+
         let member_id = request.member_id.clone();
         let member_epoch = request.member_epoch;
         Ok(StreamsGroupHeartbeatResponse { member_id, member_epoch, ..Default::default() })
@@ -204,6 +207,7 @@ impl Protocol for Streams {
     fn on_members_left(group: &mut StreamsGroup, cx: &Context<'_>, out: &mut Outcome) {
         group.forget_departed_members();
         group.refresh(cx, out);
+
         if group.durable.members.is_empty() {
             group.timers.cancel(&Timer::Protocol);
             group.transient.shutdown_requested_by = None;

@@ -126,6 +126,7 @@ fn current_to_record(current: &CurrentAssignment<TaskKey>) -> StreamsGroupCurren
         });
         ids.collect()
     };
+
     StreamsGroupCurrentMemberAssignmentValue {
         member_epoch: current.epoch,
         previous_member_epoch: current.previous_epoch,
@@ -151,8 +152,10 @@ fn current_from_record(record: &StreamsGroupCurrentMemberAssignmentValue) -> Cur
                     .extend(tasks);
             }
         }
+
         held
     };
+
     CurrentAssignment {
         epoch: record.member_epoch,
         previous_epoch: record.previous_member_epoch,

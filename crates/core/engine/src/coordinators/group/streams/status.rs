@@ -56,33 +56,39 @@ impl StreamsGroup {
                 (MISSING_INTERNAL_TOPICS, problem.detail() + obstacle.as_deref().unwrap_or_default())
             }
         });
+
         let member = self.durable.members.get(response.member_id.as_str()).expect("the sender is a member");
         let own_epoch = member.metadata.topology_epoch;
         let group_epoch = self.durable.protocol.topology.as_ref().map_or(own_epoch, |it| it.record.epoch);
         let stale = (own_epoch < group_epoch).then(|| {
             format!("The member's topology epoch {own_epoch} is behind the group's topology epoch {group_epoch}.")
         });
+
         let delayed = self.durable.epochs.is_assigning().then(|| {
             let is_initial = self.timers.is_set(&Timer::Protocol);
             let config = if is_initial { "initial rebalance delay" } else { "assignment interval" };
             format!("Assignment delayed due to the configured {config}.")
         });
+
         let shutdown = self.transient.shutdown_requested_by.as_ref().map(|member_id| {
             format!(
                 "Streams group member {member_id} encountered a fatal error and requested a shutdown for the entire \
                  application."
             )
         });
+
         let tags = cx.settings.rack_aware_tags.iter().map(String::as_str);
         let tags: Vec<_> = tags.filter(|key| version >= 1 && tag(member, key).is_none()).collect();
         let tags = (!tags.is_empty()).then(|| {
             let tags = tags.join(", ");
             format!("The client tags [{tags}] are missing, but standby tasks are placed by them. Set client.tag.KEY.")
         });
+
         if matches!(problem, Some((MISSING_SOURCE_TOPICS, _))) {
             // Kafka Streams fails once its source topics have been missing for two intervals, so do not shorten them.
             response.heartbeat_interval_ms = cx.settings.common.heartbeat_interval_ms;
         }
+
         let all = [
             stale.map(|detail| (STALE_TOPOLOGY, detail)),
             delayed.map(|detail| (ASSIGNMENT_DELAYED, detail)),
@@ -90,6 +96,7 @@ impl StreamsGroup {
             shutdown.map(|detail| (SHUTDOWN_APPLICATION, detail)),
             tags.map(|detail| (MISSING_CLIENT_TAGS, detail)),
         ];
+
         let status = |(status_code, detail)| Status {
             status_code,
             status_detail: truncate_message(detail),
@@ -107,15 +114,18 @@ impl StreamsGroup {
             }
             VisibleTopics::Unknown => true,
         };
+
         let denied: Vec<_> = missing.keys().map(String::as_str).filter(is_denied).collect();
         if !denied.is_empty() {
             return Some(format!("Unauthorized to CREATE on topics {}", summarize(denied.into_iter())));
         }
+
         if self.transient.creation.retry_at.is_none_or(|at| at <= cx.now.mono) {
             let backoff_ms = 2 * i64::from(cx.settings.common.heartbeat_interval_ms);
             self.transient.creation.retry_at = Some(cx.now.mono.plus_ms(backoff_ms));
             out.topics_to_create = self.next_topics(missing);
         }
+
         self.transient.creation.failure.as_ref().map(|failure| format!("Creation failed: {failure}"))
     }
 
@@ -128,11 +138,13 @@ impl StreamsGroup {
             if topics.iter().any(|listed| listed.name == topic.name) {
                 continue;
             }
+
             let configs = topic.topic_configs.iter().map(|config| CreatableTopicConfig {
                 name: config.key.clone(),
                 value: Some(config.value.clone()),
                 ..Default::default()
             });
+
             let topic = CreatableTopic {
                 name: topic.name.clone(),
                 num_partitions: *partitions,
@@ -141,11 +153,14 @@ impl StreamsGroup {
                 ..Default::default()
             };
             cost += creation_cost(&topic);
+
             if cost > ENTRIES_PER_STEP && !topics.is_empty() {
                 break;
             }
+
             topics.push(topic);
         }
+
         topics
     }
 
@@ -157,6 +172,7 @@ impl StreamsGroup {
             (!matches!(code, ErrorCode::None | ErrorCode::TopicAlreadyExists))
                 .then(|| format!("{} ({reason})", topic.name))
         });
+
         let failed: Vec<_> = failed.collect();
         if failed.is_empty() {
             self.transient.creation = TopicCreation::default();

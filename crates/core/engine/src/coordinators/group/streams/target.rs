@@ -28,15 +28,19 @@ impl StreamsGroup {
         if let Some(configuration) = self.configuration(cx) {
             self.set_configuration(configuration, cx, out);
         }
+
         let configs = &mut self.transient.assignment_configs;
         *configs = alloc::vec![("num.standby.replicas", cx.settings.standby_replicas.to_string())];
+
         if !cx.settings.rack_aware_tags.is_empty() {
             configs.push(("rack.aware.assignment.tags", cx.settings.rack_aware_tags.join(",")));
         }
+
         let recorded = self.durable.protocol.metadata.as_ref()?;
         if recorded.validated_topology_epoch != self.validated_topology_epoch() {
             return Some(Trigger::TopicsChanged);
         }
+
         let recorded = recorded.last_assignment_configs.iter().flatten().map(|it| (it.key.as_str(), &it.value));
         let current = self.transient.assignment_configs.iter().map(|(key, value)| (*key, value));
         recorded.ne(current).then_some(Trigger::ConfigChanged)
@@ -72,6 +76,7 @@ impl StreamsGroup {
             let standbys = if has_state { cx.settings.standby_replicas.unsigned_abs() as usize } else { 0 };
             TaskSet { subtopology: id, count: *count, standbys }
         });
+
         let members = self.durable.members.iter().map(|(member_id, member)| Candidate {
             process_id: &member.metadata.process_id,
             tags: cx.settings.rack_aware_tags.iter().map(|key| tag(member, key)).collect(),

@@ -29,6 +29,7 @@ impl Topology {
             let id: Arc<str> = subtopology.subtopology_id.as_str().into();
             readers.extend(inputs(subtopology).map(|topic| (topic.into(), id.clone())));
         }
+
         let held_bytes = size(&record, STRING_OVERHEAD_BYTES);
         Self { record, readers, held_bytes }
     }
@@ -60,11 +61,13 @@ pub(super) fn size(topology: &StreamsGroupTopologyValue, overhead: usize) -> usi
         let configs = internal_topics(subtopology)
             .flat_map(|topic| &topic.topic_configs)
             .flat_map(|config| [&config.key, &config.value]);
+
         let names = subtopology
             .source_topics
             .iter()
             .chain(&subtopology.repartition_sink_topics)
             .chain([&subtopology.subtopology_id]);
+
         let texts = names.chain(internal_topics(subtopology).map(|topic| &topic.name)).chain(configs);
         let indexes = |group: &CopartitionGroup| {
             group.source_topics.len() + group.source_topic_regex.len() + group.repartition_source_topics.len()
@@ -86,6 +89,7 @@ pub(super) fn to_record(topology: &request::Topology) -> StreamsGroupTopologyVal
         topic_configs: topic.topic_configs.iter().map(config).collect(),
         ..Default::default()
     };
+
     let topics = |topics: &[request::TopicInfo]| topics.iter().map(topic).collect::<Vec<_>>();
     let group = |group: &request::CopartitionGroup| CopartitionGroup {
         source_topics: group.source_topics.clone(),
@@ -93,6 +97,7 @@ pub(super) fn to_record(topology: &request::Topology) -> StreamsGroupTopologyVal
         repartition_source_topics: group.repartition_source_topics.clone(),
         ..Default::default()
     };
+
     let subtopologies = topology.subtopologies.iter().map(|subtopology| Subtopology {
         subtopology_id: subtopology.subtopology_id.clone(),
         source_topics: subtopology.source_topics.clone(),

@@ -76,31 +76,37 @@ impl Shares {
         if self.is_stopping {
             return;
         }
+
         let (Some(load), Some(partition), Some(replica)) = (entry.load(), entry.active(), replicas.get(key.log)) else {
             return;
         };
         if partition.dead_letters.is_in_flight || partition.dead_letters.retry_at.is_some() {
             return;
         }
+
         let due = partition.window.spans().iter().filter_map(|span| match span.state {
             State::Archiving(cause, write) if write <= partition.writer.succeeded => Some((span, cause)),
             State::Available | State::Delayed(_) | State::Acquired(..) | State::Archiving(..) => None,
             State::Acknowledged | State::Archived => None,
         });
+
         let letters = due.flat_map(|(span, cause)| {
             let offsets = (span.offsets.start.get()..span.offsets.end.get()).map(Offset::new);
             offsets.map(move |offset| Letter { offset, delivery_count: span.delivery_count, cause })
         });
         let letters: Vec<Letter> = letters.take(MAX_LETTERS_PER_BATCH).collect();
         let Some(last) = letters.last() else { return };
+
         let image = cx.image;
         let settings = settings(&key.group, cx.config, image);
+
         // A group that consumes its own dead-letter topic would otherwise copy a failing record forever.
         let Some(topic) = settings.dead_letter_topic.filter(|topic| **topic != *partition.name.topic) else {
             partition.finish_archiving(letters.iter().map(|it| it.offset..it.offset.next()).collect(), false);
             self.dead_letters.problems.remove(key);
             return self.touch(key.clone());
         };
+
         let target = match Target::find(topic, key.log.partition, cx) {
             Ok(Some(target)) => target,
             Ok(None) => {
@@ -109,7 +115,9 @@ impl Shares {
             }
             Err(reason) => return self.retry_dead_letters(key, load, reason, cx),
         };
+
         partition.dead_letters.is_in_flight = true;
+
         let upper = last.offset.next();
         let copies_from = settings.copies_dead_letters.then(|| replica.log_start_offset());
         let from = copies_from.and_then(|start| letters.iter().map(|it| it.offset).find(|offset| *offset >= start));
@@ -117,9 +125,11 @@ impl Shares {
         let Some(from) = from else {
             return self.build_dead_letters(job, &[], cx);
         };
+
         let log = key.log;
         let max_bytes = MAX_READ_BYTES;
         let ticket = cx.tickets.next();
+
         let read = LogRead {
             log,
             from,
@@ -167,6 +177,7 @@ impl Shares {
         if self.is_stopping {
             return;
         }
+
         let source_topic_id = key.log.topic_id;
         let max_bytes = target.max_bytes as usize;
         let builder =
@@ -175,6 +186,7 @@ impl Shares {
             Ok(built) => built,
             Err(reason) => return self.retry_dead_letters(&key, load, reason, cx),
         };
+
         let offsets = letters[..count].iter().map(|letter| letter.offset).collect();
         self.dead_letters.calls.push(Write { key, load, target, offsets, copies_from, omitted, batch });
     }
@@ -184,6 +196,7 @@ impl Shares {
         if !self.dead_letters.calls.has_unsent() {
             return false;
         }
+
         for write in self.dead_letters.calls.send(cx) {
             self.on_dead_letters_written(&write, None, cx);
         }
@@ -214,15 +227,19 @@ impl Shares {
             }
             return;
         }
+
         let Some(partition) = self.table.of_load(&write.key, write.load).and_then(|it| it.active()) else { return };
         partition.finish_archiving(write.offsets.iter().map(|offset| *offset..offset.next()).collect(), true);
+
         if let Some(log_start_offset) = write.copies_from {
             let records = write.offsets.partition_point(|offset| *offset < log_start_offset) as u64;
             partition.changes.extend((records > 0).then_some(ShareChange::Deleted { log_start_offset, records }));
         }
+
         if let Some(&first_offset) = write.omitted.first() {
             partition.changes.push(ShareChange::CopiesOmitted { first_offset, records: write.omitted.len() as u64 });
         }
+
         self.dead_letters.problems.remove(&write.key);
         self.touch(write.key.clone());
     }
@@ -232,22 +249,27 @@ impl Shares {
         let progress = &mut partition.dead_letters;
         let (earlier, earlier_reason) = core::mem::take(&mut progress.failures);
         let failures = earlier.saturating_add(1);
+
         progress.is_in_flight = false;
         progress.retry_at = Some(cx.now.mono.plus_ms((RETRY_MS << earlier.min(16)).min(MAX_RETRY_MS)));
         progress.failures = (failures, reason.clone());
+
         if failures >= DEAD_LETTER_ALARM_FAILURES {
             // The group may have been deleted or reset, which only the share coordinator knows.
             partition.writer.confirm_since(cx.now.mono);
+
             let group = key.group.clone();
             let name = partition.name.clone();
             let topic = settings(&group, cx.config, cx.image).dead_letter_topic;
             let missing_topic = topic.filter(|topic| Target::is_missing(topic, cx)).map(Into::into);
             let problem = ShareProblem { group, name, reason: reason.as_str().into(), missing_topic, awaited: None };
             self.dead_letters.problems.insert(key.clone(), problem);
+
             if failures == DEAD_LETTER_ALARM_FAILURES || reason != earlier_reason {
                 partition.changes.push(ShareChange::DeadLettersFailed { reason });
             }
         }
+
         self.changed.insert(key.clone());
     }
 }

@@ -65,6 +65,7 @@ impl Builder<'_> {
         let mut builder = BatchBuilder::new();
         let mut omitted = Vec::new();
         self.fill(&mut builder, &mut omitted, letters, originals);
+
         match builder.record_count() as usize {
             0 => {
                 Err("the headers of a dead letter do not fit; raise max.message.bytes of the dead-letter topic".into())
@@ -83,15 +84,19 @@ impl Builder<'_> {
             if own.is_empty() {
                 continue;
             }
+
             // Decompression blocks the node, so the work for one batch of letters is bounded too (KAFKA-20723).
             if decompressed_bytes >= self.max_bytes && builder.record_count() > 0 {
                 return;
             }
+
             let body = batch.decompressed(max_decompressed_bytes as u64).ok();
             decompressed_bytes += body.as_ref().map_or(max_decompressed_bytes, |body| body.len());
+
             let mut records = body.iter().flat_map(|body| RecordIter::new(header, body)).flatten().peekable();
             for letter in own {
                 while records.next_if(|record| record.offset < letter.offset).is_some() {}
+
                 let record = records.next_if(|record| record.offset == letter.offset);
                 if body.is_some() {
                     if self.push(
@@ -101,18 +106,23 @@ impl Builder<'_> {
                     ) {
                         continue;
                     }
+
                     // The copy may fit into an empty batch.
                     if builder.record_count() > 0 {
                         return;
                     }
                 }
+
                 if !self.push(builder, letter, Content::TooLarge) {
                     return;
                 }
+
                 omitted.push(letter.offset);
             }
+
             letters = later;
         }
+
         for letter in letters {
             if !self.push(builder, letter, Content::Absent) {
                 return;
@@ -126,6 +136,7 @@ impl Builder<'_> {
             ArchiveCause::Rejected => "Offset rejected by client.",
             ArchiveCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
         };
+
         let mut headers: Vec<_> = [
             ("topic", self.source.topic.to_string()),
             ("partition", self.source.partition.to_string()),
@@ -137,6 +148,7 @@ impl Builder<'_> {
         .map(|(name, value)| (format!("__dlq.errors.{name}"), value))
         .into();
         headers.push((TOPIC_ID_HEADER.into(), self.source_topic_id.to_string()));
+
         let content = match content {
             Content::Copy(content) => content,
             Content::Absent => [None; 2],
@@ -145,12 +157,14 @@ impl Builder<'_> {
                 [None; 2]
             }
         };
+
         let header_bytes: usize = headers.iter().map(|it| it.0.len() + it.1.len()).sum();
         let content_bytes: usize = content.iter().flatten().map(|bytes| bytes.len()).sum();
         let size_bytes = builder.size_bytes().max(HEADER_BYTES) + RECORD_OVERHEAD_BYTES + header_bytes + content_bytes;
         if size_bytes > self.max_bytes {
             return false;
         }
+
         let headers: Vec<_> = headers
             .iter()
             .map(|(key, value)| RecordHeader { key: key.as_bytes(), value: Some(value.as_bytes()) })

@@ -69,21 +69,25 @@ impl Target {
                 "the name {name} is reserved, or does not start with '{prefix}' ({DEAD_LETTER_PREFIX})"
             ));
         }
+
         let Some(topic) = cx.image.topics.by_name(name) else {
             if config.creates_dead_letter_topics {
                 return Ok(None);
             }
+
             return Err(format!(
                 "the topic {name} does not exist; create it with {DEAD_LETTERS_ALLOWED}=true, or set \
                  {DEAD_LETTER_AUTO_CREATE}"
             ));
         };
+
         let is_allowed = cx.image.configs.get(&ConfigResource::topic(name)).get(DEAD_LETTERS_ALLOWED);
         if !is_allowed.is_some_and(|text| text.trim().eq_ignore_ascii_case("true")) {
             return Err(format!(
                 "the topic {name} does not accept dead letters; set {DEAD_LETTERS_ALLOWED}=true on it"
             ));
         }
+
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         Ok(Some(Self {
             topic: topic.name.clone(),
@@ -111,11 +115,13 @@ impl Write {
             Some(result) => {
                 let code = ErrorCode::from_code(result.error_code).unwrap_or(ErrorCode::UnknownServerError);
                 let detail = result.error_message.as_ref().map(|message| format!(": {message}")).unwrap_or_default();
+
                 let advice = if code == ErrorCode::InvalidRecord {
                     "; a dead-letter topic must neither be compacted nor validate schemas"
                 } else {
                     ""
                 };
+
                 let detail = detail.trim_end_matches('.');
                 Err(format!("the leader of {topic}/{} returned {}{detail}{advice}", log.partition, code.name()))
             }
@@ -150,6 +156,7 @@ impl CallItem for Write {
                 queue.push_back(write);
             }
         }
+
         batch
     }
 
@@ -169,6 +176,7 @@ impl CallItem for Write {
                 }),
             }
         }
+
         ProduceRequest { acks: -1, timeout_ms: PRODUCE_TIMEOUT_MS, topic_data, ..Default::default() }.into()
     }
 }

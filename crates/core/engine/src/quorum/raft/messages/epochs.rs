@@ -31,11 +31,13 @@ pub(in crate::quorum::raft) fn build_begin_epoch_request(
         leader_epoch: epoch,
         ..Default::default()
     };
+
     let topic = begin_quorum_epoch_request::TopicData {
         topic_name: METADATA_TOPIC.to_string(),
         partitions: Vec::from([partition]),
         ..Default::default()
     };
+
     let listener = |e: &voters_record::Endpoint| begin_quorum_epoch_request::LeaderEndpoint {
         name: e.name.clone(),
         host: e.host.clone(),
@@ -88,12 +90,14 @@ pub(in crate::quorum::raft) fn build_end_epoch_request(
         candidate_directory_id: key.directory,
         ..Default::default()
     };
+
     let partition = end_quorum_epoch_request::PartitionData {
         leader_id: leader.get(),
         leader_epoch: epoch,
         preferred_candidates: candidates.map(candidate).collect(),
         ..Default::default()
     };
+
     let topic = end_quorum_epoch_request::TopicData {
         topic_name: METADATA_TOPIC.to_string(),
         partitions: Vec::from([partition]),
@@ -112,6 +116,7 @@ pub(in crate::quorum::raft) fn parse_end_epoch(
         named.map(|c| ReplicaKey { id: NodeId::new(c.candidate_id), directory: c.candidate_directory_id }).collect();
     let by_id = |id: &i32| ReplicaKey { id: NodeId::new(*id), directory: Uuid::ZERO };
     candidates.extend(partition.preferred_successors.iter().map(by_id));
+
     let leader_and_epoch = LeaderAndEpoch {
         epoch: partition.leader_epoch,
         leader: Some(NodeId::from_wire(partition.leader_id)?),

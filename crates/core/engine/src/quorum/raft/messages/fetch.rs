@@ -39,16 +39,19 @@ pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, position: F
         high_watermark: position.high_watermark.map_or(-1, Offset::get),
         ..Default::default()
     };
+
     let topic = fetch_request::FetchTopic {
         topic_id: Uuid::METADATA_TOPIC,
         partitions: Vec::from([partition]),
         ..Default::default()
     };
+
     let replica_id = position.replica.map_or(-1, |replica| replica.id.get());
     let mut replica_state = fetch_request::ReplicaState { replica_id, ..Default::default() };
     if let Some(node) = position.stalled_node {
         replica_state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::copy_from_slice(&node.get().to_be_bytes()));
     }
+
     FetchRequest {
         cluster_id: Some(cluster_id.to_string()),
         replica_state,
@@ -64,6 +67,7 @@ pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, position: F
 pub(in crate::quorum::raft) fn parse_fetch_request(request: &FetchRequest) -> Option<FetchPosition> {
     let topic = request.topics.first()?;
     let partition = topic.partitions.first().filter(|p| p.partition == 0 && topic.topic_id == Uuid::METADATA_TOPIC)?;
+
     let id = NodeId::from_wire(request.replica_state.replica_id.max(request.replica_id));
     let hung_disk = request.replica_state.unknown_tagged_fields.iter().find(|(tag, _)| *tag == HUNG_DISK_TAG);
     Some(FetchPosition {
@@ -105,6 +109,7 @@ pub(in crate::quorum::raft) fn build_fetch_response(
         records: Some(Records::EMPTY),
         ..Default::default()
     };
+
     match result {
         FetchResult::Records(records) => partition.records = Some(records),
         FetchResult::Diverging(epoch, end_offset) => {
@@ -117,17 +122,20 @@ pub(in crate::quorum::raft) fn build_fetch_response(
         }
         FetchResult::Error(code) => partition.error_code = code.code(),
     }
+
     let topic = fetch_response::FetchableTopicResponse {
         topic_id: Uuid::METADATA_TOPIC,
         partitions: Vec::from([partition]),
         ..Default::default()
     };
+
     let node = |e: &Endpoint| fetch_response::NodeEndpoint {
         node_id: leader_and_epoch.leader_id(),
         host: e.host.clone(),
         port: e.port.into(),
         ..Default::default()
     };
+
     let node_endpoints = leader_and_epoch.endpoint.iter().map(node).collect();
     FetchResponse { responses: Vec::from([topic]), node_endpoints, ..Default::default() }
 }
@@ -137,8 +145,10 @@ pub(in crate::quorum::raft) fn parse_fetch_response(response: FetchResponse) -> 
     if let Some(code) = ErrorCode::from_code(response.error_code).filter(|code| *code != ErrorCode::None) {
         return Some((FetchResult::Error(code), None));
     }
+
     let partition = response.responses.into_iter().next()?.partitions.into_iter().next()?;
     let high_watermark = Offset::from_wire(partition.high_watermark);
+
     let code = ErrorCode::from_code(partition.error_code).unwrap_or(ErrorCode::UnknownServerError);
     let result = if code != ErrorCode::None {
         FetchResult::Error(code)

@@ -87,6 +87,7 @@ impl LeaderAndEpoch {
                 Some(Self::of(partition.leader_id, partition.leader_epoch, nodes))
             }};
         }
+
         match response {
             ResponseBody::Vote(body) => of!(body),
             ResponseBody::BeginQuorumEpoch(body) => of!(body),

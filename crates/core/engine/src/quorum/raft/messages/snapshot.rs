@@ -34,6 +34,7 @@ pub(in crate::quorum::raft) fn build_fetch_snapshot_request(
         replica_directory_id: replica.directory,
         ..Default::default()
     };
+
     let topic = fetch_snapshot_request::TopicSnapshot {
         name: METADATA_TOPIC.to_string(),
         partitions: Vec::from([partition]),
@@ -92,6 +93,7 @@ pub(in crate::quorum::raft) fn build_fetch_snapshot_response(
         unaligned_records: Some(Records::EMPTY),
         ..Default::default()
     };
+
     match part {
         Ok(part) => {
             partition.size = part.size;
@@ -100,17 +102,20 @@ pub(in crate::quorum::raft) fn build_fetch_snapshot_response(
         }
         Err(code) => partition.error_code = code.code(),
     }
+
     let topic = fetch_snapshot_response::TopicSnapshot {
         name: METADATA_TOPIC.to_string(),
         partitions: Vec::from([partition]),
         ..Default::default()
     };
+
     let node = |e: &Endpoint| fetch_snapshot_response::NodeEndpoint {
         node_id: leader_and_epoch.leader_id(),
         host: e.host.clone(),
         port: e.port,
         ..Default::default()
     };
+
     let node_endpoints = leader_and_epoch.endpoint.iter().map(node).collect();
     FetchSnapshotResponse { topics: Vec::from([topic]), node_endpoints, ..Default::default() }
 }

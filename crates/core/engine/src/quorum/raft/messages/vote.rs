@@ -37,6 +37,7 @@ pub(in crate::quorum::raft) fn build_vote_request(
         pre_vote: candidacy.is_pre_vote,
         ..Default::default()
     };
+
     let topic = vote_request::TopicData {
         topic_name: METADATA_TOPIC.to_string(),
         partitions: Vec::from([partition]),

@@ -86,6 +86,7 @@ pub(in crate::quorum::raft) fn build_update_voter_request(
         port: endpoint.port,
         ..Default::default()
     };
+
     let feature = voter.k_raft_version_feature;
     UpdateRaftVoterRequest {
         cluster_id: Some(cluster_id.to_string()),

@@ -36,12 +36,14 @@ impl ConsumerGroup {
         if !is_due {
             return None;
         }
+
         let record = self.to_classic(cx)?;
         let members: Vec<Arc<str>> = self.durable.members.keys().cloned().collect();
         for member_id in members {
             self.erase(&member_id, out);
         }
         self.delete(out);
+
         let key = GroupMetadataKey { group: self.id.clone(), ..GroupMetadataKey::default() };
         self.write(GroupRecord::GroupMetadata(key, Some(record.clone())), out);
         Some(record)
@@ -63,6 +65,7 @@ impl ConsumerGroup {
     fn to_classic(&self, cx: &Context<'_>) -> Option<GroupMetadataValue> {
         let (_, first) = self.durable.members.first_key_value()?;
         let is_common = |name: &&String| self.durable.protocol.classic_protocols.get(*name) == Some(&self.len());
+
         let protocols = &first.metadata.classic_member_metadata.as_ref()?.supported_protocols;
         let protocol = protocols.iter().map(|protocol| &protocol.name).find(is_common)?;
         let member = |(member_id, member): (&Arc<str>, &Member)| {
@@ -81,6 +84,7 @@ impl ConsumerGroup {
                 ..MemberMetadata::default()
             })
         };
+
         // Use the highest member epoch as the generation, not the group epoch. The group epoch was bumped when the last
         // consumer protocol member left. The remaining members have not seen that bump, so using the group epoch would
         // make their offset commits fail the generation check.

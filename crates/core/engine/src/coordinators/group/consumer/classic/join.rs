@@ -48,6 +48,7 @@ impl ConsumerGroup {
     ) -> Result<JoinGroupResponse, JoinError> {
         let join_error = |code| (code, request.member_id.clone());
         self.check_join(request, cx).map_err(join_error)?;
+
         let generated_id = request.member_id.is_empty().then(|| new_uuid().to_string());
         let member_id = generated_id.as_deref().unwrap_or(&request.member_id);
         if generated_id.is_some() && request.group_instance_id.is_none() && caller.version >= 4 {
@@ -55,6 +56,7 @@ impl ConsumerGroup {
             // member (KIP-394).
             return Err((ErrorCode::MemberIdRequired, member_id.to_string()));
         }
+
         let sender = self.classic_sender(member_id, generated_id.is_some(), request).map_err(join_error)?;
         let subscription = request.protocols.first().and_then(|protocol| embedded::subscription(&protocol.metadata));
         let (_, subscription) = subscription.ok_or_else(|| join_error(ErrorCode::InconsistentGroupProtocol))?;
@@ -64,6 +66,7 @@ impl ConsumerGroup {
             // them up.
             return Err(join_error(ErrorCode::UnknownMemberId));
         }
+
         let before = self.previous_member_state(&sender);
         let metadata = metadata(caller, request, &subscription);
         let owned = embedded::owned(&subscription, cx.topics);
@@ -71,6 +74,7 @@ impl ConsumerGroup {
         self.timers.cancel(&Timer::Join(member_id.clone()));
         self.timers.cancel(&Timer::Sync(member_id.clone()));
         self.start_classic_timer(Timer::Sync(member_id.clone()), &member_id, cx);
+
         let generation_id = self.durable.members.get(&member_id).map_or(-1, |member| member.current.epoch);
         Ok(JoinGroupResponse {
             generation_id,
@@ -87,22 +91,27 @@ impl ConsumerGroup {
         if request.group_id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
+
         if !classic.allows_session_timeout(request.session_timeout_ms) {
             return Err(ErrorCode::InvalidSessionTimeout);
         }
         if !Header::ids_fit_record(&request.group_id, &request.member_id) {
             return Err(ErrorCode::UnknownMemberId);
         }
+
         let sizes = request.protocols.iter().map(|protocol| protocol.name.len() + protocol.metadata.len());
         if !protocols_fit_record(sizes, cx.settings) {
             // Kafka returns this code for a record that is too large.
             return Err(ErrorCode::UnknownServerError);
         }
+
         if cx.settings.migration == Migration::Disabled {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         self.check_max_size(&request.member_id, request.group_instance_id.as_deref(), cx)
             .map_err(|error| error.code)?;
+
         // Require a protocol that all classic members support, because a later downgrade needs one.
         let all_support = |name: &str| {
             self.durable.protocol.classic_protocols.get(name).copied().unwrap_or(0)
@@ -113,6 +122,7 @@ impl ConsumerGroup {
         {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         Ok(())
     }
 
@@ -126,6 +136,7 @@ impl ConsumerGroup {
         let Some(instance_id) = &request.group_instance_id else {
             return Ok(known.map_or_else(|| Sender::New(member_id.into()), |(id, _)| Sender::Existing(id.clone())));
         };
+
         match self.durable.static_members.get(instance_id) {
             Some(holder) if **holder == *member_id => Ok(Sender::Existing(holder.clone())),
             Some(holder) if is_generated_id => {
@@ -146,12 +157,14 @@ fn metadata(
     let mut names = subscription.topics.clone();
     names.sort_unstable();
     names.dedup();
+
     let protocols = request.protocols.iter().map(|protocol| ClassicProtocol {
         name: protocol.name.clone(),
         // Copy, so that a small slice does not keep the whole request frame in memory.
         metadata: Bytes::copy_from_slice(&protocol.metadata),
         ..ClassicProtocol::default()
     });
+
     let has_timeout = caller.version >= 1;
     ConsumerGroupMemberMetadataValue {
         instance_id: request.group_instance_id.clone(),

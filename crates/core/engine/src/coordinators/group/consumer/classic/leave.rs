@@ -33,6 +33,7 @@ impl ConsumerGroup {
             };
             response.members = request.members.iter().map(leave).collect::<Vec<_>>();
         }
+
         if self.len() < before {
             self.on_members_left(Trigger::MemberLeft, cx, out);
         }

@@ -51,6 +51,7 @@ impl ConsumerGroup {
         let member_id =
             self.classic_member(&request.group_id, &request.member_id, instance_id, request.generation_id)?;
         self.restart_session_timer(&member_id, cx);
+
         let member = self.durable.members.get(&member_id).ok_or(ErrorCode::UnknownMemberId)?;
         let first = member.metadata.classic_member_metadata.as_ref().and_then(|m| m.supported_protocols.first());
         let first = first.ok_or(ErrorCode::InconsistentGroupProtocol)?;
@@ -59,6 +60,7 @@ impl ConsumerGroup {
         {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         // A member that is behind the assignment epoch must rejoin. The exception is a member that must revoke
         // partitions first: it learns of the revocation from the reduced assignment in this response.
         if member.current.epoch < self.durable.epochs.assignment
@@ -67,6 +69,7 @@ impl ConsumerGroup {
             self.start_classic_timer(Timer::Join(member_id.clone()), &member_id, cx);
             return Err(ErrorCode::RebalanceInProgress);
         }
+
         let version = embedded::subscription(&first.metadata).map_or(0, |(version, _)| version);
         let assignment = embedded::encode_assignment(&partitions(&member.current.assigned), cx.topics, version);
         let response = SyncGroupResponse {
@@ -75,6 +78,7 @@ impl ConsumerGroup {
             assignment: assignment.ok_or(ErrorCode::UnknownServerError)?,
             ..SyncGroupResponse::default()
         };
+
         self.timers.cancel(&Timer::Sync(member_id));
         Ok(response)
     }
@@ -89,10 +93,12 @@ impl ConsumerGroup {
         let member_id =
             self.classic_member(&request.group_id, &request.member_id, instance_id, request.generation_id)?;
         self.restart_session_timer(&member_id, cx);
+
         // Update the group epoch and the target assignment here as well as in ConsumerGroupHeartbeat, because a group
         // with only classic members never receives that request.
         self.maybe_bump_epoch(None, cx, out);
         self.maybe_update_target_assignment(cx, out);
+
         let has_to_rejoin = self.durable.members.get(&member_id).is_some_and(|member| match member.current.state {
             _ if member.current.epoch < self.durable.epochs.assignment => true,
             MemberState::UnrevokedPartitions => true,
@@ -103,6 +109,7 @@ impl ConsumerGroup {
             self.start_classic_timer(Timer::Join(member_id.clone()), &member_id, cx);
             return Err(ErrorCode::RebalanceInProgress);
         }
+
         Ok(())
     }
 
@@ -124,12 +131,14 @@ impl ConsumerGroup {
         if group_id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
+
         let member_id = self.validate_member(member_id, instance_id).map_err(|error| error.code)?;
         let member = self.durable.members.get(&member_id).filter(|member| member.is_classic());
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
         if member.current.epoch != generation {
             return Err(ErrorCode::IllegalGeneration);
         }
+
         Ok(member_id)
     }
 }

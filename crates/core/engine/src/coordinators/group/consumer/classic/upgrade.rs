@@ -46,9 +46,11 @@ impl ConsumerGroup {
             // The group only stores offsets.
             return Ok(Self::new(id.to_string()));
         }
+
         if request.member_epoch != 0 {
             return Err(GroupType::Consumer.mismatch(id));
         }
+
         let record = classic.to_record();
         let converted = match classic.state() {
             ClassicState::Empty | ClassicState::Dead => Vec::new(),
@@ -61,10 +63,12 @@ impl ConsumerGroup {
                 return Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, message));
             }
         };
+
         let mut group = Self::replace_classic(id, out);
         if !converted.is_empty() {
             group.adopt(record.generation, converted, cx, out);
         }
+
         Ok(group)
     }
 
@@ -79,10 +83,12 @@ impl ConsumerGroup {
                 assigned: held.collect(),
                 revoking: AssignmentWithEpochs::new(),
             };
+
             self.update(Update::Member(&member_id, Some(metadata)), out);
             self.update(Update::Target(&member_id, Some(&assigned)), out);
             self.update(Update::Current(&member_id, Some(&current)), out);
         }
+
         self.update(Update::Epoch(Some((epoch, Consumer::metadata_hash(self, cx)))), out);
         self.update(Update::AssignmentEpoch(Some((epoch, cx.now.wall))), out);
         self.on_loaded(cx);
@@ -102,11 +108,13 @@ fn convert_members(id: &str, record: &GroupMetadataValue, cx: &Context<'_>) -> R
     if record.members.len() > cx.settings.common.max_size {
         return reject("the group size exceeds the consumer group maximum size");
     }
+
     let protocol = record.protocol.as_deref().unwrap_or_default();
     let size = |member: &MemberMetadata| protocol.len() + member.subscription.len();
     if !record.members.iter().all(|member| protocols_fit_record(core::iter::once(size(member)), cx.settings)) {
         return reject("the subscription of a member is too large for its record");
     }
+
     record.members.iter().map(|member| convert(member, protocol, cx)).collect::<Result<_, _>>().or_else(reject)
 }
 
@@ -115,6 +123,7 @@ fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Result<
     let mut names = subscription.topics;
     names.sort_unstable();
     names.dedup();
+
     let supported =
         ClassicProtocol { name: protocol.to_string(), metadata: member.subscription.clone(), ..Default::default() };
     let metadata = ConsumerGroupMemberMetadataValue {
@@ -133,6 +142,7 @@ fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Result<
         }),
         ..ConsumerGroupMemberMetadataValue::default()
     };
+
     let assigned = embedded::assignment(&member.assignment, cx.topics)?;
     Ok(ConvertedMember { member_id: member.member_id.clone(), metadata, assigned })
 }
