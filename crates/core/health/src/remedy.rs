@@ -77,6 +77,7 @@ impl fmt::Display for Remedy {
             }
             separator = " ";
         }
+
         Ok(())
     }
 }

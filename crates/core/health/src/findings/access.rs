@@ -46,6 +46,7 @@ impl Finding for FailedLogins {
                  valid credentials.",
             );
         }
+
         Remedy::run(
             "Correct the client's user name, password or sasl.mechanism. This lists the users and their mechanisms:",
             Command::new("user list"),

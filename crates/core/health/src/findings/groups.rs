@@ -384,6 +384,7 @@ impl Finding for StalledGroups {
         if self.0.first().verdict == Verdict::WindowFull {
             return Remedy::advise("Finish or reject that record sooner, or raise share.partition.max.record.locks.");
         }
+
         Remedy::run(
             "Restart a consumer that hangs, resume one that is paused, and make sure that they commit. This shows the \
              members:",

@@ -43,6 +43,7 @@ impl QuorumRecovery {
             Self::FromNode { node, log_dir, lost } => {
                 let ids = Vec::from_iter(lost.iter().map(NodeId::to_string)).join(",");
                 let recover = Command::new("recover").option("--data", log_dir).option("--lost", ids);
+
                 let lost = name_nodes("node", lost);
                 let stop = format!(
                     "Only if the data of {lost} is lost for good, stop node {node}, and run this on its machine. It \

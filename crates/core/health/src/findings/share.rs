@@ -79,6 +79,7 @@ impl Finding for DeadLettersFailing {
         let Some(topic) = &self.missing_topic else {
             return Remedy::advise("Fix that cause before retention deletes the records. The broker keeps trying.");
         };
+
         let create =
             Command::new("topic create").arg(topic).option("--set", "errors.deadletterqueue.group.enable=true");
         Remedy::run("Create the dead-letter topic:", create)

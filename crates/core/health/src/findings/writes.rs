@@ -187,6 +187,7 @@ impl Finding for ExpiredTimestamps {
         } else {
             String::new()
         };
+
         format!(
             "Retention can delete the records of {} in topic {} at once, because of timestamps such as {}{detail}.",
             self.clients, self.topic, self.timestamp_ms

@@ -283,6 +283,7 @@ fn check_timestamps(clients: &[Client], problems: &mut Vec<Problem>) {
             finding.clients.ids.insert(client.client_id.clone());
         }
     }
+
     problems.extend(by_topic.into_values().map(Problem::new));
 }
 

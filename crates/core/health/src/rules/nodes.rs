@@ -24,6 +24,7 @@ pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
             Liveness::Unresponsive => problems.push(Problem::new(UnresponsiveBrokers { node })),
             Liveness::Fenced | Liveness::Down => problems.push(fenced_broker(snapshot, node, broker.liveness)),
         }
+
         problems.extend(broker.log_dirs.iter().filter_map(|log_dir| check_log_dir(snapshot, node, log_dir)));
     }
 

@@ -98,6 +98,7 @@ fn awaited_replicas(snapshot: &Snapshot, partition: &Partition) -> Vec<NodeId> {
     if awaited.iter().any(|node| !snapshot.is_up(*node)) {
         awaited.retain(|node| !snapshot.is_up(*node));
     }
+
     awaited.sort();
     awaited
 }
