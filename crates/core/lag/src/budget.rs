@@ -34,6 +34,7 @@ pub(crate) fn remove_excess(
     if groups.iter().map(estimated_bytes).sum::<u64>() <= max_bytes {
         return excess;
     }
+
     groups.sort_by_cached_key(rank);
     let mut free_bytes = max_bytes;
     for lag in core::mem::take(groups) {
@@ -44,6 +45,7 @@ pub(crate) fn remove_excess(
             excess.push(lag);
         }
     }
+
     excess
 }
 

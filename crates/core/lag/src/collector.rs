@@ -141,11 +141,14 @@ impl Collector {
                 Step::TransactionalIds { queries, .. } => collection.calls.advance(queries, now),
                 Step::Done => return Progress::Done(take(&mut collection.measurement)),
             };
+
             collection.add_described_groups(cluster);
             collection.remove_excess_groups(&self.tracker, self.max_bytes);
+
             if collection.calls.has_calls_in_flight() {
                 return Progress::Waiting(calls);
             }
+
             collection.step = self.finish_step(collection, now, cluster);
         }
     }
@@ -158,6 +161,7 @@ impl Collector {
             self.partial_measurements = 0;
             self.measured_offsets_topic.clone_from(&measurement.offsets_topic);
         }
+
         if !measurement.has_all_monitored() {
             self.measured_offsets_topic = None;
         }
@@ -192,6 +196,7 @@ impl Collector {
                 self.markers.apply(queries, groups);
                 self.tracker.update(groups, cluster, (now.mono_us / 1000).cast_signed());
                 self.timestamps.update(groups, &self.markers);
+
                 if !is_partial {
                     self.tracker.retain(groups);
                     self.timestamps.retain(groups);
@@ -261,6 +266,7 @@ impl Collection {
             if let Some(count) = query.unmonitored {
                 measurement.listed.entry(broker).or_insert(count);
             }
+
             for (id, result) in take(&mut query.results) {
                 match result {
                     Ok((description, offsets)) => {
@@ -282,6 +288,7 @@ impl Collection {
             let lacks_priority = group.members.is_empty() && index >= PRIORITY_EMPTY_GROUPS as usize;
             Rank { lacks_priority, is_new: !tracker.contains(&group.id), index }
         };
+
         let excess = budget::remove_excess(&mut measurement.groups, max_bytes, rank);
         for coordinator in excess.iter().filter_map(|lag| lag.coordinator) {
             let unmonitored = measurement.listed.entry(coordinator).or_default();
@@ -300,6 +307,7 @@ impl Collection {
                 measurement.groups.push(GroupLag { group, coordinator, is_current: false, partitions });
             }
         }
+
         measurement.groups.sort_unstable_by(|a, b| a.group.id.cmp(&b.group.id));
     }
 }

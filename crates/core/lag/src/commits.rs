@@ -73,6 +73,7 @@ impl Commits {
         if period_ms < MIN_PERIOD_MS {
             return None;
         }
+
         let consumed = last.committed.distance_from(first.committed);
         let produced = last.end.distance_from(first.end);
         let trend = if last.is_further_behind(first) || (produced > consumed && last.is_further_behind(&baseline)) {
@@ -88,12 +89,15 @@ impl Commits {
     fn push(&mut self, commit: Commit) {
         let age_ms = |earlier: &Commit| commit.at_ms - earlier.at_ms;
         self.latest = Some(commit);
+
         while self.commits.get(1).is_some_and(|second| age_ms(second) >= MAX_PERIOD_MS) {
             self.commits.pop_front();
         }
+
         if self.commits.back().is_none_or(|previous| age_ms(previous) >= SPACING_MS) {
             self.commits.push_back(commit);
         }
+
         let [_, successor] = *self.baselines.get_or_insert([commit; 2]);
         if age_ms(&successor) >= BASELINE_PERIOD_MS {
             self.baselines = Some([successor, commit]);

@@ -103,6 +103,7 @@ impl Measurement {
 /// Removes the groups, topics and transactions that a user may not describe.
 pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &str) -> bool) {
     groups.retain(|lag| may_describe(ResourceType::Group, &lag.group.id));
+
     let mut topics = BTreeMap::new();
     let mut is_visible =
         |name: &Arc<str>| *topics.entry(name.clone()).or_insert_with(|| may_describe(ResourceType::Topic, name));
@@ -113,11 +114,13 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
             group.offsets.committed.retain(|partition, _| is_visible(&partition.topic));
             group.offsets.share.retain(|partition, _| is_visible(&partition.topic));
             group.offsets.uncommitted_topics.retain(&mut is_visible);
+
             for member in group.members.iter_mut().map(Arc::make_mut) {
                 member.subscription.retain(&mut is_visible);
                 member.assignment.iter_mut().for_each(|assigned| assigned.retain(|it| is_visible(&it.topic)));
             }
         }
+
         for lag in partitions {
             // Refer to the redacted member.
             lag.owner = lag.owner.as_ref().and_then(|it| group.member(&it.id)).cloned();

@@ -60,6 +60,7 @@ impl Tracker {
                     // From now on, commits show a consumer that is no member.
                     history.commits = Commits::default();
                 }
+
                 tracked.measure(lag, &mut history, cluster, now_ms);
                 if history.verdict.replace(lag.verdict).unwrap_or(Verdict::CaughtUp) != lag.verdict {
                     cluster.verdict_changed(&group.id, lag);

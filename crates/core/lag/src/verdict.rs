@@ -143,12 +143,14 @@ pub(crate) fn diagnose(observation: &Observation) -> Verdict {
     if committed >= observation.log_start && observation.next_record >= observation.high_watermark {
         return Verdict::CaughtUp;
     }
+
     match observation.membership {
         Membership::Empty => return Verdict::NoMembers,
         Membership::Rebalancing => return Verdict::Rebalancing,
         Membership::Stable if !observation.has_owner => return Verdict::NoOwner,
         Membership::Stable => {}
     }
+
     let is_stalled = observation.ms_since_progress >= STALL_THRESHOLD_MS;
     if committed < observation.log_start {
         Verdict::RecordsDeleted
@@ -179,9 +181,11 @@ pub(crate) fn diagnose_share(observation: &Observation, lag: Option<u64>, delive
     } else if lag == Some(0) && committed <= Some(high_watermark) {
         return Verdict::CaughtUp;
     }
+
     // The stored start offset may trail the finished records, and deleting those loses nothing.
     let has_lost_records = lag.is_none_or(|lag| lag > high_watermark.distance_from(log_start));
     let committed = if has_lost_records { committed } else { committed.max(Some(log_start)) };
+
     // Members join and leave without interrupting the others.
     let verdict = diagnose(&Observation { committed, rebalances_since: 0, ..*observation });
     let is_consuming = matches!(
@@ -192,6 +196,7 @@ pub(crate) fn diagnose_share(observation: &Observation, lag: Option<u64>, delive
         return verdict;
     }
     let Some(delivery) = delivery else { return verdict };
+
     // The window of a busy group is often full for a moment.
     let is_stalled = observation.ms_since_progress >= STALL_THRESHOLD_MS;
     if delivery.failing_record().is_some() {

@@ -74,12 +74,14 @@ impl Query for BoundsQuery {
     fn on_reply(&mut self, reply: Reply) {
         let response = if let Ok(ResponseBody::ListOffsets(response)) = reply { response } else { Default::default() };
         self.listed.push(requests::listed_offsets(response));
+
         if self.listed.len() == LOOKUPS.len() {
             for _ in 0..PARTITIONS_PER_REQUEST {
                 let Some((partition, _)) = self.pending.pop_first() else { break };
                 let bounds = self.bounds(&partition);
                 self.results.insert(partition, bounds);
             }
+
             self.listed.clear();
         }
     }

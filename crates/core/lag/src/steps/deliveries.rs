@@ -42,6 +42,7 @@ pub(crate) fn apply(mut queries: Queries<DeliveryQuery>, groups: &mut [GroupLag]
             let loaded = lag.leader.node.and_then(|leader| queries.get_mut(&leader)?.loaded.as_mut());
             let (Some(share), Some(loaded)) = (&mut lag.share, loaded) else { continue };
             let delivery = loaded.remove(&(Arc::clone(&group.id), lag.partition.clone())).unwrap_or_default();
+
             // The stored start offset trails the leader's. The leader's may have passed the high watermark that was
             // read before it.
             let start_offset = delivery.start_offset.map(Offset::new).min(lag.bounds.map(|it| it.high_watermark));

@@ -64,15 +64,18 @@ impl GroupQuery {
         if response.error_code != 0 {
             return;
         }
+
         self.unmonitored = match response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MONITORED_GROUPS_TAG) {
             Some((_, count)) => count[..].try_into().ok().map(u64::from_be_bytes),
             // Apache Kafka lists all its groups.
             None => Some(0),
         };
+
         let mut groups = Vec::from_iter(response.groups.into_iter().map(GroupListing::from));
         // Skip the groups that another broker coordinates now, because a former coordinator may still list them.
         groups.retain(|group| self.unmonitored.is_some() && offsets_topic.coordinator(&group.id) == Some(self.broker));
         self.indexes = groups.iter().map(|group| group.id.clone()).zip(0..).collect();
+
         for (index, group_type) in GroupType::ALL.into_iter().enumerate() {
             let ids = groups.extract_if(.., |group| group.group_type == group_type.name()).map(|group| group.id);
             self.tasks.extend(describe(index, &Vec::from_iter(BTreeSet::from_iter(ids))));
@@ -82,6 +85,7 @@ impl GroupQuery {
     fn on_described(&mut self, index: usize, ids: Vec<String>, reply: Reply) {
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         let mut described = reply.map(|response| GroupDescription::read(response, self.broker)).unwrap_or_default();
+
         let mut found = BTreeMap::new();
         let mut of_other_type = Vec::new();
         for id in ids {
@@ -91,11 +95,13 @@ impl GroupQuery {
                 Err((error, _)) => _ = self.results.insert(id, Err(error)),
             }
         }
+
         if index + 1 < GroupType::ALL.len() {
             self.tasks.extend(describe(index + 1, &of_other_type));
         } else {
             self.results.extend(of_other_type.into_iter().map(|id| (id, Err(ErrorCode::GroupIdNotFound))));
         }
+
         let task = if GroupType::ALL[index] == GroupType::Share { Task::FetchShareOffsets } else { Task::FetchOffsets };
         self.tasks.extend((!found.is_empty()).then(|| task(found)));
     }
@@ -104,6 +110,7 @@ impl GroupQuery {
         let first_id = groups.keys().next().cloned().unwrap_or_default();
         let mut offsets = Results::new();
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
+
         if let Ok(ResponseBody::OffsetFetch(response)) = reply {
             // A broker that predates KIP-709 responds only for the first group, so request the others again.
             if response.groups.is_empty() && groups.len() > 1 {
@@ -120,6 +127,7 @@ impl GroupQuery {
                 );
             }
         }
+
         self.finish(groups, offsets, missing);
     }
 
@@ -131,6 +139,7 @@ impl GroupQuery {
                 offsets.insert(id, result.map(|share| Offsets { share, ..Offsets::default() }));
             }
         }
+
         self.finish(groups, offsets, missing);
     }
 

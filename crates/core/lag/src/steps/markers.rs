@@ -61,6 +61,7 @@ impl Markers {
             if position.offset >= bounds.last_stable_offset {
                 continue;
             }
+
             // If an earlier scan got past the current last stable offset, the log was truncated since. Start again.
             let known = earlier.get(&position).filter(|scan| scan.offset <= bounds.last_stable_offset);
             let scan = known.copied().unwrap_or(Scan::new(position.offset));
@@ -69,8 +70,10 @@ impl Markers {
             if is_due && !scan.has_found_records && distance > 0 {
                 due.insert((distance, position.clone()), (leader, position.clone(), scan));
             }
+
             self.scans.insert(position, scan);
         }
+
         scan::queries(due.into_values(), IsolationLevel::ReadCommitted)
     }
 
@@ -82,6 +85,7 @@ impl Markers {
         groups: &mut [GroupLag],
     ) -> Queries<ScanQuery> {
         self.scans.extend(scan::results(stable));
+
         let due = current_partitions(groups).filter_map(|lag| {
             let position = position(lag)?;
             let bounds = lag.bounds?;
@@ -90,6 +94,7 @@ impl Markers {
             let is_near = || bounds.high_watermark.distance_from(position.offset) <= MAX_IMMEDIATE_DISTANCE;
             (is_unstable && (self.policy == ScanPolicy::Eager || is_near())).then_some((position, leader))
         });
+
         let scans = BTreeMap::from_iter(due).into_iter().map(|(it, leader)| (leader, it.clone(), Scan::new(it.offset)));
         scan::queries(scans, IsolationLevel::ReadUncommitted)
     }

@@ -73,6 +73,7 @@ impl Query for ScanQuery {
         if self.pending.is_empty() || self.size_bytes >= MAX_BYTES_PER_LEADER || elapsed_us >= MAX_DURATION_US {
             return None;
         }
+
         for _ in 0..PARTITIONS_PER_REQUEST.min(self.pending.len()) {
             let (position, scan) = self.pending.pop_front()?;
             // A request may include each partition only once.
@@ -82,6 +83,7 @@ impl Query for ScanQuery {
                 self.in_flight.push((position, scan));
             }
         }
+
         let positions = self.in_flight.iter().map(|(position, scan)| (&position.partition, scan.offset));
         Some(requests::fetch(positions, PARTITION_MAX_BYTES, self.isolation_level))
     }
@@ -92,10 +94,12 @@ impl Query for ScanQuery {
         let returned: BTreeMap<_, _> = requests::flatten(topics, |data| (data.partition_index, data));
         let size_bytes: usize = returned.values().map(|data| records(data).len()).sum();
         self.size_bytes += size_bytes;
+
         for (index, (position, before)) in self.in_flight.drain(..).enumerate().rev() {
             let data = returned.get(&position.partition);
             let scan = data.map_or(before, |data| before.advance(data));
             self.results.insert(position.clone(), scan);
+
             let end = data.map(|data| match self.isolation_level {
                 IsolationLevel::ReadCommitted => data.last_stable_offset,
                 IsolationLevel::ReadUncommitted => data.high_watermark,
@@ -103,6 +107,7 @@ impl Query for ScanQuery {
             if scan.has_found_records || end <= Some(scan.offset.get()) {
                 continue;
             }
+
             if scan != before {
                 // Move this scan to the back of the queue, so that one large aborted transaction cannot use up the byte
                 // and time limits.
@@ -140,8 +145,10 @@ impl Scan {
             } else if header.record_count > 0 && (transaction.is_none() || !header.attributes.is_transactional()) {
                 return Self { has_found_records: true, timestamp: header.first_timestamp(), ..self };
             }
+
             self.offset = self.offset.max(header.next_offset());
         }
+
         self
     }
 }

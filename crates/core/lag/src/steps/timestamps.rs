@@ -31,6 +31,7 @@ impl Timestamps {
                 self.known.insert(lag.position(scan.offset), scan.timestamp);
             }
         }
+
         self.known.retain(|_, timestamp| timestamp.is_some());
     }
 
@@ -48,6 +49,7 @@ impl Timestamps {
             .collect();
         missing.sort_unstable();
         missing.dedup_by(|a, b| a.1 == b.1);
+
         let scans = missing.into_iter().map(|(_, it, leader)| (leader, it.clone(), Scan::new(it.offset)));
         // Fetch with `read_uncommitted`, because the next record may belong to an open transaction.
         scan::queries(scans, IsolationLevel::ReadUncommitted)

@@ -60,11 +60,13 @@ pub(crate) fn find_ids(groups: &mut [GroupLag], cluster: &dyn Cluster) -> (Queri
     if producers.is_empty() {
         return (Queries::new(), true);
     }
+
     let coordinators: BTreeSet<_> = match cluster.topic(TRANSACTION_TOPIC) {
         Some(topic) => topic.leaders.iter().map(|leader| leader.node).collect(),
         // A client may not be authorized to describe the topic.
         None => cluster.brokers().into_iter().map(Some).collect(),
     };
+
     let query = || CoordinatorQuery { unlisted: producers.iter().copied().collect(), ..Default::default() };
     (coordinators.iter().flatten().map(|broker| (*broker, query())).collect(), !coordinators.contains(&None))
 }
@@ -149,10 +151,12 @@ impl Query for CoordinatorQuery {
             let producer_id_filters = take_batch(&mut self.unlisted);
             return Some(ListTransactionsRequest { state_filters, producer_id_filters, ..Default::default() }.into());
         }
+
         let transactional_ids = take_batch(&mut self.undescribed);
         if transactional_ids.is_empty() {
             return None;
         }
+
         Some(DescribeTransactionsRequest { transactional_ids, ..Default::default() }.into())
     }
 
