@@ -21,15 +21,18 @@ pub(crate) fn relieve(draft: &mut Draft<'_>) {
 fn relieve_disk(draft: &mut Draft<'_>, source: usize, disk: &Disk) {
     let layout = draft.layout;
     let size = |partition: &usize| layout.partitions[*partition].known_bytes();
+
     let (mut staying, leaving): (Vec<usize>, Vec<usize>) =
         disk.partitions.iter().partition(|it| draft.replicas(**it).contains(&source));
     let leaving_bytes = leaving.iter().map(size).fold(0, u64::saturating_add);
     if disk.bytes_above(draft.max_disk_percent) <= leaving_bytes {
         return;
     }
+
     let mut excess_bytes = disk.bytes_above(disk_goal_percent(draft.max_disk_percent)) - leaving_bytes;
     staying.retain(|it| draft.is_free(*it) && size(it) >= MIN_BYTES);
     staying.sort_by_key(size);
+
     while excess_bytes > 0 && !staying.is_empty() {
         // Take the smallest replica that is enough, or else the largest.
         let index = staying.partition_point(|it| size(it) < excess_bytes).min(staying.len() - 1);

@@ -90,18 +90,22 @@ impl<'a> Draft<'a> {
             topics: Vec::new(),
             min_large_bytes: MIN_LARGE_BYTES.max(mean_bytes / 10),
         };
+
         for (partition, placement) in layout.partitions.iter().enumerate() {
             let previous = partition.checked_sub(1).filter(|it| layout.partitions[*it].topic == placement.topic);
             draft.topics.push(previous.map_or(partition, |it| draft.topics[it]));
+
             let replicas: Vec<usize> = placement.replicas.iter().filter_map(|id| draft.index_of(*id)).collect();
             for broker in &replicas {
                 draft.add(partition, *broker);
             }
+
             if let Some(leader) = replicas.first() {
                 draft.brokers[*leader].leaders += 1;
             }
             draft.replicas.push(replicas);
         }
+
         draft
     }
 
@@ -114,6 +118,7 @@ impl<'a> Draft<'a> {
                 moves.push(Move { partition, to, reason });
             }
         }
+
         moves.sort_by_key(|it| it.reason);
         moves
     }
@@ -194,6 +199,7 @@ impl<'a> Draft<'a> {
             Urgency::Optional => self.is_candidate(partition, broker),
             Urgency::Required => self.is_last_resort(partition, broker),
         };
+
         let fits = |it: &usize| is_allowed(*it) && self.has_space(partition, *it, urgency);
         (0..self.brokers.len()).filter(fits).min_by_key(|&broker| {
             let is_tight = !self.has_space(partition, broker, Urgency::Optional);
@@ -228,10 +234,12 @@ impl<'a> Draft<'a> {
         self.remove(partition, source);
         self.add(partition, target);
         self.replicas[partition][index] = target;
+
         if index == 0 {
             self.brokers[source].leaders -= 1;
             self.brokers[target].leaders += 1;
         }
+
         self.reasons[partition].get_or_insert(reason);
     }
 
@@ -248,6 +256,7 @@ impl<'a> Draft<'a> {
         let incoming_bytes = self.incoming_bytes(partition, index);
         let bytes_per_second = self.placement(partition).bytes_per_second;
         let size_bytes = self.placement(partition).known_bytes();
+
         let broker = &mut self.brokers[index];
         broker.hosted[class as usize].insert((scramble(partition), partition));
         broker.load[class as usize] = broker.load[class as usize].saturating_add(weight);
@@ -262,6 +271,7 @@ impl<'a> Draft<'a> {
         let incoming_bytes = self.incoming_bytes(partition, index);
         let bytes_per_second = self.placement(partition).bytes_per_second;
         let size_bytes = self.placement(partition).known_bytes();
+
         let broker = &mut self.brokers[index];
         broker.hosted[class as usize].remove(&(scramble(partition), partition));
         broker.load[class as usize] = broker.load[class as usize].saturating_sub(weight);
@@ -293,6 +303,7 @@ pub(crate) const fn disk_goal_percent(max_percent: u64) -> u64 {
 fn brokers_of(layout: &Layout, max_disk_percent: Option<u8>) -> Vec<Broker> {
     let ids: OrdSet<i32> = layout.brokers.keys().copied().chain(layout.replica_counts().into_keys()).collect();
     let unregistered = layout::Broker::default();
+
     let mut racks = Vec::new();
     let mut brokers = Vec::new();
     for id in ids {
@@ -301,9 +312,11 @@ fn brokers_of(layout: &Layout, max_disk_percent: Option<u8>) -> Vec<Broker> {
         if rack == racks.len() {
             racks.push(&broker.rack);
         }
+
         let open = || broker.disks.iter().filter(|it| !it.is_cordoned);
         let required = open().map(layout::Disk::capacity_bytes).min().unwrap_or(u64::MAX);
         let mut optional = required;
+
         // The controller deals new replicas out to the disks in turn. Self-healing does not rely on that, because it
         // can plan again after each round.
         let mut disks = open().count().max(1) as u64;
@@ -312,6 +325,7 @@ fn brokers_of(layout: &Layout, max_disk_percent: Option<u8>) -> Vec<Broker> {
             optional = open().map(|it| it.bytes_below(goal)).fold(required, u64::min);
             disks = 1;
         }
+
         brokers.push(Broker {
             id,
             rack,
@@ -323,5 +337,6 @@ fn brokers_of(layout: &Layout, max_disk_percent: Option<u8>) -> Vec<Broker> {
             ..Broker::default()
         });
     }
+
     brokers
 }

@@ -17,8 +17,10 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
         draft.brokers[source].is_last_resort = false;
         replicas.extend(draft.hosted(source).map(|partition| (partition, source, *reason)));
     }
+
     // Place the largest first, while there is the most space.
     replicas.sort_unstable_by_key(|it| (Reverse(draft.placement(it.0).known_bytes()), *it));
+
     let mut blocked = Vec::new();
     for (partition, source, reason) in replicas {
         match draft.required_target(partition, Some(source)) {
@@ -31,6 +33,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
             Err(obstacle) => blocked.push(Blocked { partition, broker: draft.brokers[source].id, obstacle }),
         }
     }
+
     blocked
 }
 
@@ -38,6 +41,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
 fn choose_leader(draft: &mut Draft<'_>, partition: usize, evacuated: &OrdMap<i32, Reason>) {
     let replicas = draft.replicas(partition);
     let stays = |it: &usize| draft.brokers[*it].is_up && !evacuated.contains_key(&draft.brokers[*it].id);
+
     // The count of the first replica already includes this partition.
     let others = |it: &usize| draft.brokers[*it].leaders - usize::from(*it == replicas[0]);
     if let Some(leader) = replicas.iter().copied().filter(stays).min_by_key(others) {

@@ -103,16 +103,19 @@ impl Layout {
     /// partitions that the layout does not have.
     pub fn add_disk<'a>(&mut self, broker: i32, mut disk: Disk, replicas: impl Iterator<Item = Replica<'a>>) {
         let Some(broker) = self.brokers.get_mut(&broker) else { return };
+
         for replica in replicas {
             let key = (replica.topic, replica.partition);
             let Ok(index) = self.partitions.binary_search_by(|it| (&*it.topic, it.partition).cmp(&key)) else {
                 continue;
             };
+
             let placement = &mut self.partitions[index];
             placement.size_bytes = placement.size_bytes.max(Some(replica.size_bytes));
             placement.bytes_per_second = placement.bytes_per_second.max(replica.bytes_per_second);
             disk.partitions.push(index);
         }
+
         broker.disks.push(disk);
     }
 

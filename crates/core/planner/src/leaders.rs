@@ -8,6 +8,7 @@ use crate::draft::Draft;
 pub(crate) fn even_out(draft: &mut Draft<'_>) {
     let open: Vec<usize> = (0..draft.brokers.len()).filter(|it| draft.brokers[*it].accepts_replicas).collect();
     let Some(mean) = draft.layout.partitions.len().checked_div(open.len()) else { return };
+
     // One pass makes most changes. The search for chains would visit a broker's partitions again for each of them.
     for partition in 0..draft.layout.partitions.len() {
         let Some(&leader) = draft.replicas(partition).first() else { continue };
@@ -17,6 +18,7 @@ pub(crate) fn even_out(draft: &mut Draft<'_>) {
             draft.prefer(partition, follower);
         }
     }
+
     let mut has_changed = true;
     while has_changed {
         has_changed = false;
@@ -43,6 +45,7 @@ fn find_chain(draft: &Draft<'_>, source: usize, open: &[usize]) -> Option<Vec<(u
     if !open.iter().any(is_end) {
         return None;
     }
+
     // For each broker that has been reached, the partition that it would take over.
     let mut taken: Vec<Option<usize>> = draft.brokers.iter().map(|_| None).collect();
     let mut queue = VecDeque::from([source]);
@@ -56,14 +59,18 @@ fn find_chain(draft: &Draft<'_>, source: usize, open: &[usize]) -> Option<Vec<(u
                 }
             }
         }
+
         let least = queue.iter().skip(known).copied().min_by_key(|it| draft.brokers[*it].leaders);
         let Some(mut end) = least.filter(is_end) else { continue };
+
         let mut changes = Vec::new();
         while let Some(partition) = taken[end] {
             changes.push((partition, end));
             end = draft.replicas(partition)[0];
         }
+
         return Some(changes);
     }
+
     None
 }

@@ -52,15 +52,18 @@ pub fn plan(layout: &Layout, goals: &Goals) -> Plan {
     let mut draft = Draft::new(layout, goals.max_disk_percent);
     let mut blocked = evacuation::evacuate(&mut draft, &goals.evacuate);
     blocked.extend(replication::raise(&mut draft, goals.min_replicas));
+
     if goals.relieves_disks {
         disks::relieve(&mut draft);
     }
     if goals.repairs_racks {
         racks::repair(&mut draft);
     }
+
     spread::even_out(&mut draft, &goals.spread);
     if goals.spread == Spread::All {
         leaders::even_out(&mut draft);
     }
+
     Plan { moves: draft.into_moves(), blocked }
 }

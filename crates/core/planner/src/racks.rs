@@ -24,10 +24,12 @@ fn find_move(draft: &Draft<'_>, partition: usize, one_per_rack: &[usize]) -> Opt
     let crowding = |broker: &usize| (neighbors(*broker), draft.brokers[*broker].load[class as usize]);
     let source = draft.replicas(partition).iter().copied().max_by_key(crowding)?;
     let is_better = |target: &usize| draft.rack_count(partition, *target, source) < neighbors(source);
+
     // Most partitions are in order, which the racks alone show.
     if !draft.is_free(partition) || !one_per_rack.iter().any(is_better) {
         return None;
     }
+
     let target = draft.best_target(partition, Some(source), Urgency::Optional).filter(is_better)?;
     Some((source, target))
 }

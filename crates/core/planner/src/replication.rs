@@ -20,5 +20,6 @@ pub(crate) fn raise(draft: &mut Draft<'_>, min_replicas: usize) -> Vec<Blocked> 
             }
         }
     }
+
     blocked
 }

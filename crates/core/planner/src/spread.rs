@@ -25,11 +25,13 @@ pub(crate) fn even_out(draft: &mut Draft<'_>, spread: &Spread) {
         Spread::Onto(targets) => targets.contains(&id),
         Spread::All => true,
     };
+
     let open: Vec<usize> = (0..draft.brokers.len()).filter(|it| draft.brokers[*it].accepts_replicas).collect();
     let targets: Vec<usize> = open.iter().copied().filter(|it| is_target(draft.brokers[*it].id)).collect();
     if targets.is_empty() {
         return;
     }
+
     // A move can allow another that was impossible before, also in the other class.
     let mut has_moved = true;
     while has_moved {
@@ -63,11 +65,14 @@ impl Pass {
             let values = members.filter(|broker| rack.is_none_or(|rack| broker.rack == rack)).map(measure);
             values.clone().fold(0, u64::saturating_add).checked_div(values.count() as u64).unwrap_or(0)
         };
+
         let shares = |measure: &dyn Fn(&Broker) -> u64| {
             let overall = mean(None, measure);
             Vec::from_iter(draft.brokers.iter().map(|it| overall.max(mean(Some(it.rack), measure))))
         };
+
         let load = |broker: &Broker| broker.load[class as usize];
+
         // In a cluster that is nearly empty, only the number of replicas matters.
         let ceiling =
             |share: u64| if share < MIN_LARGE_BYTES { u64::MAX } else { (share / 100).saturating_mul(CEILING_PERCENT) };
@@ -98,6 +103,7 @@ impl Pass {
         let load = |broker: usize| draft.brokers[broker].load[class as usize];
         self.sources.sort_by_key(|it| Reverse((load(*it), *it)));
         self.targets.sort_by_key(|it| (load(*it), *it));
+
         for &source in &self.sources {
             for &target in self.targets.iter().take_while(|it| load(source).saturating_sub(load(**it)) > self.tolerance)
             {
@@ -107,9 +113,11 @@ impl Pass {
                 if let Some(partition) = self.choose(draft, source, target) {
                     return Some((partition, source, target));
                 }
+
                 self.exhausted.insert((source, target));
             }
         }
+
         None
     }
 
@@ -118,6 +126,7 @@ impl Pass {
         let from = &draft.brokers[source];
         let to = &draft.brokers[target];
         let source_load = from.load[self.class as usize];
+
         let target_load = to.load[self.class as usize];
         let mut max_weight = source_load - target_load - 1;
         let mut ideal_weight = max_weight;
@@ -128,9 +137,11 @@ impl Pass {
             // A source that falls far below its share would need a move of its own.
             ideal_weight = deficit.min(source_load.saturating_sub(share).saturating_add(self.tolerance / 2));
         }
+
         let max_bytes = self.ceiling_bytes[target].saturating_sub(to.size_bytes);
         let weight = |partition| draft.class_and_weight(partition).1;
         let hosted = &from.hosted[self.class as usize];
+
         let start = (scramble(self.moves), 0);
         let partitions = hosted.range(start..).chain(hosted.range(..start)).map(|(_, partition)| *partition);
         let movable = partitions.filter(|&partition| {
@@ -141,14 +152,18 @@ impl Pass {
                 && draft.is_free(partition)
                 && draft.has_space(partition, target, Urgency::Optional)
         });
+
         movable.take(SAMPLE_SIZE).min_by_key(|&partition| {
             let placement = draft.placement(partition);
+
             // Redirecting a replica that the plan already moves copies no extra data.
             let needs_copy = draft.is_original(partition, source);
             let overshoot = weight(partition).saturating_sub(ideal_weight);
             let traffic = traffic_effect(placement.bytes_per_second, from.bytes_per_second, to.bytes_per_second);
+
             // Give the target a part of each topic, instead of all of one.
             let topic_excess = draft.topic_count(partition, source) - draft.topic_count(partition, target);
+
             // If the target needs more leaderships, moving a preferred leader saves reordering another partition.
             let is_leader = draft.replicas(partition)[0] == source;
             let should_lead = to.leaders + 1 < from.leaders;
