@@ -19,6 +19,7 @@ pub(crate) fn downgrade(body: &ResponseBody, version: i16) -> Option<ResponseBod
             })
         };
     }
+
     match body {
         ResponseBody::Vote(response) if version < 1 => without_endpoints!(response),
         ResponseBody::BeginQuorumEpoch(response) if version < 1 => without_endpoints!(response),
@@ -28,6 +29,7 @@ pub(crate) fn downgrade(body: &ResponseBody, version: i16) -> Option<ResponseBod
         ResponseBody::DescribeQuorum(response) if version < 2 => {
             let mut response = response.clone();
             response.nodes.clear();
+
             for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
                 for replica in partition.current_voters.iter_mut().chain(&mut partition.observers) {
                     replica.replica_directory_id = Uuid::ZERO;

@@ -93,16 +93,19 @@ pub fn decode_supported_request(
     let budget_bytes = budget_bytes.unwrap_or_else(|| Reader::default_budget(frame.len()));
     let mut r = Reader::with_budget(frame, budget_bytes);
     let key = r.i16().map_err(RequestError::Header)?;
+
     let version = r.i16().map_err(RequestError::Header)?;
     let correlation_id = r.i32().map_err(RequestError::Header)?;
     let api_key = ApiKey::from_code(key).ok_or(RequestError::UnknownApi { api_key: key, version })?;
     if !is_supported(api_key) || !api_key.stable_versions().contains(&version) {
         return Err(RequestError::UnsupportedVersion { api_key, version, correlation_id });
     }
+
     let client_id = r.nullable_string(false, true).map_err(RequestError::Header)?;
     if api_key.is_flexible(version) {
         r.unknown_tags(&mut UnknownTags::default()).map_err(RequestError::Header)?;
     }
+
     let header = RequestHeader { api_key, version, correlation_id, client_id };
     match RequestBody::decode(api_key, &mut r, version) {
         Ok(body) => Ok(DecodedRequest { header, body, extra_bytes: r.remaining() }),
@@ -120,9 +123,11 @@ pub fn encode_request(header: &RequestHeader, body: &RequestBody) -> Result<Enco
     w.i16(header.version);
     w.i32(header.correlation_id);
     w.nullable_string(false, true, header.client_id.as_deref())?;
+
     if header.api_key.is_flexible(header.version) {
         w.unknown_tags(&UnknownTags::NONE)?;
     }
+
     body.encode(&mut w, header.version)?;
     EncodedFrame::from_writer(w)
 }
@@ -165,9 +170,11 @@ pub fn encode_response(correlation_id: i32, version: i16, body: &ResponseBody) -
     let api_key = body.api_key();
     let mut w = Writer::frame();
     w.i32(correlation_id);
+
     if has_flexible_response_header(api_key, version) {
         w.unknown_tags(&UnknownTags::NONE)?;
     }
+
     downgrade(body, version).as_ref().unwrap_or(body).encode(&mut w, version)?;
     EncodedFrame::from_writer(w)
 }
@@ -182,6 +189,7 @@ pub fn decode_response(api_key: ApiKey, version: i16, frame: Bytes) -> Result<(i
     if has_flexible_response_header(api_key, version) {
         r.unknown_tags(&mut UnknownTags::default())?;
     }
+
     let body = ResponseBody::decode(api_key, &mut r, version)?;
     r.finish()?;
     Ok((correlation_id, body))

@@ -209,6 +209,7 @@ impl Uuid {
     /// All of Ottla's random UUIDs come from here. `random_bits` must return fresh bits on every call.
     pub fn random(mut random_bits: impl FnMut() -> u128) -> Self {
         const DASH: u128 = 62;
+
         let (mask, version) = Self::VERSION;
         loop {
             let id = (random_bits() & !mask) | version;

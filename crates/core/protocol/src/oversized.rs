@@ -127,6 +127,7 @@ impl RecordSkipper {
                 } else {
                     reader.string(self.is_flexible())?;
                 }
+
                 self.partitions_left = self.read_length(&mut reader)?;
                 self.topics_left -= 1;
             }

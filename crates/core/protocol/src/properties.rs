@@ -47,14 +47,17 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
         if !continues && (content.is_empty() || content.starts_with(['#', '!'])) {
             continue;
         }
+
         let ends_odd = content.bytes().rev().take_while(|b| *b == b'\\').count() % 2 == 1;
         let kept = if ends_odd { content.strip_suffix('\\').unwrap_or(content) } else { content };
         match lines.last_mut() {
             Some((_, previous)) if continues => previous.push_str(kept),
             _ => lines.push((index + 1, kept.to_owned())),
         }
+
         continues = ends_odd;
     }
+
     lines
 }
 
@@ -77,14 +80,18 @@ fn entry(line: usize, content: &str) -> Result<Property, SyntaxError> {
     while let Some(c) = chars.next_if(|c| !is_blank(*c) && !matches!(c, '=' | ':')) {
         push_unescaped(line, c, &mut chars, &mut key)?;
     }
+
     while chars.next_if(|c| is_blank(*c)).is_some() {}
+
     if chars.next_if(|c| matches!(c, '=' | ':')).is_some() {
         while chars.next_if(|c| is_blank(*c)).is_some() {}
     }
+
     let mut value = String::new();
     while let Some(c) = chars.next() {
         push_unescaped(line, c, &mut chars, &mut value)?;
     }
+
     Ok(Property { key, value, line })
 }
 
@@ -93,6 +100,7 @@ fn push_unescaped(line: usize, c: char, chars: &mut Peekable<Chars<'_>>, out: &m
         out.push(c);
         return Ok(());
     }
+
     match chars.next() {
         Some('t') => out.push('\t'),
         Some('n') => out.push('\n'),
@@ -102,6 +110,7 @@ fn push_unescaped(line: usize, c: char, chars: &mut Peekable<Chars<'_>>, out: &m
         Some(other) => out.push(other),
         None => {}
     }
+
     Ok(())
 }
 
@@ -112,10 +121,12 @@ fn unicode(line: usize, chars: &mut Peekable<Chars<'_>>) -> Result<char, SyntaxE
     if !(0xd800..0xdc00).contains(&first) {
         return char::from_u32(first).ok_or_else(|| syntax_error("\\u escape is an unpaired surrogate"));
     }
+
     let lone = || syntax_error("\\u escape is an unpaired surrogate");
     if chars.next() != Some('\\') || chars.next() != Some('u') {
         return Err(lone());
     }
+
     let second = hex4(chars).filter(|s| (0xdc00..0xe000).contains(s)).ok_or_else(lone)?;
     char::from_u32(0x10000 + ((first - 0xd800) << 10) + (second - 0xdc00)).ok_or_else(lone)
 }

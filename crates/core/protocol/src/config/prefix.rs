@@ -19,6 +19,7 @@ pub fn is_security_property(name: &str) -> bool {
     let is_prefixed = name.starts_with(LISTENER_PREFIX);
     let key = split_listener(name).map_or(name, |(_, key)| key);
     let key = without_mechanism(key);
+
     // In a prefixed name, search every segment, so that the property is recognized even if its prefix is misspelled.
     let has_section = |section| key.split('.').take(if is_prefixed { usize::MAX } else { 1 }).any(|it| it == section);
     has_section("ssl")
@@ -35,6 +36,7 @@ pub fn unprefixed(name: &str) -> &str {
     if [MAX_CONNECTIONS, CREATION_RATE].contains(&rest) {
         return rest;
     }
+
     let key = without_mechanism(rest);
     let allows_prefixes = !NODE_WIDE.contains(&key) && (key == rest || !key.starts_with("ssl."));
     if allows_prefixes && is_security_property(key) { key } else { name }

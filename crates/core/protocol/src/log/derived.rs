@@ -54,9 +54,11 @@ impl DerivedState {
                 visit(id, state);
                 last = Some(id);
             }
+
             if last.is_none() {
                 return;
             }
+
             after = last;
         }
     }

@@ -53,6 +53,7 @@ impl EpochCache {
         if self.entries.last().is_some_and(|(last, entry_start)| *last == epoch && *entry_start <= start) {
             return false;
         }
+
         while self.entries.pop_if(|(last, entry_start)| *last >= epoch || *entry_start >= start).is_some() {}
         self.entries.push((epoch, start));
         true
@@ -67,6 +68,7 @@ impl EpochCache {
         if self.entries.last().is_some_and(|(last, entry_start)| *last == epoch && *entry_start <= log_end_offset) {
             return Cow::Borrowed(self);
         }
+
         let mut cache = self.clone();
         cache.truncate_end(log_end_offset);
         cache.assign(epoch, start.min(log_end_offset));
@@ -84,11 +86,13 @@ impl EpochCache {
         if requested > latest {
             return None;
         }
+
         let above = self.entries.partition_point(|(epoch, _)| *epoch <= requested);
         let leader_epoch = match above.checked_sub(1).and_then(|at| self.entries.get(at)) {
             Some((epoch, _)) => *epoch,
             None => requested,
         };
+
         let end_offset = self.entries.get(above).map_or(log_end_offset, |(_, start)| *start);
         Some(OffsetAndEpoch { leader_epoch, end_offset })
     }
@@ -125,6 +129,7 @@ impl EpochCache {
             (None, theirs) => self.entries.first().is_some_and(|(first, _)| theirs > Some(*first)),
             (Some(_), None) => false,
         };
+
         let within = |cache: &Self| {
             let first = cache.entries.partition_point(|(_, start)| *start < offsets.start);
             let starts = cache.entries.get(first..).unwrap_or_default().iter().map(|(_, start)| *start);
@@ -139,7 +144,9 @@ impl EpochCache {
         if offsets.is_empty() {
             return;
         }
+
         let earlier = self.entries.iter().filter(|(other, start)| *start < offsets.start && *other <= epoch);
+
         // A later epoch that started too early starts after `offsets` at the earliest.
         let later = self.entries.iter().filter(|(other, start)| *start >= offsets.start && *other > epoch);
         let later = later.map(|(other, start)| (*other, offsets.end.max(*start)));
@@ -161,6 +168,7 @@ impl EpochCache {
         let Some(containing) = covered.checked_sub(1) else { return false };
         let changed = containing > 0 || self.entries.first().is_some_and(|(_, entry_start)| *entry_start < start);
         self.entries.drain(..containing);
+
         if let Some((_, entry_start)) = self.entries.first_mut() {
             *entry_start = start;
         }

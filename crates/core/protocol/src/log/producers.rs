@@ -78,6 +78,7 @@ impl ProducerTable {
         let state = self.producers.entry(id).or_insert_with(|| ProducerState::new(epoch));
         let was_open = state.current_txn_first_offset.is_some();
         state.apply(batch, base_offset);
+
         if !was_open && let Some(first) = state.current_txn_first_offset {
             self.open.insert((first, id));
         }
@@ -144,6 +145,7 @@ impl ProducerTable {
             state.batches.drain(..surplus);
             state.earlier_sequences = 0;
         }
+
         self.remove(id);
         self.open.extend(state.current_txn_first_offset.map(|first| (first, id)));
         self.producers.insert(id, state);
@@ -158,6 +160,7 @@ impl ProducerTable {
                 None => self.remove(id),
             }
         }
+
         self.unreplicated.retain(|_, marker| *marker < end);
     }
 
@@ -186,9 +189,11 @@ impl ProducerTable {
                 expired.push(id);
             }
         }
+
         for id in expired {
             self.producers.remove(&id);
         }
+
         last
     }
 

@@ -85,6 +85,7 @@ impl<'a> BatchView<'a> {
         let header = &self.header;
         let codec = header.attributes.compression().map_err(|error| error.to_string())?;
         let decompressor = Decompressor::new(codec, self.body(), max_bytes).map_err(|error| error.to_string())?;
+
         let count = u32::try_from(header.record_count).unwrap_or(0);
         let scanned = scan(&mut Stream::new(decompressor), count, |_, record| {
             let timestamp = match header.attributes.timestamp_type() {
@@ -95,6 +96,7 @@ impl<'a> BatchView<'a> {
             };
             visit(Offset::new(header.base_offset.get().wrapping_add(record.offset_delta.into())), timestamp);
         });
+
         scanned.map_err(|error| match error {
             ScanError::Decompress(error) => error.to_string(),
             ScanError::Record(error) => error.to_string(),
@@ -128,6 +130,7 @@ impl<'a> Iterator for Batches<'a> {
         if self.rest.is_empty() {
             return None;
         }
+
         let parsed = BatchView::parse(self.rest);
         let taken = parsed.map_or(self.rest.len(), |view| view.bytes.len());
         self.rest = self.rest.get(taken..).unwrap_or_default();

@@ -175,14 +175,17 @@ impl BatchBuilder {
     /// If the batch reaches 2 GiB. Callers must limit batches to well below that.
     pub fn push_at(&mut self, offset_delta: i32, record: &NewRecord<'_>) {
         debug_assert!(offset_delta > self.last_offset_delta, "offsets increase");
+
         let base = *self.base_timestamp.get_or_insert(record.timestamp);
         let timestamp_delta = record.timestamp.get().wrapping_sub(base.get());
         self.max_timestamp = self.max_timestamp.max(record.timestamp);
         self.last_offset_delta = offset_delta;
         self.record_count += 1;
+
         let length = record_bytes(timestamp_delta, offset_delta, record);
         self.buffer.resize(self.size_bytes(), 0);
         put_varint(to_i32(length), &mut self.buffer);
+
         let from = self.buffer.len();
         self.buffer.push(0);
         put_varlong(timestamp_delta, &mut self.buffer);
@@ -190,10 +193,12 @@ impl BatchBuilder {
         put_nullable(record.key, &mut self.buffer);
         put_nullable(record.value, &mut self.buffer);
         put_varint(to_i32(record.headers.len()), &mut self.buffer);
+
         for header in record.headers {
             put_nullable(Some(header.key), &mut self.buffer);
             put_nullable(header.value, &mut self.buffer);
         }
+
         debug_assert_eq!(self.buffer.len() - from, length, "the length prefix matches the encoded record");
     }
 
@@ -216,6 +221,7 @@ impl BatchBuilder {
             let uncompressed = mem::replace(&mut batch, vec![0; HEADER_BYTES]);
             compress(self.codec, self.level, uncompressed.get(HEADER_BYTES..).unwrap_or_default(), &mut batch);
         }
+
         let timestamp_type =
             if self.append_time.is_some() { TimestampType::LogAppendTime } else { TimestampType::CreateTime };
         let header = BatchHeader {
@@ -232,9 +238,11 @@ impl BatchBuilder {
             base_sequence: self.producer.and_then(|it| it.base_sequence),
             record_count: self.record_count,
         };
+
         if let Some(front) = batch.first_chunk_mut::<HEADER_BYTES>() {
             *front = header.to_bytes();
         }
+
         write_crc(&mut batch);
         batch.into()
     }
@@ -325,5 +333,6 @@ pub fn rebuild_batch<'a>(
             builder.push_at(delta, &NewRecord { timestamp, key, value: value.as_deref(), headers: &headers });
         }
     }
+
     Ok(builder.last_offset_delta(header.last_offset_delta).build())
 }

@@ -70,6 +70,7 @@ pub fn check(bytes: &Bytes, rules: &ValidationRules) -> Result<CheckedBatch, Val
         TimestampType::CreateTime => stats.max_timestamp,
         TimestampType::LogAppendTime => rules.now,
     };
+
     let target = match rules.compression {
         TargetCompression::Producer => (summary.compression, None),
         TargetCompression::Codec { codec, level } => (codec, level),
@@ -77,12 +78,16 @@ pub fn check(bytes: &Bytes, rules: &ValidationRules) -> Result<CheckedBatch, Val
     if !stats.offsets_are_sequential {
         return renumber(&view, &summary, target, rules);
     }
+
     if target.0 != summary.compression {
         return recompress(&view, &summary, target, max_timestamp, rules);
     }
+
     check_stored_size(summary.size_bytes, rules)?;
+
     let header = view.header();
     let summary = BatchSummary { max_timestamp, timestamp_type: rules.timestamp_type, ..summary };
+
     let is_unchanged =
         max_timestamp == header.max_timestamp && rules.timestamp_type == header.attributes.timestamp_type();
     let bytes = if is_unchanged {
@@ -104,6 +109,7 @@ fn parse_single_batch<'a>(bytes: &'a Bytes, rules: &ValidationRules) -> Result<B
             format!("zstd requires Produce version 7 or later, but the request has version {}", rules.produce_version);
         return Err(validation_error(ErrorCode::UnsupportedCompressionType, reason));
     }
+
     match BatchView::parse(bytes.get(view.bytes().len()..).unwrap_or_default()) {
         // Ignore an incomplete second batch, as Kafka does.
         Err(BatchError::Incomplete { .. }) => Ok(view),
@@ -118,19 +124,23 @@ fn check_header(view: &BatchView<'_>, rules: &ValidationRules) -> Result<BatchSu
     if header.base_offset.get() != 0 {
         return Err(invalid(format!("the base offset of a produced batch must be 0, but is {}", header.base_offset)));
     }
+
     check_size(view.bytes().len(), rules)?;
     view.check_crc().map_err(|error| validation_error(ErrorCode::CorruptMessage, error.to_string()))?;
+
     let summary = view.to_summary().map_err(|error| invalid(error.to_string()))?;
     if summary.record_count == 0 || summary.record_count != summary.offset_count {
         let BatchSummary { record_count, offset_count, .. } = summary;
         return Err(invalid(format!("the batch has {record_count} records but spans {offset_count} offsets")));
     }
+
     if summary.is_control {
         return Err(invalid("clients are not allowed to write control records"));
     }
     if header.attributes.has_delete_horizon() {
         return Err(invalid("producers are not allowed to set a delete horizon"));
     }
+
     check_producer(header)?;
     if summary.timestamp_type == TimestampType::LogAppendTime {
         return Err(validation_error(
@@ -138,6 +148,7 @@ fn check_header(view: &BatchView<'_>, rules: &ValidationRules) -> Result<BatchSu
             "producers are not allowed to set the timestamp type to LogAppendTime",
         ));
     }
+
     Ok(summary)
 }
 
@@ -173,6 +184,7 @@ fn check_records(
         let timestamp = Timestamp::new(base_timestamp.wrapping_add(record.timestamp_delta));
         stats.max_timestamp = stats.max_timestamp.max(timestamp);
         stats.offsets_are_sequential &= u32::try_from(record.offset_delta) == Ok(index);
+
         if rules.requires_keys && !record.has_key {
             errors.add(index, || "a compacted topic requires every record to have a key".to_owned());
         } else if !is_in_range(timestamp, rules) {
@@ -180,6 +192,7 @@ fn check_records(
             errors.add(index, || out_of_range(timestamp, rules));
         }
     };
+
     let body = view.body();
     let scanned = match summary.compression {
         Compression::None => scan(&mut &*body, summary.record_count, check_record),
@@ -189,6 +202,7 @@ fn check_records(
                 .and_then(|decompressor| scan(&mut Stream::new(decompressor), summary.record_count, check_record))
         }
     };
+
     scanned.map_err(|error| from_scan_error(&error))?;
     errors.into_result(summary.record_count)?;
     Ok(stats)
@@ -220,6 +234,7 @@ impl RecordErrors {
         if self.count == 0 {
             return Ok(());
         }
+
         let (code, message) = if self.has_timestamp_error {
             (ErrorCode::InvalidTimestamp, "One or more records have been rejected due to invalid timestamp".into())
         } else {
@@ -254,6 +269,7 @@ fn recompress(
 ) -> Result<CheckedBatch, ValidationError> {
     let failed = |error| from_scan_error(&ScanError::Decompress(error));
     let mut from = Decompressor::new(summary.compression, view.body(), rules.max_decompressed_bytes).map_err(failed)?;
+
     let mut to = Compressor::new(codec, level, vec![0; HEADER_BYTES]);
     let mut chunk = [0; CHUNK_BYTES];
     loop {
@@ -261,19 +277,25 @@ fn recompress(
         if count == 0 {
             break;
         }
+
         to.write(chunk.get(..count).unwrap_or_default());
+
         // Check after every chunk, to stop before the output grows far beyond `max.message.bytes`.
         check_size(to.size_bytes(), rules)?;
     }
+
     let mut batch = to.finish();
     check_size(batch.len(), rules)?;
+
     let attributes = view.header().attributes.with_compression(codec).with_timestamp_type(rules.timestamp_type);
+
     // The size is at most `max.message.bytes`, which is a u32.
     let size_bytes = u32::try_from(batch.len()).unwrap_or(u32::MAX);
     let header = BatchHeader { size_bytes, attributes, max_timestamp, ..*view.header() };
     if let Some(front) = batch.first_chunk_mut::<HEADER_BYTES>() {
         *front = header.to_bytes();
     }
+
     write_crc(&mut batch);
     check_rebuilt(batch.into(), rules)
 }
@@ -288,6 +310,7 @@ fn renumber(
     let max_bytes = rules.max_decompressed_bytes.min(MAX_RENUMBERED_BYTES.max(rules.max_message_bytes.into()));
     let body = decompress(summary.compression, view.body(), max_bytes)
         .map_err(|error| from_scan_error(&ScanError::Decompress(error)))?;
+
     let mut builder = BatchBuilder::new()
         .compression(codec, level)
         .producer(summary.producer)
@@ -295,6 +318,7 @@ fn renumber(
     if rules.timestamp_type == TimestampType::LogAppendTime {
         builder = builder.log_append_time(rules.now);
     }
+
     for record in RecordIter::new(view.header(), &body) {
         let record = record.map_err(|error| from_scan_error(&ScanError::Record(error)))?;
         let headers: Vec<RecordHeader<'_>> = record.headers().take(MAX_RENUMBERED_HEADERS + 1).collect();
@@ -303,6 +327,7 @@ fn renumber(
                 format!("cannot correct the offset delta of a record with over {MAX_RENUMBERED_HEADERS} headers");
             return Err(validation_error(ErrorCode::InvalidRecord, reason));
         }
+
         builder.push(&NewRecord {
             timestamp: record.timestamp,
             key: record.key,
@@ -310,6 +335,7 @@ fn renumber(
             headers: &headers,
         });
     }
+
     check_rebuilt(builder.build(), rules)
 }
 
@@ -326,6 +352,7 @@ fn check_size(size_bytes: usize, rules: &ValidationRules) -> Result<(), Validati
     if size_bytes <= *max_message_bytes as usize {
         return Ok(());
     }
+
     let reason = format!("the batch is larger than the topic's max.message.bytes ({max_message_bytes})");
     Err(validation_error(ErrorCode::MessageTooLarge, reason))
 }
@@ -335,6 +362,7 @@ fn check_stored_size(size_bytes: u32, rules: &ValidationRules) -> Result<(), Val
     if size_bytes <= *segment_bytes {
         return Ok(());
     }
+
     let reason =
         format!("the batch is {size_bytes} bytes, which is larger than the topic's segment.bytes ({segment_bytes})");
     Err(validation_error(ErrorCode::RecordListTooLarge, reason))

@@ -40,6 +40,7 @@ impl ControlType {
         if i16::from_be_bytes(*version) < 0 {
             return None;
         }
+
         Some(match i16::from_be_bytes(*kind) {
             0 => Self::Abort,
             1 => Self::Commit,
@@ -65,6 +66,7 @@ impl ControlType {
             Self::KraftVoters => 6,
             Self::Unknown(other) => other,
         };
+
         let [a, b] = KEY_VERSION.to_be_bytes();
         let [c, d] = i16::to_be_bytes(kind);
         [a, b, c, d]
@@ -109,6 +111,7 @@ pub fn end_txn_batch(marker: &EndTxn, result: TransactionResult) -> Bytes {
     let producer = ProducerBatch { id: marker.producer_id, epoch: marker.producer_epoch, base_sequence: None };
     let mut value = END_TXN_VERSION.to_be_bytes().to_vec();
     value.extend_from_slice(&marker.coordinator_epoch.to_be_bytes());
+
     let mut batch =
         BatchBuilder::new().compression(Compression::None, None).producer(Some(producer)).transactional(true).control();
     batch.push(&NewRecord {
@@ -117,6 +120,7 @@ pub fn end_txn_batch(marker: &EndTxn, result: TransactionResult) -> Bytes {
         value: Some(&value),
         headers: &[],
     });
+
     batch.build()
 }
 

@@ -250,6 +250,7 @@ impl Fields<'_> {
         if magic != MAGIC {
             return Some(Err(BatchError::Magic(magic)));
         }
+
         let counted = u32::try_from(length).ok().filter(|counted| *counted >= 49);
         Some(counted.ok_or(BatchError::Length(length)))
     }
@@ -259,6 +260,7 @@ impl Fields<'_> {
         let _length = self.i32()?;
         let leader_epoch = LeaderEpoch::from_wire(self.i32()?);
         let _magic: [u8; 1] = self.take()?;
+
         Some(BatchHeader {
             base_offset,
             size_bytes,
@@ -320,10 +322,12 @@ impl BatchHeader {
         let invalid_count =
             BatchError::Count { last_offset_delta: self.last_offset_delta, record_count: self.record_count };
         let last_delta = u32::try_from(self.last_offset_delta).map_err(|_| invalid_count)?;
+
         let record_count = u32::try_from(self.record_count).map_err(|_| invalid_count)?;
         if record_count > last_delta + 1 {
             return Err(invalid_count);
         }
+
         Ok(BatchSummary {
             offset_count: last_delta + 1,
             record_count,
@@ -346,12 +350,14 @@ impl BatchHeader {
         put(&mut at, self.base_offset.get().to_be_bytes());
         put(&mut at, length.to_be_bytes());
         put(&mut at, self.leader_epoch.map_or(-1, LeaderEpoch::get).to_be_bytes());
+
         put(&mut at, MAGIC.to_be_bytes());
         put(&mut at, self.crc.to_be_bytes());
         put(&mut at, self.attributes.0.to_be_bytes());
         put(&mut at, self.last_offset_delta.to_be_bytes());
         put(&mut at, self.base_timestamp.get().to_be_bytes());
         put(&mut at, self.max_timestamp.get().to_be_bytes());
+
         put(&mut at, self.producer_id.map_or(-1, ProducerId::get).to_be_bytes());
         put(&mut at, self.producer_epoch.get().to_be_bytes());
         put(&mut at, self.base_sequence.map_or(-1, Sequence::get).to_be_bytes());
@@ -384,6 +390,7 @@ pub fn patch(batch: &mut [u8], base_offset: Offset, leader_epoch: LeaderEpoch) -
         *offset = base_offset.get().to_be_bytes();
         *epoch = leader_epoch.get().to_be_bytes();
     }
+
     Ok(())
 }
 
@@ -395,6 +402,7 @@ pub(super) fn set_timestamp_fields(batch: &mut [u8], max_timestamp: Timestamp, a
     if let Some(field) = batch.get_mut(MAX_TIMESTAMP_AT..MAX_TIMESTAMP_AT + 8) {
         field.copy_from_slice(&max_timestamp.get().to_be_bytes());
     }
+
     write_crc(batch);
 }
 

@@ -110,11 +110,13 @@ impl<'a> Iterator for RecordIter<'a> {
         if self.is_done {
             return None;
         }
+
         if self.cursor.index == self.count {
             self.is_done = true;
             let count = self.count;
             return (!self.cursor.rest.is_empty()).then_some(Err(RecordError::TrailingBytes { count }));
         }
+
         let raw = match self.cursor.record() {
             Ok(raw) => raw,
             Err(error) => {
@@ -122,6 +124,7 @@ impl<'a> Iterator for RecordIter<'a> {
                 return Some(Err(error));
             }
         };
+
         self.cursor.index += 1;
         let created = self.base_timestamp.get().wrapping_add(raw.timestamp_delta);
         Some(Ok(Record {
@@ -158,18 +161,22 @@ impl<'a> Cursor<'a> {
         let mut body = Cursor { rest: self.bytes(length)?, index: self.index };
         let _attributes = body.byte()?;
         let timestamp_delta = body.varlong()?;
+
         let offset_delta = body.varint()?;
         let key = body.nullable()?;
         let value = body.nullable()?;
         let header_count = body.varint()?;
         let header_count = u32::try_from(header_count).map_err(|_| self.malformed("negative header count"))?;
         let headers = body.rest;
+
         for _ in 0..header_count {
             body.header()?;
         }
+
         if !body.rest.is_empty() {
             return Err(self.malformed("the record length does not match its fields"));
         }
+
         Ok(RawRecord { timestamp_delta, offset_delta, key, value, header_count, headers })
     }
 

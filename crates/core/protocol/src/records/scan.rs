@@ -80,6 +80,7 @@ impl Source for Stream<'_> {
         if !self.fill()? {
             return Ok(None);
         }
+
         let byte = self.chunk.get(self.at).copied();
         self.at += 1;
         Ok(byte)
@@ -91,11 +92,13 @@ impl Source for Stream<'_> {
             if !self.fill()? {
                 return Ok(false);
             }
+
             let available = self.end - self.at;
             let step = usize::try_from(left).map_or(available, |left| left.min(available));
             self.at += step;
             left -= u64::try_from(step).unwrap_or(left);
         }
+
         Ok(true)
     }
 }
@@ -111,10 +114,12 @@ pub(super) fn scan(
         let Some(Ok(length)) = length.map(u64::try_from) else {
             return Err(RecordError::Malformed { index, what: "invalid record length" }.into());
         };
+
         let mut fields = Fields { source, index, left: length };
         let record = fields.record()?;
         visit(index, record);
     }
+
     match source.byte()? {
         Some(_) => Err(RecordError::TrailingBytes { count }.into()),
         None => Ok(()),
@@ -136,6 +141,7 @@ impl<S: Source> Fields<'_, S> {
         let offset_delta = self.varint("invalid offset delta")?;
         let has_key = self.skip_nullable()?;
         self.skip_nullable()?;
+
         let header_count = self.varint("invalid header count")?;
         let header_count = u32::try_from(header_count).map_err(|_| self.malformed("invalid header count"))?;
         for _ in 0..header_count {
@@ -144,9 +150,11 @@ impl<S: Source> Fields<'_, S> {
             }
             self.skip_nullable()?;
         }
+
         if self.left > 0 {
             return Err(self.malformed("the record length does not match its fields"));
         }
+
         Ok(ScannedRecord { timestamp_delta, offset_delta, has_key })
     }
 
@@ -156,11 +164,13 @@ impl<S: Source> Fields<'_, S> {
         if length == -1 {
             return Ok(false);
         }
+
         let length = u64::try_from(length).map_err(|_| self.malformed("invalid field length"))?;
         self.left = self
             .left
             .checked_sub(length)
             .ok_or_else(|| self.malformed("a field extends past the end of the record"))?;
+
         if self.source.skip(length)? { Ok(true) } else { Err(self.truncated()) }
     }
 

@@ -17,10 +17,12 @@ pub(super) fn put_varlong(value: i64, out: &mut Vec<u8>) {
     loop {
         let low = rest.to_le_bytes()[0] & 0x7f;
         rest >>= 7;
+
         if rest == 0 {
             out.push(low);
             return;
         }
+
         out.push(low | 0x80);
     }
 }
@@ -53,11 +55,13 @@ fn read_unsigned<E>(max_bytes: u32, mut next: impl FnMut() -> Result<u8, E>) -> 
         if i == MAX_VARLONG_BYTES - 1 && low > 1 {
             return Ok(None);
         }
+
         value |= low << (7 * i);
         if byte & 0x80 == 0 {
             return Ok(Some(value));
         }
     }
+
     Ok(None)
 }
 

@@ -57,16 +57,19 @@ impl Lineage {
             if end <= shared.start {
                 continue;
             }
+
             if shared.start > at {
                 at = best.as_ref().map_or(at, |best| best.offsets.end).max(shared.start);
                 links.extend(best.take());
             }
+
             let link = Link { segment: Arc::clone(segment), offsets: at..end };
             let rank = |link: &Link| (link.offsets.end, link.is_whole(), link.segment.epochs.latest());
             if end > at && best.as_ref().is_none_or(|best| rank(&link) > rank(best)) {
                 best = Some(link);
             }
         }
+
         links.extend(best);
         Self((!links.is_empty()).then(|| links.into()))
     }

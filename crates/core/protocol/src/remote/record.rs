@@ -74,9 +74,11 @@ impl RemoteRecord {
         let offsets = Offset::from_wire(record.start_offset)?..Offset::from_wire(record.end_offset)?.checked_add(1)?;
         let epochs = record.segment_leader_epochs.iter();
         let epochs = epochs.map(|it| (LeaderEpoch::new(it.leader_epoch), Offset::new(it.offset)));
+
         if offsets.is_empty() {
             return None;
         }
+
         let segment = RemoteSegment {
             log: LogId { topic_id: at.id, partition: PartitionId::new(at.partition) },
             topic: at.name.into(),
@@ -89,6 +91,7 @@ impl RemoteRecord {
             created_at: Timestamp::new(record.event_timestamp_ms),
             offsets,
         };
+
         let tag = record.unknown_tagged_fields.iter().find(|(tag, _)| *tag == METADATA_OFFSET_TAG);
         let metadata_offset = tag.and_then(|(_, data)| Offset::from_wire(i64::from_be_bytes(*data.first_chunk()?)));
         Some(Self::Added { segment: Arc::new(segment), metadata_offset })
@@ -137,11 +140,13 @@ impl RemoteSegment {
         let partition = self.log.partition.get();
         let topic_id_partition = added::TopicIdPartitionEntry { name, id, partition, ..Default::default() };
         let id = added::RemoteLogSegmentIdEntry { topic_id_partition, id: self.id, ..Default::default() };
+
         let entry = |(epoch, start): &(LeaderEpoch, Offset)| added::SegmentLeaderEpochEntry {
             leader_epoch: epoch.get(),
             offset: start.get(),
             ..Default::default()
         };
+
         let mut record = RemoteLogSegmentMetadataRecord {
             remote_log_segment_id: id,
             start_offset: self.offsets.start.get(),
@@ -154,9 +159,11 @@ impl RemoteSegment {
             txn_index_empty: !self.has_abort_markers,
             ..Default::default()
         };
+
         record
             .unknown_tagged_fields
             .push(METADATA_OFFSET_TAG, Bytes::copy_from_slice(&metadata_offset.get().to_be_bytes()));
+
         let mut w = write_frame(ADDED, 0);
         record.encode(&mut w, 0).expect(ENCODABLE);
         w

@@ -87,10 +87,12 @@ impl Reader {
         if missing > 0 {
             return Err(DecodeError::Truncated { at: self.at, missing });
         }
+
         let mut out = [0; N];
         if let Some(from) = self.bytes.get(self.at..self.at + N) {
             out.copy_from_slice(from);
         }
+
         self.at += N;
         Ok(out)
     }
@@ -99,6 +101,7 @@ impl Reader {
         if size > self.remaining() {
             return Err(DecodeError::Truncated { at: self.at, missing: size - self.remaining() });
         }
+
         let out = self.bytes.slice(self.at..self.at + size);
         self.at += size;
         Ok(out)
@@ -125,6 +128,7 @@ impl Reader {
                 return Ok(value);
             }
         }
+
         Err(DecodeError::Varint { at })
     }
 
@@ -157,15 +161,18 @@ impl Reader {
     fn text(&mut self, size: usize) -> Result<String> {
         let at = self.at;
         self.charge(size)?;
+
         let bytes = self.take(size)?;
         if let Ok(text) = core::str::from_utf8(&bytes) {
             return Ok(text.to_owned());
         }
+
         let text = String::from_utf8_lossy(&bytes).into_owned();
         // A replacement character takes three bytes. Recheck the limit so that the string can be encoded again.
         if i16::try_from(text.len()).is_err() {
             return Err(DecodeError::LongString { at, size: text.len() });
         }
+
         self.charge(text.len().saturating_sub(size))?;
         Ok(text)
     }
@@ -311,6 +318,7 @@ impl Reader {
         let at = self.at;
         let count = self.unsigned_varint()?;
         self.checked_length(at, i64::from(count))?;
+
         for _ in 0..count {
             let tag = self.unsigned_varint()?;
             let at = self.at;
@@ -322,6 +330,7 @@ impl Reader {
                 unknown.push(tag, data);
             }
         }
+
         Ok(())
     }
 

@@ -71,16 +71,19 @@ impl Tags {
         self.fields.extend(unknown.iter().map(|(tag, data)| (tag, data.clone())));
         self.fields.sort_by_key(|(tag, _)| *tag);
         w.unsigned_varint(u32::try_from(self.fields.len()).map_err(|_| too_long(self.fields.len()))?);
+
         let mut last = None;
         for (tag, data) in &self.fields {
             if last == Some(*tag) {
                 return Err(EncodeError::DuplicateTag { tag: *tag });
             }
+
             last = Some(*tag);
             w.unsigned_varint(*tag);
             w.unsigned_varint(u32::try_from(data.len()).map_err(|_| too_long(data.len()))?);
             w.raw(data);
         }
+
         Ok(())
     }
 }

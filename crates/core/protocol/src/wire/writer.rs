@@ -103,9 +103,11 @@ impl Writer {
             }
             chunks.push(chunk);
         }
+
         if !rest.is_empty() {
             chunks.push(Chunk::Memory(rest));
         }
+
         chunks
     }
 
@@ -115,12 +117,14 @@ impl Writer {
         if self.shared.is_empty() {
             return self.buffer.freeze();
         }
+
         let mut out = BytesMut::with_capacity(self.size_bytes());
         for chunk in &self.into_chunks() {
             if let Chunk::Memory(bytes) = chunk {
                 out.extend_from_slice(bytes);
             }
         }
+
         out.freeze()
     }
 
@@ -175,6 +179,7 @@ impl Writer {
         if flexible {
             return self.compact_length(size);
         }
+
         self.i16(short);
         Ok(())
     }
@@ -197,11 +202,13 @@ impl Writer {
         if !allowed {
             return Err(EncodeError::Null);
         }
+
         if flexible {
             self.unsigned_varint(0)
         } else {
             self.i32(-1)
         }
+
         Ok(())
     }
 

@@ -28,6 +28,7 @@ pub const EXTENSIONS: &[ConfigKey] = &{
         &[],
         "Set by self-healing: the partitions that it is moving. Their new replicas are throttled.",
     );
+
     keys.split_at_mut(schema_validation::KEYS.len()).0.copy_from_slice(schema_validation::KEYS);
     keys
 };

@@ -106,6 +106,7 @@ impl Id {
         let Some((kind, rest)) = text.split_once(':') else {
             return [Self::Cluster, Self::Registry].into_iter().find(|id| id.to_string() == text);
         };
+
         match kind {
             "ctrl" => rest.parse().ok().map(Self::Controller),
             "broker" => rest.parse().ok().map(Self::Broker),

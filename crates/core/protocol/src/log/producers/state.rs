@@ -118,15 +118,18 @@ impl ProducerState {
         {
             return Ok(duplicate);
         }
+
         if epoch < self.epoch {
             return Err(ProducerError::Epoch { id, sent: epoch, current: self.epoch });
         }
+
         if let Some(sent) = base_sequence {
             let expected = if epoch == self.epoch { self.next_sequence() } else { Sequence::new(0) };
             if sent != expected {
                 return Err(ProducerError::Sequence { id, sent, expected });
             }
         }
+
         match self.current_txn_first_offset {
             Some(since) if !batch.is_transactional => Err(ProducerError::OpenTransaction { id, since }),
             Some(_) | None => Ok(SequenceCheck::New),
@@ -141,12 +144,15 @@ impl ProducerState {
         let Some(ProducerBatch { epoch, base_sequence, .. }) = batch.producer else {
             return;
         };
+
         self.update_epoch(epoch);
         self.last_timestamp = batch.max_timestamp;
+
         if let Some(first) = base_sequence {
             if self.batches.len() == NUM_BATCHES_TO_RETAIN {
                 self.evict_oldest_batch();
             }
+
             let offset_delta = batch.offset_count.saturating_sub(1);
             self.batches.push(AppendedBatch {
                 last_sequence: last_sequence(first, batch),
@@ -155,6 +161,7 @@ impl ProducerState {
                 timestamp: batch.max_timestamp,
             });
         }
+
         if batch.is_transactional {
             self.current_txn_first_offset.get_or_insert(base_offset);
         }
@@ -169,6 +176,7 @@ impl ProducerState {
         if marker.producer_epoch < self.epoch {
             return Err(ProducerError::Epoch { id, sent: marker.producer_epoch, current: self.epoch });
         }
+
         match self.coordinator_epoch {
             Some(current) if marker.coordinator_epoch < current => {
                 Err(ProducerError::Coordinator { id, sent: marker.coordinator_epoch, current })
@@ -206,6 +214,7 @@ impl ProducerState {
         if let Some(found) = self.batches.iter().find(|it| it.base_sequence() == base && it.last_sequence == last) {
             return Some(SequenceCheck::Duplicate { base_offset: found.base_offset(), timestamp: found.timestamp });
         }
+
         // A low sequence alone does not prove a duplicate. An unknown producer may start at any sequence. The leader
         // may therefore have accepted the producer's later batches without ever appending `batch`.
         let oldest = self.batches.first()?;

@@ -61,25 +61,30 @@ impl Writer {
 /// does not.
 pub(super) fn check_frame(frame: &[u8]) -> Result<(), &'static str> {
     const SHORT: &str = "truncated frame";
+
     let rest = frame.strip_prefix(&MAGIC).ok_or("missing frame magic")?;
     let ([flags, _block_size], mut rest) = rest.split_first_chunk::<2>().ok_or(SHORT)?;
     if flags & VERSION_MASK != VERSION_1 {
         return Err("unsupported frame version");
     }
+
     if flags & INDEPENDENT_BLOCKS == 0 {
         return Err("linked blocks are not supported");
     }
     if flags & DICTIONARY != 0 {
         return Err("dictionaries are not supported");
     }
+
     let header_checksum = 1;
     let content_size = if flags & CONTENT_SIZE == 0 { 0 } else { 8 };
     rest = rest.get(content_size + header_checksum..).ok_or(SHORT)?;
+
     let block_checksum = if flags & BLOCK_CHECKSUMS == 0 { 0 } else { 4 };
     loop {
         let (word, after) = rest.split_first_chunk::<4>().ok_or(SHORT)?;
         // The high bit marks an uncompressed block.
         let length = u32::from_le_bytes(*word) & 0x7fff_ffff;
+
         if u32::from_le_bytes(*word) == 0 {
             let content_checksum = if flags & CONTENT_CHECKSUM == 0 { 0 } else { 4 };
             return match after.len().checked_sub(content_checksum) {
@@ -88,10 +93,12 @@ pub(super) fn check_frame(frame: &[u8]) -> Result<(), &'static str> {
                 None => Err(SHORT),
             };
         }
+
         // Reject an empty uncompressed block. The LZ4 library skips it, but Kafka's reader treats it as the end mark.
         if length == 0 {
             return Err("empty uncompressed block");
         }
+
         rest = after.get(length as usize + block_checksum..).ok_or(SHORT)?;
     }
 }

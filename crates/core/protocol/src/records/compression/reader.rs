@@ -58,12 +58,14 @@ impl<'a> Decompressor<'a> {
             Inner::Lz4(decoder) => decoder.read(out),
             Inner::Zstd(decoder) => decoder.read(out),
         };
+
         let count = read.map_err(|error| self.explain(&error))?;
         let count_u64 = u64::try_from(count).unwrap_or(u64::MAX);
         match self.left_bytes.checked_sub(count_u64) {
             Some(left) => self.left_bytes = left,
             None => return Err(DecompressError::TooLarge { max_bytes: self.max_bytes }),
         }
+
         Ok(count)
     }
 

@@ -39,6 +39,7 @@ impl Writer {
             self.put_block();
             chunk = later;
         }
+
         self.pending.extend_from_slice(chunk);
     }
 
@@ -98,6 +99,7 @@ impl<'a> Reader<'a> {
         } else {
             std::mem::take(&mut self.rest)
         };
+
         let claimed = snap::raw::decompress_len(compressed)?;
         if claimed > compressed.len().saturating_mul(MAX_EXPANSION) {
             return Err(invalid("the block's declared size exceeds snappy's maximum expansion"));
@@ -105,6 +107,7 @@ impl<'a> Reader<'a> {
         if claimed as u64 > self.max_block_bytes {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
+
         self.block.resize(claimed, 0);
         self.block_at = 0;
         snap::raw::Decoder::new().decompress(compressed, &mut self.block)?;
@@ -120,6 +123,7 @@ impl Read for Reader<'_> {
             }
             self.next_block()?;
         }
+
         let mut unread = self.block.get(self.block_at..).unwrap_or_default();
         let count = unread.read(out)?;
         self.block_at += count;
