@@ -98,6 +98,7 @@ impl Guard<'_> {
             }
         };
         permissions.into_iter().try_for_each(|permission| self.require(permission))?;
+
         // Require read access to the references too. A response can inline them, or describe them in an error.
         let mut references = submission.iter().flat_map(|submission| &submission.content.references);
         references.try_for_each(|reference| self.check_read(&reference.target(&target.context).0))

@@ -141,6 +141,7 @@ impl<'a> Call<'a> {
         if result.is_ok() || self.is_qualified {
             return result;
         }
+
         let name = &self.subject.name;
         let found = self
             .state
@@ -164,6 +165,7 @@ fn require_valid_name(state: &State, scope: &SubjectName) -> ApiResult<()> {
     if !scope.is_valid() {
         return Err(invalid_subject(scope));
     }
+
     let exists = state.subject(scope).is_some()
         || state.own_config(scope).is_some()
         || state.own_mode(scope).is_some()
@@ -172,6 +174,7 @@ fn require_valid_name(state: &State, scope: &SubjectName) -> ApiResult<()> {
         let expected = format!("at most {MAX_NAME_BYTES} bytes for the context and the name together");
         return Err(ApiError::invalid_value(Code::InvalidSubject, "subject", &scope.to_string(), &expected));
     }
+
     Ok(())
 }
 
@@ -228,6 +231,7 @@ impl Request {
         if !adds_state {
             return 0;
         }
+
         decision.records.iter().map(|record| held_bytes(&record.key, record.value.as_deref())).sum()
     }
 }

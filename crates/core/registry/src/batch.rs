@@ -38,6 +38,7 @@ impl<'a> Batch<'a> {
         if context != DEFAULT_CONTEXT && !self.state.is_declared(context) {
             self.push(LogRecord::context(context));
         }
+
         if value.id >= self.state.max_id(context) {
             self.needs_marker.remove(context);
         }
@@ -82,6 +83,7 @@ impl<'a> Batch<'a> {
         if records.is_empty() {
             return Ok(response.into());
         }
+
         let marker = |context: &str| LogRecord::max_id(context, state.max_id(context));
         let mut batch: Vec<_> = needs_marker.iter().map(|&context| marker(context)).collect();
         let size_bytes: usize = batch.iter().chain(&records).map(record_bytes).sum();
@@ -90,6 +92,7 @@ impl<'a> Batch<'a> {
                 "The change needs {size_bytes} bytes of records, but the limit is {MAX_RECORDS_BYTES}. {remedy}"
             )));
         };
+
         // Another registry may have left two problems to repair: the highest id is unrecorded, or a removed key still
         // has a value under a different serialization. Put the repair records first, so that they cannot undo this
         // write. Repairs that do not fit in the batch wait for the next write.
@@ -100,6 +103,7 @@ impl<'a> Batch<'a> {
             free_bytes = remaining_bytes;
             batch.push(repair);
         }
+
         batch.extend(records);
         Ok(Decision { records: batch, response })
     }

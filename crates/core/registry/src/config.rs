@@ -77,10 +77,12 @@ impl ConfigUpdate {
             (None | Some(Value::Null), Some(other)) => Some(other),
             (level, _) => level,
         };
+
         // Parse the names first, because they have their own error code.
         level.as_ref().and_then(Value::as_str).map(Level::parse).transpose()?;
         fields.get("compatibilityPolicy").and_then(Value::as_str).map(PolicyName::parse).transpose()?;
         fields.extend(level.map(|level| ("compatibilityLevel".to_owned(), level)));
+
         let update = Self(fields);
         let config = update.apply(&Config::default())?;
         config.default_rule_set.iter().chain(&config.override_rule_set).try_for_each(RuleSet::validate)?;

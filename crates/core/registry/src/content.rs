@@ -26,21 +26,25 @@ impl Content {
     pub(crate) fn guid(&self) -> Guid {
         let mut hash = Md5::new();
         hash.update(&self.text);
+
         for reference in &self.references {
             hash.update(&reference.name);
             hash.update(&reference.subject);
             hash.update(reference.version.to_be_bytes());
         }
+
         if let Some(metadata) = &self.metadata {
             hash.update([1_u8]);
             let tags = metadata.tags.iter().flat_map(|(path, tags)| std::iter::once(path).chain(tags));
             let properties = metadata.properties.iter().flat_map(|(name, value)| [name, value]);
             tags.chain(properties).chain(&metadata.sensitive).for_each(|text| hash.update(text));
         }
+
         if let Some(rule_set) = &self.rule_set {
             hash.update([2_u8]);
             hash.update(to_json(rule_set));
         }
+
         Guid(hash.finalize().into())
     }
 
@@ -55,15 +59,18 @@ impl Serialize for Content {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Content", 5)?;
         fields.serialize_field("schemaType", self.format.name())?;
+
         if !self.references.is_empty() {
             fields.serialize_field("references", &self.references)?;
         }
+
         if let Some(metadata) = &self.metadata {
             fields.serialize_field("metadata", metadata)?;
         }
         if let Some(rule_set) = &self.rule_set {
             fields.serialize_field("ruleSet", rule_set)?;
         }
+
         fields.serialize_field("schema", &self.text)?;
         fields.end()
     }

@@ -39,6 +39,7 @@ impl IssuedSchemaIds {
     pub fn skipped(&self) -> OrdMap<String, i32> {
         let mut ids = self.0.clone();
         ids.entry(GLOBAL_CONTEXT.to_owned()).or_default();
+
         for id in ids.values_mut() {
             // A client can import any id, which must not leave its context without new ones.
             *id += SKIPPED_IDS.min((i32::MAX - *id) / 2);

@@ -249,6 +249,7 @@ impl LogRecord {
             tenant: &'a str,
             context: &'a str,
         }
+
         Self::new(&Key::Context(context.to_owned()), &Fields { tenant: TENANT, context })
     }
 
@@ -264,6 +265,7 @@ impl LogRecord {
             #[serde(flatten)]
             fields: T,
         }
+
         Self::new(&key(scope.clone()), &Scoped { subject: subject_field(scope), fields })
     }
 

@@ -65,11 +65,13 @@ fn check_body(http: &HttpRequest<'_>) -> ApiResult<()> {
     if http.body.len() > MAX_BODY_BYTES {
         return Err(Code::BodyTooLarge.with(format!("The request body is larger than {MAX_BODY_BYTES} bytes.")));
     }
+
     let given = http.content_type.map_or("", media_type);
     let is_supported = given.is_empty() || BODY_TYPES.iter().any(|known| known.eq_ignore_ascii_case(given));
     if matches!(http.method, "POST" | "PUT") && !is_supported {
         return Err(Code::UnsupportedMediaType.with(format!("Unsupported Content-Type. Use {REGISTRY_JSON}.")));
     }
+
     Ok(())
 }
 

@@ -25,10 +25,12 @@ impl Response {
             error_code: u32,
             message: &'a str,
         }
+
         let mut status = error_code;
         while status > 999 {
             status /= 10;
         }
+
         let status = u16::try_from(status).expect("the loop leaves at most three digits");
         Self { status, ..Self::json(&Body { error_code, message }) }
     }

@@ -25,6 +25,7 @@ impl RuleSet {
             let invalid = |reason: &str| {
                 Code::InvalidRuleSet.with(format!("Invalid rule set: each of the {} needs {reason}.", excerpt(phase)))
             };
+
             let modes = if phase == "migrationRules" { MIGRATION_MODES } else { DATA_MODES };
             for rule in list.as_array().ok_or_else(|| invalid("to be an object in an array"))? {
                 if !text(rule, "name").is_some_and(|name| !name.is_empty() && names.insert(name)) {
@@ -33,6 +34,7 @@ impl RuleSet {
                 if text(rule, "type").is_none() {
                     return Err(invalid("a type"));
                 }
+
                 for (field, default, allowed) in
                     [("kind", "TRANSFORM", &["TRANSFORM", "CONDITION"][..]), ("mode", "WRITEREAD", modes)]
                 {
@@ -43,6 +45,7 @@ impl RuleSet {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -53,6 +56,7 @@ impl RuleSet {
             if value.is_null() || value.as_array().is_some_and(Vec::is_empty) {
                 continue;
             }
+
             if let (Some(Value::Array(rules)), Some(overrides)) = (merged.get_mut(phase), value.as_array()) {
                 let names: BTreeSet<_> = overrides.iter().filter_map(|rule| text(rule, "name")).collect();
                 rules.retain(|rule| text(rule, "name").is_none_or(|name| !names.contains(name)));
@@ -61,6 +65,7 @@ impl RuleSet {
                 merged.insert(phase.clone(), value.clone());
             }
         }
+
         merged.values_mut().filter_map(Value::as_array_mut).flatten().for_each(remove_defaults);
         (!merged.is_empty()).then_some(Self(merged))
     }

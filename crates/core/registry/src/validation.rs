@@ -56,19 +56,23 @@ pub fn validate<'a>(
     let mut budget = Budget::for_payloads(size_bytes);
     let mut errors = RecordErrors::default();
     let mut first_error = None;
+
     let mut has_unknown_schema = false;
     let mut count = 0;
     for record in records {
         for validator in validators.iter_mut().flatten() {
             let Err(failure) = validator.validate(&record, &mut budget) else { continue };
             has_unknown_schema |= matches!(failure, Failure::Unknown(_) | Failure::NotInSubject(..));
+
             let reason = || format!("the {} {failure}", validator.part.name());
             first_error.get_or_insert_with(|| format!("record {count}: {}", reason()));
             errors.add(count, reason);
             break;
         }
+
         count += 1;
     }
+
     errors.into_result(count).map_err(|error| {
         // Append the first invalid record's error to the partition-level message, because several clients show only
         // that message.
@@ -148,6 +152,7 @@ impl<'a> PartValidator<'a> {
                 return Ok(());
             }
         }
+
         let schema = self.schema(key)?;
         let (indexes, payload) = framed.split(schema.format()).map_err(|error| Failure::Mismatch(key, error))?;
         if self.rule.strategy != SubjectNameStrategy::Topic {
@@ -157,9 +162,11 @@ impl<'a> PartValidator<'a> {
                 Ok(if has_prefix { format!("{}-{name}", this.topic) } else { name }.into())
             })?;
         }
+
         if self.rule.validates_payload {
             schema.validate(&indexes, payload, budget).map_err(|error| Failure::Mismatch(key, error))?;
         }
+
         Ok(())
     }
 
@@ -172,10 +179,12 @@ impl<'a> PartValidator<'a> {
         if self.accepted.as_ref().is_some_and(|(last, last_indexes)| *last == key && last_indexes.iter().eq(indexes)) {
             return Ok(());
         }
+
         let subject = subject(self)?;
         if !self.registry.is_registered(key, &subject) {
             return Err(Failure::NotInSubject(key, excerpt(&subject).into()));
         }
+
         self.accepted = Some((key, indexes.to_vec()));
         Ok(())
     }

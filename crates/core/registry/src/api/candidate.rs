@@ -46,24 +46,29 @@ impl<'a> Candidate<'a> {
         let query = call.query;
         let allowance = &call.allowance;
         allowance.check().map_err(ApiError::invalid_schema)?;
+
         // Charge the copied fields to the allowance too, because a lookup builds one candidate per context.
         let Content { references, metadata, rule_set, .. } = &submission.content;
         let TagEdits { added, removed, .. } = &submission.tags;
         allowance
             .spend(to_json(&(references, metadata, rule_set, added, removed)).len())
             .map_err(ApiError::invalid_schema)?;
+
         let config = state.config(subject);
         let is_normalized = query.flag(Parameter::NORMALIZE) || config.normalize == Some(true);
         let is_import = state.mode(subject).is_import();
         let mut submitted = submission.content.clone();
         pin_references(state, &subject.context, &mut submitted.references)?;
+
         if !submission.has_text() {
             revision::inherit_schema(call, subject, &mut submitted)?;
         }
         revision::edit_tags(call, subject, &submission.tags, &mut submitted)?;
+
         let (parsed, mut violation) = parse(call, &subject.context, &submitted);
         if let Ok(schema) = &parsed {
             submitted.text = if is_normalized { schema.normalized() } else { schema.canonical() };
+
             // An import is exempt because the source registry may have had less strict rules. Even so, the text that
             // is stored must be usable.
             if violation.is_some() && (is_import || !config.validates_new_schemas()) {
@@ -73,11 +78,14 @@ impl<'a> Candidate<'a> {
                 violation = violation.or_else(|| schema.check_fields().err().map(|error| error.to_string()));
             }
         }
+
         if is_normalized {
             submitted.references = sorted(&submitted.references);
         }
+
         submitted.metadata = Metadata::merge([submitted.metadata.as_ref()]);
         submitted.rule_set = RuleSet::merge([submitted.rule_set.as_ref()]);
+
         let mut candidate = Self {
             state,
             allowance,
@@ -90,9 +98,11 @@ impl<'a> Candidate<'a> {
             parsed,
             violation,
         };
+
         if !is_import {
             candidate.inherit(&submission.content);
         }
+
         Ok(candidate)
     }
 
@@ -128,6 +138,7 @@ impl<'a> Candidate<'a> {
         {
             return false;
         }
+
         let has_same_references = wanted.references == stored.references
             || (self.is_normalized && wanted.references == sorted(&stored.references));
         if has_same_references {
@@ -158,6 +169,7 @@ impl<'a> Candidate<'a> {
             self.inherits_version_property = inherited.properties.remove(VERSION_PROPERTY).is_some();
             Some(inherited)
         });
+
         let rule_set = request.rule_set.as_ref().or_else(|| latest?.rule_set.as_ref());
         self.content.metadata =
             Metadata::merge([config.default_metadata.as_ref(), metadata.as_ref(), config.override_metadata.as_ref()]);
@@ -171,16 +183,19 @@ fn pin_references(state: &State, context: &str, references: &mut [SchemaReferenc
     if references.len() > MAX_REFERENCES {
         return Err(ApiError::invalid_schema(format!("the schema has more than {MAX_REFERENCES} references")));
     }
+
     for reference in references {
         if reference.name.is_empty() || reference.subject.is_empty() {
             return Err(ApiError::invalid_schema("a reference needs a name, a subject and a version"));
         }
+
         let (subject, number) = reference.target(context);
         // If there is no latest version, keep -1. The error is reported later, when the reference is resolved.
         if let (-1, Some(latest)) = (number, state.latest(&subject, Visibility::Live)) {
             reference.version = latest.number;
         }
     }
+
     Ok(())
 }
 

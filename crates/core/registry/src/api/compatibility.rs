@@ -33,9 +33,11 @@ pub(super) fn check(
         #[serde(skip_serializing_if = "Option::is_none")]
         incompatibilities: Option<Vec<Finding>>,
     }
+
     let is_explained = call.query.flag(Parameter::EXPLAIN);
     let is_verbose = is_explained || call.query.flag(Parameter::VERBOSE);
     let chosen = selector.map(|selector| chosen_version(call, selector)).transpose()?;
+
     let candidate = Candidate::new(call, &call.subject, submission)
         .and_then(|candidate| candidate.valid_schema().map(drop).map(|()| candidate));
     let report = match candidate {
@@ -48,6 +50,7 @@ pub(super) fn check(
         }
         Err(error) => return Err(error),
     };
+
     Ok(Response::json(&Body {
         is_compatible: report.messages.is_empty(),
         messages: is_verbose.then_some(report.messages),
@@ -61,6 +64,7 @@ pub(super) fn require_compatible(call: &Call<'_>, node: &NodeSettings, candidate
     if report.messages.is_empty() {
         return Ok(());
     }
+
     // Clients and scripts match on the start of this message.
     Err(Code::Incompatible.with(format!(
         "Schema being registered is incompatible with an earlier schema for subject \"{}\", details: [{}]",
@@ -89,18 +93,22 @@ fn compare(
     let new = candidate.schema()?;
     let mut report = Report::default();
     let mut budget = Budget::for_comparisons();
+
     if config.validates_fields() {
         let previous = versions.last().map(|version| &version.schema.content);
         reserved::violations(new, &candidate.content, previous).for_each(|message| report.add_message(message));
     }
+
     let level = config.compatibility_level.unwrap_or(node.default_level);
     let directions = level.directions();
+
     // The schemas without the group's property form a group of their own.
     let group = config.compatibility_group.as_deref();
     let in_group = versions.iter().rev().filter(|version| {
         !directions.is_empty()
             && group.is_none_or(|name| version.schema.content.property(name) == candidate.content.property(name))
     });
+
     for version in in_group.take(if level.is_transitive() { usize::MAX } else { 1 }) {
         let failure = |reason: String| {
             ApiError::invalid_schema(format!(
@@ -109,6 +117,7 @@ fn compare(
                 version.number
             ))
         };
+
         let earlier_count = report.findings.len();
         let old = version.parse(call.state, &call.allowance).map_err(failure)?;
         for &direction in directions {
@@ -117,13 +126,16 @@ fn compare(
                 report.add(Finding::new(version.number, direction, &incompatibility));
             }
         }
+
         if report.findings.len() > earlier_count {
             report.messages.push(format!("{{oldSchemaVersion: {}}}", version.number));
         }
+
         if report.is_full() {
             break;
         }
     }
+
     Ok(report.finish(level))
 }
 
@@ -159,6 +171,7 @@ impl Report {
         if self.is_full() {
             self.messages.push("{truncated: 'There may be more incompatibilities'}".to_owned());
         }
+
         if !self.findings.is_empty() {
             self.messages.push(format!("{{compatibility: '{}'}}", level.name()));
         }

@@ -29,6 +29,7 @@ pub(super) fn delete(state: &State, name: &str) -> ApiResult<Decision> {
         let message = format!("Context '{name}' is not empty. Delete its subjects permanently first.");
         return Err(Code::ContextNotEmpty.with(message));
     }
+
     require_writable(state, &SubjectName::of_context(name))?;
     let mut batch = Batch::new(state);
     batch.remove(&Key::Context(name.to_owned()));

@@ -18,27 +18,32 @@ pub(super) fn delete_subject(call: &Call<'_>) -> ApiResult<Decision> {
     let subject = &call.subject;
     let is_permanent = call.query.flag(Parameter::PERMANENT);
     select(state, subject, VersionSelector::Latest, Visibility::All)?;
+
     let is_live = state.latest(subject, Visibility::Live).is_some();
     if is_permanent && is_live {
         let message = format!("Subject '{subject}' must be soft-deleted before it is deleted permanently.");
         return Err(Code::SubjectNotSoftDeleted.with(message));
     }
+
     if !is_permanent && !is_live {
         let message = format!("Subject '{subject}' was soft deleted. Set permanent=true to delete it permanently.");
         return Err(Code::SubjectSoftDeleted.with(message));
     }
+
     require_writable(state, subject)?;
     let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
     let versions = state.versions(subject, visibility);
     for version in &versions {
         require_unreferenced(state, version, call.guard, |it| it.is_visible(visibility) && it.subject != *subject)?;
     }
+
     let mut batch = Batch::new(state);
     if is_permanent {
         remove_subject(&mut batch, subject);
     } else {
         soft_delete_subject(state, &mut batch, subject, &versions);
     }
+
     let numbers: Vec<i32> = versions.iter().map(|version| version.number).collect();
     batch.finish(Response::json(&numbers), "Delete some of the subject's versions one at a time, then try again.")
 }
@@ -49,6 +54,7 @@ pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiR
     let subject = &call.subject;
     let is_permanent = call.query.flag(Parameter::PERMANENT);
     let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
+
     // An explicit version number can select a soft-deleted version, so that a repeated soft delete fails with
     // `VersionSoftDeleted` instead of "not found".
     let selectable = if selector == VersionSelector::Latest { visibility } else { Visibility::All };
@@ -58,12 +64,15 @@ pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiR
         let message = format!("{name} must be soft-deleted before it is deleted permanently.");
         return Err(Code::VersionNotSoftDeleted.with(message));
     }
+
     if !is_permanent && version.is_deleted {
         let message = format!("{name} was soft deleted. Set permanent=true to delete it permanently.");
         return Err(Code::VersionSoftDeleted.with(message));
     }
+
     require_writable(state, subject)?;
     require_unreferenced(state, version, call.guard, |referrer| referrer.is_visible(visibility))?;
+
     let mut batch = Batch::new(state);
     if !is_permanent {
         batch.soft_delete_version(version);
@@ -72,6 +81,7 @@ pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiR
     } else {
         remove_subject(&mut batch, subject);
     }
+
     batch.finish(Response::json(&version.number), "Delete the whole subject instead.")
 }
 
@@ -102,6 +112,7 @@ fn soft_delete_subject(state: &State, batch: &mut Batch<'_>, subject: &SubjectNa
     for version in live.iter().filter(|version| state.precedes_clear(version)) {
         batch.soft_delete_version(version);
     }
+
     // This `DELETE_SUBJECT` record supersedes the subject's previous one, so it must also cover the versions that are
     // already deleted or purged.
     if let Some((&highest, _)) = state.subject(subject).and_then(|subject| subject.records.last_key_value()) {

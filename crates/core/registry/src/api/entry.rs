@@ -66,6 +66,7 @@ impl<'a> Entry<'a> {
             found.retain(|entity| wanted.contains("*") || entity.tags.iter().any(|tag| wanted.contains(tag.as_str())));
             entry.schema_tags = Some(found);
         }
+
         entry.apply_format(state, context, query, guard)?;
         if query.is(Parameter::REFERENCE_FORMAT, "qualified") && context != DEFAULT_CONTEXT {
             for reference in &mut entry.content.to_mut().references {
@@ -73,6 +74,7 @@ impl<'a> Entry<'a> {
                 reference.subject = format!(":{}:{}", target.context, target.name);
             }
         }
+
         Ok(entry)
     }
 
@@ -87,6 +89,7 @@ impl<'a> Entry<'a> {
         if !is_reformatted(&self.content, query) {
             return Ok(());
         }
+
         let schema = parse(state, context, &self.content, guard)?;
         if let Some(text) = schema.resolved().map_err(ApiError::invalid_schema)?.or_else(|| schema.serialized()) {
             self.content.to_mut().text = text;
@@ -106,6 +109,7 @@ pub(super) fn check_references(state: &State, context: &str, content: &Content, 
     if !guard.is_restricted() {
         return Ok(());
     }
+
     let mut pending = vec![(context, content)];
     let mut seen = OrdSet::new();
     while let Some((context, content)) = pending.pop() {
@@ -117,6 +121,7 @@ pub(super) fn check_references(state: &State, context: &str, content: &Content, 
             }
         }
     }
+
     Ok(())
 }
 

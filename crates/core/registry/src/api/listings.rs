@@ -29,6 +29,7 @@ pub(super) fn subjects(state: &State, query: &Query, guard: Guard<'_>) -> Respon
         .filter_map(|subject| subject.latest(visibility))
         .map(|version| version.subject.to_string())
         .collect();
+
     names.sort_unstable();
     Response::json(&query.page(names))
 }
@@ -38,6 +39,7 @@ pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResu
     let visibility = query.visibility();
     let selection = Selection::new(query, "");
     let mut subjects = selection.subjects(state, guard);
+
     let mut aliases = OrdMap::<SubjectName, Vec<&SubjectName>>::new();
     if query.flag(Parameter::ALIASES) {
         let selected = state.aliases().filter(|(alias, _)| selection.contains(alias) && guard.can_see(&alias.name));
@@ -45,29 +47,35 @@ pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResu
         let others = aliases.keys().filter(|target| !selection.contains(target) && guard.can_see(&target.name));
         subjects.extend(others.filter_map(|target| state.subject(target)));
     }
+
     let is_latest_only = query.flag(Parameter::LATEST_ONLY);
     let rule_type = query.get(Parameter::RULE_TYPE);
+
     let versions = subjects.into_iter().flat_map(|subject| {
         if is_latest_only { Vec::from_iter(subject.latest(visibility)) } else { subject.versions(visibility).collect() }
     });
     let versions = query.page(versions.filter(|version| {
         rule_type.is_none_or(|wanted| version.schema.content.rule_set.as_ref().is_some_and(|it| it.has_type(wanted)))
     }));
+
     let mut body = String::from("[");
     for (index, version) in versions.into_iter().enumerate() {
         if index > 0 {
             body.push(',');
         }
+
         body.push_str(&to_json(&Entry {
             aliases: aliases.get(&version.subject).map(Vec::as_slice),
             ..Entry::stored(version)
         }));
+
         if body.len() >= MAX_LISTING_BYTES {
             return Err(Code::BadRequest.with(format!(
                 "The response would exceed {MAX_LISTING_BYTES} bytes. Use offset and limit to get it in parts."
             )));
         }
     }
+
     body.push(']');
     Ok(Response::text(body))
 }
@@ -81,6 +89,7 @@ pub(super) fn versions(call: &Call<'_>) -> ApiResult<Response> {
     if versions.is_empty() {
         return Err(ApiError::subject_not_found(&call.subject));
     }
+
     let numbers = versions
         .into_iter()
         .filter(|version| version.is_deleted || !is_deleted_only)

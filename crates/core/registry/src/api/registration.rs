@@ -24,13 +24,16 @@ use crate::subject::GLOBAL_CONTEXT;
 pub(super) fn register(call: &Call<'_>, node: &NodeSettings, submission: &Submission) -> ApiResult<Decision> {
     let Call { state, subject, .. } = call;
     require_valid_name(state, subject)?;
+
     if subject.is_context() || subject.context == GLOBAL_CONTEXT {
         return Err(invalid_subject(subject));
     }
+
     let candidate = Candidate::new(call, subject, submission)?;
     if let Some(version) = find_existing(call, &candidate, submission) {
         return Ok(respond(call, version.number, version.id, &version.schema.content)?.into());
     }
+
     require_writable(state, subject)?;
     let new = match (state.mode(subject).is_import(), submission.id) {
         (false, None) => plan_registration(call, node, &candidate, submission)?,
@@ -82,6 +85,7 @@ fn plan_registration(
     if let Some(requested) = requested_number(submission).filter(|&requested| requested != number) {
         return Err(ApiError::invalid_schema(format!("the next version is {number}, not {requested}")));
     }
+
     compatibility::require_compatible(call, node, candidate)?;
     let mut content = candidate.content.clone();
     if submission.version.is_some()
@@ -90,6 +94,7 @@ fn plan_registration(
     {
         content.metadata.get_or_insert_default().properties.insert(VERSION_PROPERTY.to_owned(), number.to_string());
     }
+
     let id = match find_identical(call, &content).or_else(|| find_deleted(candidate, &content)) {
         Some(known) => {
             content.clone_from(&known.schema.content);
@@ -122,22 +127,26 @@ fn find_deleted<'a>(candidate: &Candidate<'a>, content: &Content) -> Option<&'a 
 fn plan_import(call: &Call<'_>, candidate: &Candidate<'_>, id: i32, number: Option<i32>) -> ApiResult<NewVersion> {
     let Call { state, subject, .. } = call;
     candidate.valid_schema()?;
+
     let content = match state.context(&subject.context).and_then(|context| context.find(SchemaKey::Id(id))) {
         None => candidate.content.clone(),
         Some(known) if candidate.is_same_as(known) => known.schema.content.clone(),
         Some(_) => return Err(Code::NotPermitted.with(format!("Id {id} already belongs to a different schema."))),
     };
+
     let number = number.map_or_else(|| next_number(call), Ok)?;
     if state.subject(subject).is_some_and(|it| it.unreadable.contains(&number)) {
         let message = format!("Version {number} of subject '{subject}' has an unreadable record. Use another number.");
         return Err(Code::NotPermitted.with(message));
     }
+
     if let Some(used) = state.version(subject, number).filter(|used| used.id != id) {
         return Err(Code::NotPermitted.with(format!(
             "Version {number} of subject '{subject}' already has the id {}. Delete it permanently to replace it.",
             used.id
         )));
     }
+
     Ok(NewVersion { number, id, content })
 }
 
@@ -145,6 +154,7 @@ fn write(call: &Call<'_>, new: &NewVersion) -> ApiResult<Decision> {
     let state = call.state;
     let subject = &call.subject;
     let mut batch = Batch::new(state);
+
     // Remove earlier soft-deleted versions that have the same id as the new version, unless another schema references
     // them.
     for old in state.subject(subject).into_iter().flat_map(|it| it.versions_with(SchemaKey::Id(new.id))) {
@@ -152,6 +162,7 @@ fn write(call: &Call<'_>, new: &NewVersion) -> ApiResult<Decision> {
             batch.remove_version(old);
         }
     }
+
     batch.add_version(&SchemaValue { subject, version: new.number, id: new.id, content: &new.content, deleted: false });
     let response = respond(call, new.number, new.id, &new.content)?;
     batch.finish(response, "The schema is too large. Split it into schemas that reference each other.")

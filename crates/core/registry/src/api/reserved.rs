@@ -18,6 +18,7 @@ pub(super) fn violations<'a>(
     let reserved = names(new);
     let mut released = previous.map(names).unwrap_or_default();
     released.retain(|name| !reserved.contains(name));
+
     let used = schema.top_level_fields().into_iter().filter(move |name| reserved.contains(name));
     let released = released.into_iter().map(|name| (name, "must stay in"));
     released.chain(used.map(|name| (name, "cannot be used, because it is in"))).map(|(name, problem)| {

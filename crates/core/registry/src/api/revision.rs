@@ -23,6 +23,7 @@ pub(super) fn inherit_schema(call: &Call<'_>, subject: &SubjectName, content: &m
     {
         return Err(ApiError::invalid_schema("a request that changes schemaType or references needs a schema"));
     }
+
     content.format = latest.format;
     content.references.clone_from(&latest.references);
     content.text.clone_from(&latest.text);
@@ -41,6 +42,7 @@ pub(super) fn edit_tags(
     if previous.is_none() && !edits.is_explicit() {
         return Ok(());
     }
+
     let schema =
         state.parse(&subject.context, content, Strictness::Stored, allowance).map_err(ApiError::invalid_schema)?;
     let mut added = Vec::new();
@@ -48,11 +50,13 @@ pub(super) fn edit_tags(
         read(call, previous)?;
         let parsed = previous.parse(state, allowance).map_err(ApiError::invalid_schema)?;
         added = parsed.tags().map_err(ApiError::invalid_schema)?;
+
         // Skip the tags that are already there, because those of a referenced type cannot be written.
         let own = schema.tags().map_err(ApiError::invalid_schema)?;
         let present: OrdSet<_> = own.iter().map(identity).collect();
         added.retain(|tags| !present.contains(&identity(tags)));
     }
+
     added.extend_from_slice(&edits.added);
     content.text = schema.with_tags(&added, &edits.removed).map_err(ApiError::invalid_schema)?;
     Ok(())
@@ -63,6 +67,7 @@ pub(super) fn from_tag_change(call: &Call<'_>, base: &Version, change: &TagChang
     let base = read(call, base)?;
     let mut metadata = change.metadata.as_ref().or(base.metadata.as_ref()).cloned().unwrap_or_default();
     metadata.properties.remove(VERSION_PROPERTY);
+
     // The rules build on the latest version, whichever version supplies the schema.
     let rule_set = change.rule_set.clone().unwrap_or_else(|| {
         let latest = call.state.latest(&call.subject, Visibility::Live);
@@ -71,6 +76,7 @@ pub(super) fn from_tag_change(call: &Call<'_>, base: &Version, change: &TagChang
         merged.remove(&change.rules_to_remove);
         merged
     });
+
     Ok(Submission {
         content: Content { metadata: Some(metadata), rule_set: Some(rule_set), ..base.clone() },
         id: None,

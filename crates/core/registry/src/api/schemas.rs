@@ -28,13 +28,16 @@ pub(super) fn get_immediately(
     {
         return None;
     }
+
     let call = call_for_subject(state, query, guard);
     let version = find_in_requested_context(&call, key, guard)?;
+
     // The subject may have just been given this id in another context, where the id means a different schema.
     let is_uncertain = searches_other_contexts(&call, key) && version.subject != call.subject;
     if is_uncertain || is_reformatted(&version.schema.content, query) {
         return None;
     }
+
     respond(state, key, version, view, query, guard).ok()
 }
 
@@ -57,12 +60,14 @@ pub(super) fn get(
             .or(near),
         SchemaKey::Id(_) => near,
     };
+
     let version = found.ok_or_else(|| {
         if let Some(hidden) = find_in_requested_context(&call, key, Guard(None)) {
             // The schema exists, but the client may not see it. Run the permission check only to record the denial in
             // the audit log. The client still gets "not found".
             drop(guard.check_read(&hidden.subject));
         }
+
         Code::SchemaNotFound.with(match key {
             SchemaKey::Id(id) => format!("Schema {id} not found"),
             SchemaKey::Guid(guid) => format!("Schema {guid} not found"),

@@ -37,10 +37,12 @@ pub(super) fn update_config(state: &State, scope: &SubjectName, update: &ConfigU
     let old = state.own_config(scope);
     let new = update.apply(old.unwrap_or(&Config::default()))?;
     require_writable(state, scope)?;
+
     let mut batch = Batch::new(state);
     if old != Some(&new) {
         batch.push(LogRecord::config(scope, &new));
     }
+
     batch.finish(Response::json(&ConfigUpdate::body_of(&new)), SHORTEN)
 }
 
@@ -49,6 +51,7 @@ pub(super) fn delete_config(state: &State, node: &NodeSettings, scope: &SubjectN
     if state.own_config(scope).is_none() && !scope.is_top_level() {
         return Err(ApiError::subject_not_found(scope));
     }
+
     require_writable(state, scope)?;
     let mut batch = Batch::new(state);
     batch.remove(&Key::Config(scope.clone()));
@@ -68,16 +71,19 @@ pub(super) fn set_mode(state: &State, scope: &SubjectName, mode: Option<Mode>, q
     if mode == Some(Mode::Forward) && !scope.is_global() {
         return Err(Code::InvalidMode.with("Only the global context, :.__GLOBAL:, can have the mode FORWARD."));
     }
+
     let mut batch = Batch::new(state);
     if mode.is_none() {
         batch.remove(&Key::Mode(scope.clone()));
     }
+
     if let Some(mode) = mode.filter(|&mode| state.own_mode(scope) != Some(mode)) {
         if mode == Mode::Import && state.mode(scope) != Mode::Import && !query.flag(Parameter::FORCE) {
             purge_for_import(state, &mut batch, scope)?;
         }
         batch.push(LogRecord::mode(scope, mode));
     }
+
     let remedy = "Delete the soft-deleted subjects permanently first, or set force=true to keep them.";
     batch.finish(mode_response(mode), remedy)
 }
@@ -89,13 +95,16 @@ pub(super) fn delete_mode(state: &State, scope: &SubjectName, query: &Query) -> 
     if old.is_none() && !is_recursive {
         return Err(ApiError::subject_not_found(scope));
     }
+
     let mut batch = Batch::new(state);
     batch.remove(&Key::Mode(scope.clone()));
+
     if is_recursive {
         for subject in state.scopes_with_mode().filter(|&other| other != scope && scope.contains(other)) {
             batch.remove(&Key::Mode(subject.clone()));
         }
     }
+
     batch.finish(mode_response(old), "Delete the modes of some subjects one at a time, then try again.")
 }
 
@@ -116,6 +125,7 @@ fn purge_for_import<'a>(state: &'a State, batch: &mut Batch<'a>, scope: &Subject
             live.subject
         )));
     }
+
     for subject in subjects {
         for version in subject.versions(Visibility::All) {
             // No guard is needed: an import requires `Administer`, which covers all subjects.
@@ -123,10 +133,12 @@ fn purge_for_import<'a>(state: &'a State, batch: &mut Batch<'a>, scope: &Subject
                 !is_global && !scope.contains(&referrer.subject)
             })?;
         }
+
         if let Some(version) = subject.latest(Visibility::All) {
             batch.remove_versions(&version.subject);
         }
     }
+
     Ok(())
 }
 
@@ -147,5 +159,6 @@ fn mode_response(mode: Option<Mode>) -> Response {
         #[serde(skip_serializing_if = "Option::is_none")]
         mode: Option<Mode>,
     }
+
     Response::json(&Body { mode })
 }

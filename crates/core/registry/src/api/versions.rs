@@ -42,9 +42,11 @@ pub(super) fn look_up(call: &Call<'_>, submission: &Submission) -> ApiResult<Res
         if let Some(version) = live.or_else(|| candidate.find(|it| it.is_deleted && it.is_visible(visibility))) {
             return Ok(version);
         }
+
         candidate.schema()?;
         Err(schema_not_found())
     })?;
+
     Ok(Response::json(&Entry {
         ts: None,
         deleted: None,
@@ -58,6 +60,7 @@ pub(super) fn find_by_metadata(call: &Call<'_>) -> ApiResult<Response> {
     if query.all(Parameter::KEY).count() != query.all(Parameter::VALUE).count() {
         return Err(Code::BadRequest.with("Each 'key' parameter needs one 'value' parameter."));
     }
+
     select(state, subject, VersionSelector::Latest, query.visibility())?;
     let found = state.versions(subject, query.visibility()).into_iter().rfind(|version| {
         query

@@ -66,7 +66,9 @@ pub(super) fn submission(body: &[u8]) -> ApiResult<Box<Submission>> {
         schema_tags_to_remove: Option<Vec<EntityTags>>,
         propagate_schema_tags: Option<bool>,
     }
+
     check(body, SUBMISSION, PROVENANCE)?;
+
     let mut fields: SchemaFields = decode(body)?;
     let tags: TagFields = decode(body)?;
     let tags = TagEdits {
@@ -74,18 +76,23 @@ pub(super) fn submission(body: &[u8]) -> ApiResult<Box<Submission>> {
         removed: tags.schema_tags_to_remove.unwrap_or_default(),
         is_propagated: tags.propagate_schema_tags == Some(true),
     };
+
     let id = fields.id.filter(|&id| id >= 0);
+
     // Explicit tags apply to the next version, even if an earlier version already has them.
     let version = version(fields.version)?.or_else(|| tags.is_explicit().then_some(VersionSelector::Latest));
     fields.schema.get_or_insert_default();
+
     let content = fields.into_content().map_err(ApiError::invalid_schema)?;
     content.rule_set.iter().try_for_each(RuleSet::validate)?;
+
     let submission = Submission { content, id, version, tags };
     let has_change =
         version.is_some() || submission.content.metadata.is_some() || submission.content.rule_set.is_some();
     if !submission.has_text() && !has_change {
         return Err(ApiError::invalid_schema("the field 'schema' is missing or empty"));
     }
+
     Ok(Box::new(submission))
 }
 
@@ -102,13 +109,16 @@ pub(super) fn tag_change(body: &[u8]) -> ApiResult<Box<TagChange>> {
         #[serde(deserialize_with = "null_as_default")]
         rules_to_remove: Vec<String>,
     }
+
     check(body, TAG_CHANGE, &[])?;
     let Body { new_version, tags_to_add, tags_to_remove, metadata, rule_set, rules_to_merge, rules_to_remove } =
         decode(body)?;
     if rule_set.is_some() && (rules_to_merge.is_some() || !rules_to_remove.is_empty()) {
         return Err(Code::InvalidRuleSet.with("Send either ruleSet, or rulesToMerge and rulesToRemove."));
     }
+
     rule_set.iter().chain(&rules_to_merge).try_for_each(RuleSet::validate)?;
+
     let added = tags_to_add.unwrap_or_default();
     let removed = tags_to_remove.unwrap_or_default();
     Ok(Box::new(TagChange {
@@ -131,6 +141,7 @@ pub(super) fn mode(body: &[u8]) -> ApiResult<Option<Mode>> {
     struct Body {
         mode: Option<String>,
     }
+
     check(body, &["mode"], &[])?;
     decode::<Body>(body)?.mode.as_deref().map(Mode::parse).transpose()
 }
@@ -161,11 +172,13 @@ fn check_fields(object: &Map<String, Value>, known: Fields, tolerated: Fields) -
             }
             return Err(ApiError::unsupported(Code::InvalidBody, "field", name, known));
         }
+
         if let Some(fields) = nested_fields(name) {
             let objects = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
             objects.iter().filter_map(Value::as_object).try_for_each(|object| check_fields(object, fields, &[]))?;
         }
     }
+
     Ok(())
 }
 

@@ -34,12 +34,14 @@ impl Query {
                 query.add(parameter, value)?;
                 continue;
             }
+
             let is_default = value.is_empty() || value.eq_ignore_ascii_case("false");
             if !is_default && !Parameter::CARRIED_OVER.iter().any(|parameter| parameter.has_name(&name)) {
                 let names: Vec<_> = known.iter().map(|parameter| parameter.name).collect();
                 return Err(ApiError::unsupported(Code::BadRequest, "parameter", &name, &names));
             }
         }
+
         Ok(query)
     }
 
@@ -52,11 +54,13 @@ impl Query {
             Kind::Integer => value.parse::<i64>().is_err().then(|| "an integer".to_owned()),
             Kind::Text | Kind::List => None,
         };
+
         if !value.is_empty()
             && let Some(expected) = expected
         {
             return Err(ApiError::invalid_value(Code::BadRequest, parameter.name, &value, &expected));
         }
+
         let earlier = if parameter.kind == Kind::List { None } else { self.all(parameter).next() };
         match earlier {
             None => self.parameters.push((parameter, value)),
@@ -66,6 +70,7 @@ impl Query {
                 return Err(ApiError::invalid_value(Code::BadRequest, parameter.name, &value, &expected));
             }
         }
+
         Ok(())
     }
 

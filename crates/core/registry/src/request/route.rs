@@ -19,6 +19,7 @@ pub(super) fn parse(http: &HttpRequest<'_>) -> ApiResult<(Operation, Query)> {
         ["contexts", context, rest @ ..] if !rest.is_empty() => (Some(parse_context(context)?), rest),
         all => (None, all),
     };
+
     let operation = route(http, segments, context.as_deref().unwrap_or(DEFAULT_CONTEXT))?;
     let query = Query::parse(http.query, Parameter::of(&operation), context)?;
     Ok((operation, query))
@@ -30,6 +31,7 @@ fn route(http: &HttpRequest<'_>, segments: &[&str], context: &str) -> ApiResult<
     };
     let by_id =
         |id: &str, view| only("GET", Operation::Schema(SchemaKey::Id(id.parse().map_err(|_| no_route())?), view));
+
     let by_guid = |guid: &str, view| only("GET", Operation::Schema(parse_guid(guid)?, view));
     match *segments {
         ["schemas", "ids", id] => by_id(id, SchemaView::Entry),

@@ -30,6 +30,7 @@ impl Allowance {
         if self.spent_bytes.get() <= MAX_PARSED_BYTES {
             return Ok(());
         }
+
         Err(format!(
             "the request needs to parse more than {MAX_PARSED_BYTES} bytes of schemas and their references. Try again, \
              because a search resumes where it stopped. If the error persists, delete old versions, use a level that \

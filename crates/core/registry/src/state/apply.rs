@@ -20,6 +20,7 @@ impl State {
         let Some(Update { key, spelling, value, timestamp_ms }) = change.0 else { return };
         self.sequence += 1;
         self.track_spelling(&key, spelling, value.as_ref());
+
         match (key, value) {
             (Key::Schema(subject, number), Some(Value::Schema { id, is_deleted, schema })) => {
                 let schema = self.share(&subject.context, *schema);
@@ -51,15 +52,18 @@ impl State {
             self.counts.held_bytes -= spellings.remove(index).held_bytes;
         }
         self.counts.held_bytes += spelling.held_bytes;
+
         if value.is_some() {
             spellings.reserve_exact(1);
             spellings.push(spelling);
         }
+
         if value.is_none() && !spellings.is_empty() {
             self.orphans.insert(key.clone());
         } else {
             self.orphans.remove(key);
         }
+
         if !spellings.is_empty() {
             self.spellings.insert(key.clone(), spellings);
         }
@@ -79,6 +83,7 @@ impl State {
         let number = version.number;
         let context = self.context_mut(&name.context);
         context.max_id = context.max_id.max(version.id);
+
         let subject = context.subjects.entry(name.name.clone()).or_default();
         subject.unreadable.remove(&number);
         subject.records.insert(number, Arc::new(version));
@@ -90,6 +95,7 @@ impl State {
     fn reserve(&mut self, name: &SubjectName, number: i32, id: Option<i32>) {
         let context = self.context_mut(&name.context);
         context.max_id = context.max_id.max(id.unwrap_or(0));
+
         let subject = context.subjects.entry(name.name.clone()).or_default();
         subject.records.remove(&number);
         subject.unreadable.insert(number);
@@ -116,6 +122,7 @@ impl State {
             self.refresh_subject(scope);
             return;
         }
+
         let names: Vec<String> = self.context_mut(&scope.context).subjects.keys().cloned().collect();
         for name in names {
             self.refresh_subject(&SubjectName { context: scope.context.clone(), name });
@@ -143,6 +150,7 @@ impl State {
                 self.show(&version);
             }
         }
+
         self.counts.subjects += usize::from(self.latest(name, Visibility::Live).is_some());
         if self.subject(name).is_some_and(|subject| !subject.has_records()) {
             self.context_mut(&name.context).subjects.remove(&name.name);
@@ -158,6 +166,7 @@ impl State {
         if !record.is_deleted && !is_covered {
             return Some(Arc::clone(record));
         }
+
         // The version is purged even if its `DELETE_SUBJECT` record comes after `CLEAR_SUBJECT`. The current
         // `DELETE_SUBJECT` may have superseded an older one that was written before `CLEAR_SUBJECT`.
         (!self.precedes_clear(record)).then(|| Arc::new(Version { is_deleted: true, ..Version::clone(record) }))
@@ -168,6 +177,7 @@ impl State {
         let is_new_id = context.find(SchemaKey::Id(version.id)).is_none();
         context.show(version);
         self.counts.schemas += usize::from(is_new_id);
+
         for reference in &version.schema.content.references {
             let referrers = self.referrers.entry(reference.target(&version.subject.context)).or_default();
             referrers.insert(version.sequence, Arc::clone(version));
@@ -179,10 +189,12 @@ impl State {
         let Some(version) = context.hide(&name.name, number) else { return };
         let was_last_use = context.find(SchemaKey::Id(version.id)).is_none();
         self.counts.schemas -= usize::from(was_last_use);
+
         for reference in &version.schema.content.references {
             let target = reference.target(&name.context);
             let mut referrers = self.referrers.remove(&target).unwrap_or_default();
             referrers.remove(&version.sequence);
+
             if !referrers.is_empty() {
                 self.referrers.insert(target, referrers);
             }

@@ -24,11 +24,13 @@ impl Cache {
     pub(super) fn add(&mut self, schema: Arc<Schema>, text_bytes: usize) {
         let text_bytes = text_bytes.max(MIN_TEXT_BYTES);
         self.text_bytes += text_bytes;
+
         while self.text_bytes > MAX_TEXT_BYTES
             && let Some((_, evicted_bytes)) = self.schemas.pop_front()
         {
             self.text_bytes -= evicted_bytes;
         }
+
         self.schemas.push_back((schema, text_bytes));
     }
 }

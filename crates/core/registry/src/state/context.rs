@@ -82,9 +82,11 @@ impl Context {
     pub(super) fn show(&mut self, version: &Arc<Version>) {
         self.by_id.insert((version.id, version.sequence), Arc::clone(version));
         self.by_guid.insert((version.schema.guid, version.id, version.sequence), Arc::clone(version));
+
         let subject = self.subjects.entry(version.subject.name.clone()).or_default();
         subject.versions.insert(version.number, Arc::clone(version));
         subject.by_key.extend(index_entries(version));
+
         if !version.is_deleted {
             subject.live.insert(version.number);
         }
@@ -95,9 +97,11 @@ impl Context {
         let subject = self.subjects.get_mut(subject)?;
         let version = subject.versions.remove(&number)?;
         subject.live.remove(&number);
+
         for entry in index_entries(&version) {
             subject.by_key.remove(&entry);
         }
+
         self.by_id.remove(&(version.id, version.sequence));
         self.by_guid.remove(&(version.schema.guid, version.id, version.sequence));
         Some(version)

@@ -51,6 +51,7 @@ impl State {
         let mut stack = vec![Frame { target: None, pending: content.references.iter() }];
         let mut resolved = Vec::new();
         let mut seen = OrdSet::new();
+
         let mut ancestors = OrdSet::new();
         let mut expanded = OrdSet::new();
         while let Some(frame) = stack.last_mut() {
@@ -60,27 +61,33 @@ impl State {
                     ancestors.remove(&version.sequence);
                     resolved.push(Reference { name, text: &version.schema.content.text });
                 }
+
                 stack.pop();
                 continue;
             };
+
             allowance.spend(REFERENCE_OVERHEAD_BYTES + reference.name.len() + reference.subject.len())?;
             let context = referrer.map_or(context, |(_, version)| version.subject.context.as_str());
             let target = self.target(context, reference, content.format)?;
             if ancestors.contains(&target.sequence) {
                 return Err(format!("version {} of subject '{}' references itself", target.number, target.subject));
             }
+
             if !seen.insert((reference.name.as_str(), target.sequence)) {
                 continue;
             }
             if seen.len() > MAX_REFERENCES {
                 return Err(format!("the schema has more than {MAX_REFERENCES} direct and indirect references"));
             }
+
             ancestors.insert(target.sequence);
+
             // If the target was reached under another name, its references are already listed.
             let is_new = expanded.insert(target.sequence);
             let pending = if is_new { target.schema.content.references.iter() } else { slice::Iter::default() };
             stack.push(Frame { target: Some((reference.name.as_str(), target)), pending });
         }
+
         Ok(resolved)
     }
 
@@ -91,6 +98,7 @@ impl State {
             Some(target) => format!("has the format {} instead of {format}", target.schema.content.format),
             None => "does not exist".to_owned(),
         };
+
         let name = excerpt(&reference.name);
         let subject = excerpt(&subject.to_string());
         Err(format!("the reference '{name}' points to version {number} of subject '{subject}', which {problem}"))

@@ -34,6 +34,7 @@ impl Version {
         if let Some(schema) = parsed.upgrade() {
             return Ok(schema);
         }
+
         let allowance = Allowance::default();
         let schema = Arc::new(self.parse(state, &allowance)?);
         *parsed = Arc::downgrade(&schema);
@@ -45,9 +46,11 @@ impl Version {
         if let Some(forms) = self.schema.forms.get() {
             return Some(forms);
         }
+
         let schema = self.parse(state, allowance).ok()?;
         let text = if self.schema.content.references.is_empty() { None } else { schema.resolved().ok().flatten() };
         allowance.spend(text.as_ref().map_or(0, String::len)).ok()?;
+
         let inlined = text.and_then(|text| Schema::parse(schema.format(), &text, &[], Strictness::Stored).ok());
         let forms = Forms { own: Fingerprints::of(&schema), inlined: inlined.as_ref().map(Fingerprints::of) };
         Some(self.schema.forms.get_or_init(|| forms))
