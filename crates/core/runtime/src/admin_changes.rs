@@ -86,6 +86,7 @@ impl AdminChange {
             _ => {
                 let mut has_failed = false;
                 body.for_each_error(|_| has_failed = true);
+
                 if has_failed {
                     // The retry is the event.
                     *last_commit.0.lock() = None;

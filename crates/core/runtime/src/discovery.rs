@@ -70,6 +70,7 @@ pub fn cluster_requests(peer: &PeerVersions) -> Vec<RequestBody> {
     if is_controller(peer) {
         return vec![DescribeClusterRequest { endpoint_type: ENDPOINT_TYPE_CONTROLLER, ..Default::default() }.into()];
     }
+
     let endpoint_type = ENDPOINT_TYPE_BROKER;
     let include_fenced_brokers = lists_fenced_brokers(peer);
     let brokers = DescribeClusterRequest { endpoint_type, include_fenced_brokers, ..Default::default() };
@@ -87,10 +88,12 @@ pub fn read_cluster(
 ) -> Result<Cluster, DiscoveryError> {
     let version = peer.metadata_version().map_or(Ok(()), ottla_engine::check_metadata_version);
     version.map_err(DiscoveryError::UnsupportedVersion)?;
+
     let [ResponseBody::DescribeCluster(described), rest @ ..] = responses else {
         return Err(DiscoveryError::Incomplete);
     };
     check(described.error_code)?;
+
     let id = described.cluster_id.clone();
     let endpoint = |host: &str, port| Endpoint { host: host.to_owned(), port };
     let listed = described.brokers.iter().map(|it| (it.broker_id, endpoint(&it.host, it.port.try_into().unwrap_or(0))));
@@ -105,16 +108,21 @@ pub fn read_cluster(
         }
         return Ok(Cluster { id, controllers, controller_ids, brokers: [].into(), node_ids: None, is_remote: false });
     }
+
     let [ResponseBody::DescribeQuorum(quorum)] = rest else { return Err(DiscoveryError::ControllersUnknown) };
     check(quorum.error_code)?;
+
     let partition = quorum.topics.first().and_then(|topic| topic.partitions.first());
     check(partition.map_or(0, |partition| partition.error_code))?;
+
     let listeners = quorum.nodes.iter().filter_map(|node| node.listeners.first());
     let controllers: Vec<Endpoint> = listeners.map(|it| endpoint(&it.host, it.port)).collect();
     if controllers.is_empty() {
         return Err(DiscoveryError::ControllersUnknown);
     }
+
     let controller_ids: BTreeSet<i32> = quorum.nodes.iter().map(|node| node.node_id).collect();
+
     // Controllers that are not voters appear as observers.
     let observers = partition.iter().flat_map(|partition| &partition.observers).map(|observer| observer.replica_id);
     let brokers = BTreeMap::from_iter(listed);

@@ -46,20 +46,25 @@ impl<S, E> Inbox<S, E> {
                 self.push(own.drain(..));
                 continue;
             };
+
             let (state, batch) = &mut *guard;
             std::mem::swap(batch, &mut *self.entries.lock());
+
             // The caller's entries come last. Any reports of the same log that are in the inbox are older.
             batch.append(own);
+
             if !batch.is_empty() {
                 step(state, batch);
                 debug_assert!(batch.is_empty(), "a step takes all entries");
                 batch.shrink_to(RETAINED_CAPACITY);
             }
+
             drop(guard);
             if self.entries.lock().is_empty() {
                 return true;
             }
         }
+
         false
     }
 

@@ -94,6 +94,7 @@ impl PendingChecks {
         if tier == Tier::Inline && self.jobs.iter().map(|job| job.records.len()).sum::<usize>() > INLINE_BYTES {
             return Err(Deferral::MoveTo(Tier::Light));
         }
+
         while let Some(job) = self.jobs.get(self.results.len()) {
             let result = self.attempt(job, tier, registry)?;
             self.results.push(result);
@@ -121,6 +122,7 @@ impl PendingChecks {
             }
             max_decompressed_bytes = max_decompressed_bytes.min(SCHEMA_DECOMPRESSED_BYTES);
         }
+
         let limit = tier.limit().filter(|(limit_bytes, _)| *limit_bytes < max_decompressed_bytes);
         let max_decompressed_bytes = limit.map_or(max_decompressed_bytes, |(limit_bytes, _)| limit_bytes);
         let result = check(&job.records, &ValidationRules { max_decompressed_bytes, ..job.rules });
@@ -140,16 +142,19 @@ impl PendingChecks {
         let Some(registry) = registry else {
             return Ok(Err(unavailable("the schema registry is not running")));
         };
+
         let view = BatchView::parse(&batch.bytes).expect("a checked batch is well-formed");
         let body = match view.decompressed(SCHEMA_DECOMPRESSED_BYTES) {
             Ok(body) => body,
             Err(error) => return Ok(Err(too_large(&error))),
         };
+
         // The batch has passed its other checks, so every record parses.
         let records = RecordIter::new(view.header(), &body).map_while(Result::ok);
         let Err(rejection) = validate(records, body.len(), rules, registry) else {
             return Ok(Ok(()));
         };
+
         match &self.caught_up {
             None if rejection.has_unknown_schema => Err(Deferral::CatchUp),
             Some(Err(reason)) if rejection.has_unknown_schema => Ok(Err(unavailable(reason))),

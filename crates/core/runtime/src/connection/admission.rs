@@ -85,6 +85,7 @@ impl Received {
             "The request has {size_bytes} bytes, but the memory of this node limits socket.request.max.bytes to \
              {max_bytes}. Send fewer records at once, or give the node more memory."
         );
+
         let response =
             explained_failure(&self.request.body, self.request.version, ErrorCode::MessageTooLarge, &message);
         self.rejection = response.map(Box::new);
@@ -141,12 +142,14 @@ impl Admission {
         let is_cheap = cost == Cost::Cheap;
         let size_bytes = frame.len();
         let budget_bytes = (is_cheap && size_bytes > EXPENSIVE_BYTES).then_some(PRODUCE_BUDGET_BYTES);
+
         let next_id = || RequestId(self.requests.fetch_add(1, Ordering::Relaxed) + 1);
         match decode_supported_request(frame.clone(), &|api| listener_type.supports(api), budget_bytes) {
             Ok(request) if is_cheap && exceeds_step(&request.body) => Ok(Decoded::Expensive),
             Ok(DecodedRequest { header, body, extra_bytes }) => {
                 let correlation_id = header.correlation_id;
                 let version = header.version;
+
                 let client_id = header.client_id;
                 let request = Box::new(Request { id: next_id(), origin: Arc::clone(origin), client_id, version, body });
                 Ok(Decoded::Request(Received {
@@ -181,12 +184,14 @@ impl Admission {
         let meter =
             if has_quotas { self.quotas.begin(listener_type, throttle, &mut request, size_bytes, clock) } else { None };
         let id = request.id;
+
         let version = request.version;
         let api = request.body.api_key();
         let split = match rejection {
             Some(response) => Split::Rejected(*response),
             None => split_request(request, self.max_page_partitions),
         };
+
         // Nothing may be pipelined behind a split request, because its parts reach the engine one at a time.
         let pipelined_api = if matches!(split, Split::Whole(_)) { pipelined(api) } else { None };
         Admitted { head: RequestHead { id, correlation_id, version, pipelined_api }, meter, split }
@@ -203,6 +208,7 @@ fn explain_version(frame: &Bytes, api: ApiKey, version: i16) -> String {
     } else {
         format!("the newest version is {}", versions.end())
     };
+
     let client_id = client_id.escape_debug().to_string();
     format!("{} version {version} from the client \"{client_id:.100}\" is not supported: {problem}", api.name())
 }

@@ -151,6 +151,7 @@ impl Authentication {
         if let State::Exchanging { mechanism, session, is_framed: false } = state {
             return Action::Verify(session, frame, Exchange { mechanism, header: None });
         }
+
         let api = api_of(&frame).map_or("an unknown request", ApiKey::name);
         let request = decode_supported_request(frame, &|_| true, Some(MAX_DECODED_BYTES)).ok();
         Action::Done(match (state, request.map(|DecodedRequest { header, body, .. }| (header, body))) {
@@ -182,10 +183,12 @@ impl Authentication {
                 SaslHandshakeResponse { error_code: code.code(), mechanisms, ..Default::default() },
             )
         };
+
         let Some(&mechanism) = enabled.iter().find(|mechanism| mechanism.name() == name) else {
             let reason = format!("the SASL mechanism {name:.32} is not enabled");
             return respond(ErrorCode::UnsupportedSaslMechanism).and_fail(reason);
         };
+
         let outcome = respond(ErrorCode::None);
         if let Some((first, _)) = &self.first {
             if *first != mechanism {
@@ -194,6 +197,7 @@ impl Authentication {
             self.may_reauthenticate_at = now.plus_ms(MIN_REAUTHENTICATION_INTERVAL_MS);
             self.deadline = Some(now.plus_ms(self.timeout_ms.into()));
         }
+
         let session = Box::new(ServerSession::new(mechanism));
         self.state = State::Exchanging { mechanism, session, is_framed: header.version >= 1 };
         outcome
@@ -215,6 +219,7 @@ impl Authentication {
                 SaslAuthenticateResponse { auth_bytes, session_lifetime_ms, error_message, ..Default::default() };
             Outcome::respond(header, body)
         };
+
         match step {
             Step::Challenge(message) => {
                 self.state = State::Exchanging { mechanism, session: session.into(), is_framed: header.is_some() };

@@ -121,6 +121,7 @@ impl QuotaManager {
         {
             return None;
         }
+
         let is_inter_broker = is_inter_broker_request(request);
         let now = clock();
         let limits = self.limits(throttle, request, generation);
@@ -137,6 +138,7 @@ impl QuotaManager {
             }
             _ => {}
         }
+
         Some(Meter { manager: Arc::clone(self), limits, is_inter_broker })
     }
 
@@ -146,6 +148,7 @@ impl QuotaManager {
         if let Some(limits) = cached.as_ref().filter(|it| it.generation == generation && it.client_id == client_id) {
             return Arc::clone(limits);
         }
+
         let (generation, quotas) = self.quotas.lock().clone();
         let limit = |key| quotas.for_client(key, request.origin.principal.name(), client_id);
         let limits = ClientLimits {
@@ -155,6 +158,7 @@ impl QuotaManager {
             fetch: limit(QuotaKey::ConsumerByteRate),
             request: limit(QuotaKey::RequestPercentage),
         };
+
         throttle.is_timed.store(limits.request.is_some(), Ordering::Relaxed);
         Arc::clone(cached.insert(Arc::new(limits)))
     }
@@ -170,27 +174,31 @@ impl QuotaManager {
 }
 
 impl Meter {
-    /// Charges the response, mutes the connection if needed, and sets the response's throttle time. Returns that time in
-    /// ms, even if there is no response to carry it.
+    /// Charges the response, mutes the connection if needed, and sets the response's throttle time. Returns that time
+    /// in ms, even if there is no response to carry it.
     pub fn finish(self, throttle: &Throttle, response: &mut Response, now: Mono) -> u64 {
         let Self { manager, limits, is_inter_broker } = self;
         if is_inter_broker && !matches!(response, Response::Body(body) if is_inter_node_denial(body)) {
             throttle.busy_micros.store(0, Ordering::Relaxed);
             return 0;
         }
+
         let mut delay_ms = limits.request.as_ref().map_or(0, |limit| {
             let percent_seconds = throttle.busy_micros.swap(0, Ordering::Relaxed) as f64 / 1e4;
             manager.charge(limit, percent_seconds, now).min(MAX_SHORT_DELAY_MS)
         });
+
         if let Response::Body(body) = response {
             // Keep any throttle time that the controller has already set for the controller mutation quota.
             delay_ms = delay_ms.max(body.throttle_time_ms());
+
             if let Some(limit) = &limits.fetch
                 && let Some(size_bytes) = consumed_bytes(body)
             {
                 delay_ms = delay_ms.max(manager.charge(limit, size_bytes as f64, now));
             }
         }
+
         throttle.mute(now, delay_ms);
         let remaining_ms = throttle.muted_until.load(Ordering::Relaxed).saturating_sub(now.as_micros()).div_ceil(1000);
         if remaining_ms > 0 {
@@ -200,6 +208,7 @@ impl Meter {
                 body.set_throttle_time_ms(u32::try_from(remaining_ms).unwrap_or(u32::MAX));
             }
         }
+
         remaining_ms
     }
 }

@@ -134,8 +134,10 @@ impl Rules {
         if errors::EXEMPT_APIS.contains(&request.body.api_key()) {
             return None;
         }
+
         let mut candidates =
             Vec::from_iter(self.active.iter_mut().filter(|it| it.can_fire() && it.rule.selects(node, request)));
+
         // An incremental Fetch does not list its partitions, so make the consumer do without a session (KIP-227).
         if let RequestBody::Fetch(fetch) = &mut request.body
             && candidates.iter().any(|it| it.rule.needs_partitions())
@@ -146,6 +148,7 @@ impl Rules {
             }
             fetch.session_epoch = -1;
         }
+
         candidates.iter_mut().find_map(|it| it.apply(request, topic_ids))
     }
 
@@ -172,6 +175,7 @@ impl Rules {
                 return Some((active.rule.when, interruption));
             }
         }
+
         None
     }
 }
@@ -206,11 +210,13 @@ impl ActiveRule {
     /// Counts a selected request, and returns whether the rule fires on it.
     fn count_match(&mut self) -> bool {
         self.matches += 1;
+
         // The upper 53 bits give a uniform number in [0, 1).
         let mut draw = || (split_mix(&mut self.random) >> 11) as f64 / (1_u64 << 53) as f64;
         if self.matches <= self.rule.skip || self.rule.probability.is_some_and(|probability| draw() >= probability) {
             return false;
         }
+
         self.hits += 1;
         true
     }
@@ -225,6 +231,7 @@ impl ActiveRule {
         let is_selected = |key: TopicKey<'_>, index| {
             topic.is_none_or(|topic| is_same(topic, key)) && (rule.partition.is_none() || rule.partition == index)
         };
+
         let mut selected = request.body.clone();
         if rule.needs_partitions() && !selection::retain(&mut selected, &is_selected) {
             return None;
@@ -232,6 +239,7 @@ impl ActiveRule {
         if !self.count_match() {
             return None;
         }
+
         let close = || Amendment::Close(format!("fault rule {} has fired", self.id));
         let (amendment, has_rest) = match rule.effect {
             Effect::Delay | Effect::Hold => return Some(Fault::Wait(self.wait())),
@@ -241,12 +249,14 @@ impl ActiveRule {
                 let version = if rule.api == Some(ApiKey::Fetch) { FETCH_WITHOUT_SESSIONS } else { request.version };
                 let code = rule.error.expect("a valid error rule has a code");
                 let failed = failure(&selected, version, errors::at_version(code, selected.api_key(), version));
+
                 // Without a response, closing the connection is the only way to report an error.
                 let is_silent = matches!(&selected, RequestBody::Produce(it) if it.acks == 0);
                 let has_rest = rule.when == When::Before && remove(&mut request.body, &is_selected);
                 (if is_silent { close() } else { Amendment::Fail(Box::new(failed)) }, has_rest)
             }
         };
+
         Some(match amendment {
             _ if has_rest || rule.when == When::After => Fault::Amend(amendment),
             Amendment::Fail(body) => Fault::Respond(Response::Body(body)),

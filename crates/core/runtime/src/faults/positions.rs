@@ -107,6 +107,7 @@ impl Positions {
         if old_id == id {
             return None;
         }
+
         let has_read_old = |it: &&Fetcher| it.partitions.iter().any(|(topic, _)| *topic == old_id);
         self.fetchers.values().find(has_read_old).map(|it| it.client_id.as_str())
     }
@@ -131,6 +132,7 @@ impl Positions {
         if !self.resuming.contains(group) {
             return;
         }
+
         let fill = |name: &str, id: TopicId, partition: i32, committed: &mut i64| {
             if *committed < 0
                 && let Some(start) = self.starts.get(&(topic_ids(name).unwrap_or(id), partition))
@@ -138,11 +140,13 @@ impl Positions {
                 *committed = *start;
             }
         };
+
         for topic in &mut response.topics {
             for partition in &mut topic.partitions {
                 fill(&topic.name, TopicId::default(), partition.partition_index, &mut partition.committed_offset);
             }
         }
+
         for topic in response.groups.iter_mut().flat_map(|group| &mut group.topics) {
             for partition in &mut topic.partitions {
                 fill(&topic.name, topic.topic_id, partition.partition_index, &mut partition.committed_offset);
@@ -156,11 +160,13 @@ impl Positions {
         if self.members.get(group) == Some(&members) {
             return;
         }
+
         for fetcher in self.fetchers.values_mut().filter(|fetcher| members.values().any(|id| *id == fetcher.client_id))
         {
             fetcher.partitions.clear();
             fetcher.must_list = true;
         }
+
         self.members.insert(group.to_owned(), members);
     }
 
@@ -175,17 +181,20 @@ impl Positions {
         let connection = (node, request.origin.connection);
         let fetcher = self.fetchers.entry(connection).or_default();
         request.client_id.as_deref().unwrap_or_default().clone_into(&mut fetcher.client_id);
+
         let mut listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: BTreeMap::new() };
         if std::mem::take(&mut fetcher.must_list) && fetch.session_epoch > 0 {
             // The broker rejects this epoch, and the consumer starts a new session.
             fetch.session_epoch = i32::MAX;
         }
+
         for topic in &mut fetch.topics {
             let mut id = topic.topic_id;
             if id.is_zero() {
                 id = topic_ids(&topic.topic).unwrap_or_default();
                 listed.ids.insert(topic.topic.clone(), id);
             }
+
             for partition in &mut topic.partitions {
                 let key = (id, partition.partition);
                 if let Some(start) = self.starts.get(&key)
@@ -193,11 +202,13 @@ impl Positions {
                 {
                     partition.fetch_offset = *start;
                 }
+
                 fetcher.partitions.insert(key);
                 fetcher.out_of_range.remove(&key);
                 listed.offsets.insert(key, partition.fetch_offset);
             }
         }
+
         Some(listed)
     }
 
@@ -213,9 +224,11 @@ impl Positions {
                 if partition.error_code == ErrorCode::None.code() {
                     self.record_high_watermark(listed.connection, key, partition.high_watermark);
                 }
+
                 if partition.error_code != ErrorCode::OffsetOutOfRange.code() {
                     continue;
                 }
+
                 match listed.offsets.get(&key) {
                     Some(offset) if self.starts.get(&key).is_some_and(|start| (0..*start).contains(offset)) => {
                         partition.error_code = ErrorCode::NotLeaderOrFollower.code();
@@ -225,6 +238,7 @@ impl Positions {
                 }
             }
         }
+
         if ends_session {
             *response = FetchResponse { error_code: ErrorCode::FetchSessionIdNotFound.code(), ..Default::default() };
         }
@@ -254,6 +268,7 @@ impl Positions {
                 consumers.remove(&from);
             }
         }
+
         consumers.insert(connection, high_watermark);
     }
 }

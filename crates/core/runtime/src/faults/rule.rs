@@ -137,13 +137,16 @@ impl Rule {
             (self.is_for_logins() && self.effect == Effect::Throttle, "a login has no throttle time; use a delay"),
             (self.is_for_logins() && self.when == When::After, "a login changes nothing, so it has no `after`"),
         ])?;
+
         let mut apis = self.api.map_or_else(|| ApiKey::ALL.to_vec(), |api| vec![api]);
         if !self.is_for_logins() {
             apis.retain(|api| ListenerType::Broker.supports(*api) && !errors::EXEMPT_APIS.contains(api));
         }
+
         if apis.is_empty() {
             return Err("rules apply only to the APIs that clients use; for logins, select SaslAuthenticate".to_owned());
         }
+
         let topic_apis = [PARTITION_APIS, &[ApiKey::Metadata]].concat();
         for (field, is_set, selectable) in [
             ("topic", self.topic.is_some(), &*topic_apis),
@@ -157,6 +160,7 @@ impl Rule {
                 return Err(format!("no request can match, because `{field}` selects only these APIs: {selectable}"));
             }
         }
+
         self.api.zip(self.error).map_or(Ok(()), |(api, error)| self.check_error(api, error))
     }
 
@@ -172,12 +176,14 @@ impl Rule {
             let error = error.name();
             return Err(format!("{api}{scope} cannot return {error}; it can return {}", list(&possible)));
         }
+
         possible.retain(|code| errors::may_follow_effect(*code));
         if self.when == When::After && !possible.contains(&error) {
             let error = error.name();
             let possible = list(&possible);
             return Err(format!("{error} means that nothing was applied; use `before`, or one of {possible}"));
         }
+
         Ok(())
     }
 }

@@ -49,16 +49,19 @@ impl Barrier {
         let passed = self.rounds.extract_if(.., |round| round.is_reached(progress));
         let passed: Vec<RequestId> = passed.flat_map(|round| round.requests).collect();
         self.last_error.take_if(|_| !passed.is_empty());
+
         for round in self.rounds.extract_if(.., |round| round.expires_at <= cx.now.mono) {
             self.last_error = Some(progress.error.clone().unwrap_or_else(|| "it is still loading".to_owned()));
             self.next.extend(round.requests);
         }
+
         if !cx.must_wait(&mut self.retry_at) && self.query.is_none() {
             self.next.retain(|id| requests.stage(*id).is_some());
             if !self.next.is_empty() {
                 self.start_query(cx);
             }
         }
+
         passed
     }
 
@@ -69,6 +72,7 @@ impl Barrier {
             // Ask the controller whether the topic exists, because this node's metadata may be slightly behind.
             None => Ok(calls::create_topic(Component::Barrier, metadata, true)),
         };
+
         match call {
             Ok(call) => {
                 self.query = Some((metadata.topic.as_ref().map(|topic| topic.id), std::mem::take(&mut self.next)));
@@ -93,6 +97,7 @@ impl Barrier {
                 if code.is_retriable() { Err(message) } else { Ok(None) }
             }),
         };
+
         match end {
             Ok(end) => self.rounds.push(Round { end, expires_at: cx.now.mono.plus_ms(FOLLOWER_TIMEOUT_MS), requests }),
             Err(error) => {

@@ -87,6 +87,7 @@ pub(super) fn fetch(name: &str, topic: &Topic, position: Position, waits: bool) 
         partition_max_bytes: FETCH_MAX_BYTES,
         ..Default::default()
     }];
+
     let request = FetchRequest {
         max_wait_ms: if waits { BROKER_TIMEOUT_MS } else { 0 },
         min_bytes: 1,
@@ -116,6 +117,7 @@ pub(super) fn conditional_append(
     for LogRecord { key, value } in records {
         batch.push(&NewRecord { timestamp, key: Some(key), value: value.as_deref(), headers: &headers });
     }
+
     let partition = PartitionProduceData { records: Some(batch.build().into()), ..Default::default() };
     let name = name.to_owned();
     let topic_id = basis.topic_id;
@@ -140,6 +142,7 @@ pub(super) fn create_topic(component: Component, metadata: &Metadata, validate_o
         value: Some(value.to_owned()),
         ..Default::default()
     });
+
     // Use no more replicas than there are brokers. The controller adds the missing replicas as brokers join.
     let brokers = i16::try_from(metadata.active_brokers).unwrap_or(i16::MAX);
     let topics = vec![CreatableTopic {
@@ -149,6 +152,7 @@ pub(super) fn create_topic(component: Component, metadata: &Metadata, validate_o
         configs: configs.into(),
         ..Default::default()
     }];
+
     let request = CreateTopicsRequest { topics, timeout_ms: BROKER_TIMEOUT_MS, validate_only, ..Default::default() };
     Call { component, to: None, body: request.into() }
 }

@@ -34,11 +34,13 @@ impl ExternalCheck {
         if foreign_records == 0 {
             return Ok(None);
         }
+
         if !self.started.is_some_and(is_fresh) {
             let coordinators: Option<_> = cx.metadata.group_coordinators.iter().copied().collect();
             self.remaining = coordinators.ok_or_else(|| format!("a partition of {OFFSETS_TOPIC} has no leader"))?;
             self.started = Some((cx.now.mono, foreign_records));
         }
+
         self.has_warned &= !self.remaining.is_empty();
         Ok(self.remaining.last().copied().map(calls::list_groups))
     }
@@ -54,6 +56,7 @@ impl ExternalCheck {
             self.remaining.pop();
             return Ok(None);
         };
+
         let reason = format!(
             "Another schema registry (group {group}) is using topic {}, so this one is read-only. Send writes to that \
              registry, stop it, or set ottla.registry.topic to another topic",
@@ -62,6 +65,7 @@ impl ExternalCheck {
         if !std::mem::replace(&mut self.has_warned, true) {
             cx.notify(Notice::ReadOnly(reason.clone()));
         }
+
         Ok(Some(reason))
     }
 }

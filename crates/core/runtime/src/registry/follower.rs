@@ -56,6 +56,7 @@ impl Follower {
         if cx.must_wait(&mut self.retry_at) || self.last_success.is_none() || !matches!(self.activity, Activity::Idle) {
             return;
         }
+
         let (name, Some(topic)) = (&cx.metadata.name, &cx.metadata.topic) else {
             self.last_success = None;
             if self.progress.position.is_some() {
@@ -63,6 +64,7 @@ impl Follower {
             }
             return;
         };
+
         let (activity, call) = match self.progress.position.filter(|it| it.topic_id == topic.id && !self.must_reload) {
             Some(at) => (Activity::Fetching(at), calls::fetch(name, topic, at, self.progress.is_loaded)),
             None => (
@@ -70,6 +72,7 @@ impl Follower {
                 calls::list_offset(Component::Follower, name, topic, OffsetSpec::Earliest),
             ),
         };
+
         match call {
             Ok(call) => {
                 self.activity = activity;
@@ -101,9 +104,11 @@ impl Follower {
             self.must_reload = true;
             return Ok(());
         }
+
         if code != ErrorCode::None {
             return Err(format!("Fetch at offset {} failed with {code}", start.next_offset));
         }
+
         let records = data.records.as_ref().and_then(Records::in_memory).cloned().unwrap_or_default();
         if self.may_have_missed_tombstones(cx) {
             self.must_reload = true;
@@ -112,6 +117,7 @@ impl Follower {
         } else {
             self.run(Task::Apply { records, start, high_watermark: Offset::new(data.high_watermark) }, cx);
         }
+
         Ok(())
     }
 
@@ -133,6 +139,7 @@ impl Follower {
             Err(error) => return self.fail(error, cx),
         };
         self.progress.position = Some(end);
+
         self.progress.is_loaded = is_loaded;
         self.progress.foreign_records += foreign_records;
         invalid_records.into_iter().for_each(|(offset, error)| cx.notify(Notice::InvalidRecord(offset, error)));
@@ -156,6 +163,7 @@ impl Follower {
         if is_lasting && !std::mem::replace(&mut self.has_warned, true) {
             cx.notify(Notice::Unreadable(error.clone()));
         }
+
         self.activity = Activity::Idle;
         self.progress.error = Some(error);
         self.retry_at = cx.retry_at();

@@ -52,6 +52,7 @@ impl Metadata {
             } else {
                 None
             };
+
             Topic {
                 id: topic.id,
                 leader: topic.partitions.first().and_then(|partition| partition.leader),
@@ -60,6 +61,7 @@ impl Metadata {
                 problem: problem.map(|it| format!("The registry does not write to topic {name}, because it {it}")),
             }
         });
+
         let offsets = image.topics.by_name(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
         Self {
             name: name.clone(),

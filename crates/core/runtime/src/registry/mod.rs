@@ -123,13 +123,16 @@ impl Service {
                 }
             }
         }
+
         self.expire_requests(cx);
         if let Some(id) = self.writer.poll(&mut self.requests, &self.follower.progress, cx) {
             self.catch_up_again(id);
         }
+
         for id in self.barrier.poll(&self.requests, &self.follower.progress, cx) {
             self.requests.decide(id, cx);
         }
+
         self.follower.poll(self.barrier.needs_follower(), cx);
         std::mem::take(&mut cx.effects)
     }

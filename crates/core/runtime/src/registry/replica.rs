@@ -122,11 +122,13 @@ impl Replica {
     fn apply(&self, records: &Bytes, start: Position, high_watermark: Offset) -> Result<Applied, String> {
         let (writes, invalid_records, mut changes) = Default::default();
         let mut applied = Applied { end: start, is_loaded: false, writes, foreign_records: 0, invalid_records };
+
         // A response may end with part of a batch.
         for batch in batches(records).take_while(|batch| !matches!(batch, Err(BatchError::Incomplete { .. }))) {
             let decoded = batch.map_err(Into::into).and_then(|batch| applied.decode(&batch, &mut changes));
             decoded.map_err(|error| format!("the batch at offset {} is corrupt: {error}", applied.end.next_offset))?;
         }
+
         let mut contents = self.contents.write();
         changes.into_iter().for_each(|change| contents.state.apply(change));
         contents.position = Some(applied.end);
@@ -194,6 +196,7 @@ impl fmt::Debug for Job {
 impl Applied {
     fn decode(&mut self, batch: &BatchView<'_>, changes: &mut Vec<Change>) -> Result<(), Box<dyn std::error::Error>> {
         batch.check_crc()?;
+
         let header = batch.header();
         let body = batch.decompressed(MAX_DECOMPRESSED_BYTES)?;
         if !header.attributes.is_control() {
@@ -203,18 +206,21 @@ impl Applied {
                 if record.offset < self.end.next_offset {
                     continue;
                 }
+
                 let write = record.headers().find(|header| header.key == WRITE_HEADER);
                 match write.and_then(|header| header.value?.try_into().ok()) {
                     Some(id) if self.writes.last() == Some(&id) => {}
                     Some(id) => self.writes.push(id),
                     None => self.foreign_records += 1,
                 }
+
                 let change = Change::decode(record.key.unwrap_or_default(), record.value, record.timestamp.get());
                 let error = change.as_ref().map_or_else(Some, Change::defect);
                 self.invalid_records.extend(error.map(|error| (record.offset, error.clone())));
                 changes.extend(change.ok());
             }
         }
+
         self.end = Position { next_offset: header.next_offset(), last_epoch: header.leader_epoch, ..self.end };
         Ok(())
     }

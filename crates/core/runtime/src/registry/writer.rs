@@ -108,6 +108,7 @@ impl Writer {
                 Some(Stage::CatchingUp | Stage::Deciding) => Ok(Next::Wait),
                 Some(Stage::Decided(basis, decision)) => self.advance(&mut turn, *basis, decision, progress, cx),
             };
+
             let mut catches_up = false;
             match next {
                 Ok(Next::Respond(response)) => {
@@ -124,6 +125,7 @@ impl Writer {
                 Ok(Next::Decide) => requests.decide(id, cx),
                 Err(error) => turn.retry(error, cx),
             }
+
             self.turn = Some(turn);
             return catches_up.then_some(id);
         }
@@ -144,12 +146,15 @@ impl Writer {
                 cx.notify(Notice::Conflict);
                 return Ok(Next::Decide);
             }
+
             self.slice = Some((self.slice.map_or(cx.now.mono, |(started, _)| started), cx.now.mono));
             return Ok(Next::Respond(decision.response.clone()));
         }
+
         if cx.must_wait(&mut turn.retry_at) || self.call.is_some() {
             return Ok(Next::Wait);
         }
+
         let append = match &turn.append {
             Some(append) => append,
             None => {
@@ -160,6 +165,7 @@ impl Writer {
                     return Ok(Next::Decide);
                 }
                 let Some(basis) = basis else { return Ok(Next::Decide) };
+
                 self.next_write = self.next_write.wrapping_add(1);
                 let id = self.next_write.to_be_bytes();
                 let request = calls::conditional_append(&cx.metadata.name, basis, id, &decision.records, cx.now.wall);
@@ -176,18 +182,22 @@ impl Writer {
             turn.retry_at = Some(cx.now.mono.plus_ms(PAUSE_MS.into()));
             return Ok(Some(Next::Wait));
         }
+
         if std::mem::take(&mut turn.has_created_topic) {
             return Ok(Some(Next::CatchUp));
         }
+
         if progress.position.is_none() {
             return Ok(Some(Next::Send(
                 Purpose::CreateTopic,
                 calls::create_topic(Component::Writer, cx.metadata, false),
             )));
         }
+
         if let Some(problem) = cx.metadata.topic.as_ref().and_then(|topic| topic.problem.as_ref()) {
             return Ok(Some(Next::Respond(Response::error(NOT_PERMITTED, problem))));
         }
+
         Ok(self.external.poll(progress.foreign_records, cx)?.map(|call| Next::Send(Purpose::FindOtherRegistry, call)))
     }
 
@@ -201,6 +211,7 @@ impl Writer {
         let purpose = self.call.take().expect("the writer has a call in flight");
         let Some(turn) = self.turn.as_mut().filter(|turn| turn.owns_call) else { return };
         turn.owns_call = false;
+
         let rejection = match purpose {
             Purpose::CreateTopic => calls::created_topic(reply).and_then(|(code, message)| {
                 turn.has_created_topic = matches!(code, ErrorCode::None | ErrorCode::TopicAlreadyExists);
@@ -214,6 +225,7 @@ impl Writer {
                 calls::produced(reply).and_then(|(code, detail)| rejection_of(code, &detail, &cx.metadata.name))
             }
         };
+
         match rejection {
             Ok(None) => {}
             Ok(Some(response)) => requests.respond(turn.id, response, cx),
