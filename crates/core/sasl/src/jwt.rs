@@ -21,6 +21,7 @@ impl<'a> Jwt<'a> {
         if token.len() > MAX_TOKEN_BYTES {
             return None;
         }
+
         let object = |part| serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).ok()?).ok();
         let (signed, signature) = token.rsplit_once('.')?;
         let (header, claims) = signed.split_once('.')?;

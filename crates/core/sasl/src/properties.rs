@@ -95,6 +95,7 @@ impl<'a> Property<'a> {
         if built_in.iter().any(|class| is_class(self.value, &format!("{OAUTH_PACKAGE}{class}"))) {
             return Ok(());
         }
+
         Err(self.error(format!(
             "Ottla cannot load the Java class {}; remove the property to use the built-in {}",
             self.value,

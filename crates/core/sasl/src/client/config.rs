@@ -105,11 +105,13 @@ impl ClientConfig {
         let get = |key: &str| Property::get(properties, key);
         let mechanism = mechanism(properties)?;
         KEYS.iter().filter_map(|key| get(key)).try_for_each(Property::check_class)?;
+
         let sources = Sources { properties, jaas: get(jaas::KEY).map(Entry::from_property).transpose()? };
         let uses_token = mechanism == Mechanism::OAuthBearer;
         if sources.jaas.as_ref().is_some_and(|entry| (entry.module == Module::OAuthBearer) != uses_token) {
             return Err(SaslConfigError::new(jaas::KEY, format!("name the login module for {mechanism}")));
         }
+
         let (login, extensions) = if uses_token {
             (Login::Token(sources.token_source()?), sources.extensions()?)
         } else {
@@ -158,6 +160,7 @@ impl Sources<'_> {
         {
             return Err(method.error("must be oidc, because unsecured tokens and callbacks are not supported"));
         }
+
         let url = Property::get(self.properties, TOKEN_ENDPOINT).map_or("", |url| url.value);
         match url.split_once(':') {
             Some(("http" | "https", _)) => Ok(TokenSource::ClientCredentials {
@@ -181,6 +184,7 @@ impl Sources<'_> {
         let options = self.jaas.iter().flat_map(|entry| entry.options_with_prefix("extension_"));
         let items = Property::get(self.properties, EXTENSIONS).into_iter().flat_map(Property::list);
         let items = items.map(|item| (EXTENSIONS, item.split_once('=').unwrap_or_default()));
+
         let check = |(key, (name, value)): (&str, (&str, &str))| {
             let is_name = !name.is_empty() && name != "auth" && name.bytes().all(|byte| byte.is_ascii_alphabetic());
             let is_value =

@@ -53,13 +53,16 @@ impl Exchange {
         if nonce.strip_prefix(&self.nonce).is_none_or(str::is_empty) {
             return Err("the server's SCRAM nonce does not extend the client's".into());
         }
+
         // Limit the iteration count. A low count makes the proof easier to crack, and a high count stalls the client.
         if !ITERATIONS.contains(&iterations) {
             return Err(format!("the server asked for {iterations} SCRAM iterations, outside {ITERATIONS:?}"));
         }
+
         let mechanism = self.mechanism;
         let salted = self.salted_password(&salt, iterations);
         let keys = ScramCredential::from_salted_password(mechanism, &salted, salt.into(), iterations);
+
         let without_proof = format!("c={GS2_HEADER_BASE64},r={nonce}");
         let transcript = format!("{},{server_first},{without_proof}", self.first_bare);
         let proof = xor(&mechanism.client_key(&salted), &mechanism.hmac(&keys.stored_key, transcript.as_bytes()));
@@ -72,6 +75,7 @@ impl Exchange {
         if let Some(cached) = self.cache.0.lock().as_ref().filter(|cached| cached.inputs == inputs) {
             return cached.value.clone();
         }
+
         let value = self.mechanism.salted_password(self.password.as_bytes(), salt, iterations);
         *self.cache.0.lock() = Some(SaltedPassword { inputs, value: value.clone() });
         value
@@ -85,6 +89,7 @@ pub(super) fn verify(server_final: &[u8], expected: &[u8]) -> Result<(), String>
     if let Some(error) = first.strip_prefix("e=") {
         return Err(format!("the server rejected the login: {}", error.escape_debug()));
     }
+
     let signature = first.strip_prefix("v=").and_then(|text| STANDARD.decode(text).ok()).ok_or(MALFORMED)?;
     if signature.ct_eq(expected).into() { Ok(()) } else { Err("the server's SCRAM signature is wrong".into()) }
 }

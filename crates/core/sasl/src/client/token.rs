@@ -36,6 +36,7 @@ impl AccessToken {
                 None => "the token endpoint's response has no access_token".into(),
             });
         };
+
         // Prefer `expires_in` to the token's `exp` claim, because `exp` depends on the provider's clock. Some providers
         // send `expires_in` as a string.
         let seconds = response["expires_in"].as_i64().or_else(|| text("expires_in")?.parse().ok());

@@ -29,26 +29,31 @@ fn entries(text: &str) -> Result<Vec<(String, ScramCredential)>, String> {
         let mechanism = ScramMechanism::from_name(&scanner.word("a mechanism")?)
             .ok_or("an entry must have the form SCRAM-SHA-256=[name=NAME,password=PASSWORD], or SCRAM-SHA-512=[...]")?;
         scanner.expect('=')?;
+
         let mut fields = fields(&mut scanner)?;
         let name = fields.remove("name").filter(|name| !name.is_empty()).ok_or("an entry has no name")?;
         if entries.iter().any(|(user, credential)| *user == name && credential.mechanism == mechanism) {
             return Err(format!("{name} has two entries for {mechanism}"));
         }
+
         entries.push((name, credential(mechanism, fields)?));
         if !scanner.is_at_end() {
             scanner.expect(';')?;
         }
     }
+
     Ok(entries)
 }
 
 fn fields(scanner: &mut Scanner<'_>) -> Result<BTreeMap<String, String>, String> {
     let mut fields = BTreeMap::new();
     scanner.expect('[')?;
+
     loop {
         let name = scanner.word("the name of a field")?;
         scanner.expect('=')?;
         fields.insert(name, scanner.text_until("a value", |rest| rest.starts_with([',', ']']))?);
+
         if !scanner.accept(',') {
             return scanner.expect(']').map(|()| fields);
         }
@@ -62,12 +67,14 @@ fn credential(mechanism: ScramMechanism, mut fields: BTreeMap<String, String>) -
     let salt = binary("salt")?;
     let salted_password = binary("saltedpassword")?;
     let password = fields.remove("password").filter(|password| !password.is_empty());
+
     let iterations = (fields.remove("iterations").map_or(Some(*ITERATIONS.start()), |text| text.parse().ok()))
         .filter(|iterations| ITERATIONS.contains(iterations))
         .ok_or_else(|| format!("iterations must be from {} to {}", ITERATIONS.start(), ITERATIONS.end()))?;
     if !fields.is_empty() {
         return Err("the only fields are name, password, salt, saltedpassword and iterations".into());
     }
+
     match (password, salted_password, salt) {
         (Some(password), None, salt) => {
             let salt = salt.unwrap_or_else(random_salt).into();

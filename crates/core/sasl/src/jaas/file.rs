@@ -25,14 +25,17 @@ impl JaasFile {
             let name = scanner.text_until("the name of a section", is_end)?;
             let mut entries = Vec::new();
             scanner.expect('{')?;
+
             while !scanner.accept('}') {
                 entries.push(scan_entry(&mut scanner)?);
             }
+
             scanner.expect(';')?;
             if sections.insert(name.clone(), entries).is_some() {
                 return Err(format!("the section {name} appears twice"));
             }
         }
+
         Ok(Self(sections))
     }
 
@@ -53,17 +56,21 @@ impl JaasFile {
         else {
             return Ok(None);
         };
+
         let in_section = |message| format!("section {name}: {message}");
         let entries = section.iter().cloned().map(Entry::new).collect::<Result<Vec<_>, _>>().map_err(in_section)?;
+
         // As in Kafka, the first module with an option supplies it, and the first login serves all mechanisms.
         let own_options = entries.iter().filter(|it| it.module == Module::of(mechanism)).flat_map(|it| &it.options);
         let login = entries.iter().find(|it| it.module != Module::OAuthBearer && it.options.contains_key("username"));
         let login = ["username", "password"].into_iter().filter_map(|name| login?.options.get_key_value(name));
+
         let mut options = BTreeMap::new();
         for (option, value) in login.chain(own_options).rev() {
             let unknown = || in_section(format!("{option} refers to a system property that KAFKA_OPTS does not set"));
             options.insert(option.as_str(), expand(value, variables).ok_or_else(unknown)?);
         }
+
         Ok(Some(super::config(mechanism, options.iter().map(|(name, value)| (*name, value.as_str())))))
     }
 }

@@ -65,12 +65,14 @@ fn scan_entry(scanner: &mut Scanner<'_>) -> Result<RawEntry, String> {
     if !CONTROL_FLAGS.contains(&flag.to_ascii_lowercase().as_str()) {
         return Err("the login module must be followed by required, requisite, sufficient or optional".into());
     }
+
     let mut options = BTreeMap::new();
     while !scanner.accept(';') {
         let name = scanner.word("an option or the final `;`")?;
         scanner.expect('=')?;
         options.insert(name, scanner.word("a value")?);
     }
+
     Ok((class, options))
 }
 

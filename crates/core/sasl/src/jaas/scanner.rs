@@ -41,6 +41,7 @@ impl<'a> Scanner<'a> {
         if let Some(quote) = self.next_if(|next| matches!(next, '"' | '\'')) {
             return self.string(quote);
         }
+
         let end = self.rest.char_indices().map(|(index, _)| index).find(|index| is_end(&self.rest[*index..]));
         let (text, rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
         self.rest = rest;

@@ -42,10 +42,12 @@ impl ServerConfig {
     pub fn from_properties(properties: &BTreeMap<String, String>) -> Result<Self, SaslConfigError> {
         let mechanisms = mechanisms(properties)?;
         properties.keys().filter_map(|key| Property::get(properties, key)).try_for_each(check_supported)?;
+
         let tokens = jwks_source(properties).and_then(|source| Ok((source, token_rules(properties)?)));
         if let (Err(error), true) = (&tokens, mechanisms.contains(&Mechanism::OAuthBearer)) {
             return Err(error.clone());
         }
+
         let passwords = passwords(properties, &mechanisms)?;
         Ok(Self { mechanisms, max_session_ms: max_session_ms(properties)?, passwords, tokens })
     }
@@ -81,6 +83,7 @@ fn mechanisms(properties: &Properties) -> Result<Vec<Mechanism>, SaslConfigError
         let message = format!("is required on a SASL listener; list one or more of {}", mechanism_names());
         SaslConfigError::new(ENABLED_MECHANISMS, message)
     })?;
+
     let mut mechanisms = Vec::new();
     for name in property.list() {
         let mechanism = property.mechanism(name)?;
@@ -88,6 +91,7 @@ fn mechanisms(properties: &Properties) -> Result<Vec<Mechanism>, SaslConfigError
             mechanisms.push(mechanism);
         }
     }
+
     Ok(mechanisms)
 }
 
@@ -129,6 +133,7 @@ fn jwks_source(properties: &Properties) -> Result<JwksSource, SaslConfigError> {
             "must be the https:, http: or file: URL of the provider's keys, because unsecured tokens are not supported",
         ));
     };
+
     let refresh = oauth_property(properties, "jwks.endpoint.refresh.ms");
     let refresh_ms = refresh.map(|it| it.parse("a positive number of milliseconds")).transpose()?;
     Ok(JwksSource {
@@ -160,6 +165,7 @@ fn expected<'a>(properties: &'a Properties, claim: &str) -> Result<Option<Proper
             format!("is required; to accept any {claim}, set sasl.oauthbearer.allow.unverified.{claim}=true"),
         ));
     }
+
     Ok(expected)
 }
 

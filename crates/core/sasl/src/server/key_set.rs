@@ -96,6 +96,7 @@ impl<'a> Header<'a> {
         if jwt.header.contains_key("crit") {
             return Err("the token has critical header parameters, which are not supported");
         }
+
         let name = jwt.header.get("alg").and_then(Value::as_str).unwrap_or_default();
         let (_, algorithm) = (ALGORITHMS.iter().find(|(known, _)| *known == name))
             .ok_or("the token's algorithm is not one of RS*, PS*, ES256, ES384 and EdDSA")?;
@@ -110,6 +111,7 @@ impl Key {
         if jwk.get("use").is_some_and(|usage| usage != "sig") || !jwk.get("key_ops").is_none_or(may_verify) {
             return None;
         }
+
         // Accept Base64 padding and leading zero bytes. Some providers send them, although RFC 7518 forbids both.
         let bytes = |name: &str| URL_SAFE_NO_PAD.decode(jwk[name].as_str()?.trim_end_matches('=')).ok();
         let integer = |name| Some(bytes(name)?.into_iter().skip_while(|byte| *byte == 0).collect::<Vec<_>>());
@@ -118,6 +120,7 @@ impl Key {
                 |name| integer(name).and_then(|it| Some([vec![0; size.checked_sub(it.len())?], it].concat()));
             Some([vec![UNCOMPRESSED_POINT], coordinate("x")?, coordinate("y")?].concat())
         };
+
         let material = match (jwk["kty"].as_str()?, jwk["crv"].as_str()) {
             ("RSA", _) => Material::Rsa {
                 modulus: integer("n").filter(|modulus| RSA_MODULUS_BYTES.contains(&modulus.len()))?,
@@ -128,6 +131,7 @@ impl Key {
             ("OKP", Some("Ed25519")) => Material::Point(Curve::Ed25519, bytes("x")?),
             _ => return None,
         };
+
         let text = |name: &str| jwk[name].as_str().map(str::to_owned);
         Some(Self { id: text("kid"), algorithm: text("alg"), material })
     }

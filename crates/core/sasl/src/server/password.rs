@@ -37,16 +37,19 @@ pub fn verify_password(user: &str, password: &str, environment: Environment<'_>)
     if passwords.is_known(user, password, credential.as_ref()) {
         return Ok(Identity::of_user(user));
     }
+
     if let Some(credential) = credential.as_ref().filter(|it| it.matches_password(password.as_bytes())) {
         passwords.remember(cache_key(password, credential));
         return Ok(Identity::of_user(user));
     }
+
     // Hash a decoy for every other mechanism, so that timing does not reveal which credentials exist.
     let checked = credential.as_ref().map(|it| it.mechanism);
     for mechanism in passwords.scram_mechanisms.iter().filter(|it| Some(**it) != checked) {
         let decoy = decoy(user, *mechanism, environment.decoy_secret);
         std::hint::black_box(decoy.matches_password(password.as_bytes()));
     }
+
     let exists = credential.is_some() || passwords.static_users.contains(user);
     Err(AuthError::new(Some(user), if exists { "wrong password" } else { "unknown user" }))
 }

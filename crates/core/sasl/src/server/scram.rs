@@ -36,6 +36,7 @@ impl<'a> ClientFirst<'a> {
         if message.len() > MAX_FIRST_MESSAGE_BYTES {
             return None;
         }
+
         let message = FirstMessage::parse(message)?;
         let mut fields = message.body.split(',');
         let user = unescape_name(fields.next()?.strip_prefix("n=")?)?;
@@ -54,9 +55,11 @@ impl<'a> ClientFirst<'a> {
     ) -> Result<(Exchange, Vec<u8>), AuthError> {
         let Self { message, user, nonce, is_delegation_token } = self;
         check_authorization_id(message.authorization_id.as_deref(), &user)?;
+
         if is_delegation_token {
             return Err(AuthError::new(Some(&user), "delegation tokens are not supported"));
         }
+
         let (credential, _) = credential_or_decoy(&user, mechanism, environment);
         let nonce = format!("{nonce}{server_nonce}");
         let challenge = format!("r={nonce},s={},i={}", STANDARD.encode(&credential.salt), credential.iterations);
@@ -78,16 +81,19 @@ impl Exchange {
     pub(super) fn verify(&self, message: &[u8], environment: Environment<'_>) -> Result<Vec<u8>, AuthError> {
         let error = |reason| AuthError::new(Some(&self.user), reason);
         let message = ClientFinal::parse(message).ok_or_else(|| error("the final SCRAM message is malformed"))?;
+
         // Also accept the default GS2 header. Kafka does not compare the header, so a client may always send the
         // default.
         if ![&self.header_base64, GS2_HEADER_BASE64].contains(&message.header_base64) {
             return Err(error("the SCRAM channel binding differs from the first message"));
         }
+
         // Compare only the suffix, because older versions of librdkafka prepend the client's nonce a second time
         // (KAFKA-18063).
         if !message.nonce.ends_with(&self.nonce) {
             return Err(error("the SCRAM nonce belongs to another exchange"));
         }
+
         // Look up the credential again, because it may have been changed or deleted since the challenge.
         let (credential, exists) = credential_or_decoy(&self.user, self.mechanism, environment);
         let transcript = format!("{},{}", self.transcript, message.without_proof);
@@ -96,6 +102,7 @@ impl Exchange {
         if message.proof.len() != signature.len() || !bool::from(stored_key.ct_eq(&credential.stored_key)) {
             return Err(error(if exists { "wrong password" } else { "unknown user" }));
         }
+
         let signature = self.mechanism.hmac(&credential.server_key, transcript.as_bytes());
         Ok(format!("v={}", STANDARD.encode(signature)).into_bytes())
     }

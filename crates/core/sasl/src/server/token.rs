@@ -46,6 +46,7 @@ impl TokenRules {
         if self.issuer.as_ref().is_some_and(|issuer| jwt.claims.get("iss").is_none_or(|claim| claim != issuer)) {
             return Err("the token's issuer is not sasl.oauthbearer.expected.issuer".into());
         }
+
         let audiences = match jwt.claims.get("aud") {
             Some(Value::Array(audiences)) => audiences.as_slice(),
             other => other.map(std::slice::from_ref).unwrap_or_default(),
@@ -53,6 +54,7 @@ impl TokenRules {
         if !self.audiences.is_empty() && !self.audiences.iter().any(|ours| audiences.iter().any(|it| it == ours)) {
             return Err("the token's audience is not in sasl.oauthbearer.expected.audience".into());
         }
+
         let subject = self.subject(jwt).ok_or_else(|| format!("the token has no {} claim", self.subject_claim))?;
         Ok(Identity { principal: Principal::user(subject), expires_at_ms: Some(expires_at_ms) })
     }
@@ -65,6 +67,7 @@ impl TokenRules {
                 return Err(format!("the token's {claim} claim is in the future"));
             }
         }
+
         // If the token has expired but is within the allowed clock skew, the session ends at the expiry plus the skew.
         let ends_ms = [expiry_ms, expiry_ms.saturating_add(self.clock_skew_ms)];
         ends_ms.into_iter().find(|end_ms| *end_ms > now_ms).ok_or_else(|| "the token has expired".into())
