@@ -14,6 +14,7 @@ pub fn decode(text: &str) -> Result<String, PayloadError> {
     let (Some(schema), Some(payload)) = (envelope.get("schema"), envelope.get("payload")) else {
         return Err(PayloadError::new("expected an object with the members \"schema\" and \"payload\""));
     };
+
     let mut payload = payload.clone();
     convert(schema, &mut payload, &mut Budget::for_payloads(text.len()))?;
     Ok(payload.to_string())
@@ -23,9 +24,11 @@ pub fn decode(text: &str) -> Result<String, PayloadError> {
 fn convert(schema: &Json, value: &mut Json, budget: &mut Budget) -> Result<(), PayloadError> {
     let size = |json: Option<&Json>| json.and_then(Json::as_object).map_or(0, <[_]>::len);
     budget.spend(1 + size(Some(schema)) + size(schema.get("parameters")))?;
+
     if let Some(logical) = Logical::in_connect_json(schema.get("name"), schema.get("parameters")) {
         return logical.convert(Conversion::Decode, value);
     }
+
     let part = |name| schema.get(name).unwrap_or(&Json::Null);
     match (part("type").as_str(), value) {
         (Some("struct"), Json::Object(members)) => {

@@ -123,22 +123,27 @@ fn write_list(
         Some(level) => write!(out, "\n{:indent$}", "", indent = 2 * level),
         None => Ok(()),
     };
+
     let inner = level.map(|level| level + 1);
     let mut is_empty = true;
     out.write_char(open)?;
+
     for (key, value) in entries {
         if !std::mem::take(&mut is_empty) {
             out.write_char(',')?;
         }
+
         break_line(out, inner)?;
         if let Some(key) = key {
             write!(out, "{}{}", Quoted(key), if level.is_some() { ": " } else { ":" })?;
         }
         value.write(out, inner)?;
     }
+
     if !is_empty {
         break_line(out, level)?;
     }
+
     out.write_char(close)
 }
 
@@ -155,11 +160,13 @@ impl fmt::Display for Json {
 /// The text is not valid JSON.
 pub fn compact(text: &str) -> Result<String, serde_json::Error> {
     serde_json::from_str::<de::IgnoredAny>(text)?;
+
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     loop {
         let (tokens, quoted) = rest.split_at(rest.find('"').unwrap_or(rest.len()));
         out.extend(tokens.split_ascii_whitespace());
+
         let mut is_escaped = false;
         let length = quoted.bytes().skip(1).position(|byte| {
             let is_end = byte == b'"' && !is_escaped;
@@ -167,8 +174,10 @@ pub fn compact(text: &str) -> Result<String, serde_json::Error> {
             is_end
         });
         let Some(length) = length else { return Ok(out) };
+
         let string;
         (string, rest) = quoted.split_at(length + 2);
+
         // A string with an unpaired surrogate keeps its escapes, because it is not Unicode.
         match string.contains('\\').then(|| serde_json::from_str::<String>(string).ok()).flatten() {
             Some(content) => out += &Quoted(&content).to_string(),
@@ -199,6 +208,7 @@ impl fmt::Display for Quoted<'_> {
             }?;
             rest = &rest[at + 1..];
         }
+
         f.write_str(rest)?;
         f.write_char('"')
     }
@@ -218,6 +228,7 @@ impl Numbers<'_> {
             is_escaped = byte == b'\\' && !is_escaped;
             !is_in_string && (byte == b'-' || byte.is_ascii_digit())
         });
+
         let rest = &self.0[start.unwrap_or(self.0.len())..];
         let end = rest.bytes().position(|byte| !matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E'));
         let (literal, rest) = rest.split_at(end.unwrap_or(rest.len()));
@@ -286,6 +297,7 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
                 None => members.push((key, value)),
             }
         }
+
         Ok(Json::Object(members))
     }
 }

@@ -67,6 +67,7 @@ impl<'a> Tagger<'a> {
         for EntityTags { schema_entity, tags } in added {
             tagger.edit(schema_entity).added.extend(tags.iter().map(String::as_str));
         }
+
         for EntityTags { schema_entity, tags } in removed {
             tagger.edit(schema_entity).removed.extend(tags.iter().map(String::as_str));
         }
@@ -94,11 +95,13 @@ impl<'a> Tagger<'a> {
             all.filter(|tag| excluded.insert(tag)).map(str::to_owned).collect()
         });
         let edited = edited.filter(|edited| *edited != tags);
+
         if !tags.is_empty()
             && let Some(&(entity_type, path)) = names.first()
         {
             self.found.push(EntityTags { schema_entity: Entity { entity_path: path.to_owned(), entity_type }, tags });
         }
+
         edited
     }
 
@@ -108,6 +111,7 @@ impl<'a> Tagger<'a> {
         let tags = tags.iter().filter_map(Json::as_str).map(str::to_owned).collect();
         let Json::Object(members) = entity else { return };
         let Some(tags) = self.visit(names, tags) else { return };
+
         let position = members.iter().position(|(key, _)| key == JSON_KEY);
         let member = (!tags.is_empty())
             .then(|| (JSON_KEY.to_owned(), Json::Array(tags.into_iter().map(Json::String).collect())));

@@ -110,6 +110,7 @@ impl<'a> Framed<'a> {
 pub fn prefix(id: i32, format: Format, indexes: &[u32]) -> Vec<u8> {
     let mut bytes = vec![MAGIC_ID];
     bytes.extend(id.to_be_bytes());
+
     if format == Format::Protobuf {
         let indexes = if indexes == [0] { &[] } else { indexes };
         encode_varint((indexes.len() as u64) << 1, &mut bytes);

@@ -6,11 +6,13 @@ pub(super) fn blank_comments(text: &str) -> String {
     if !text.contains('/') {
         return text.to_owned();
     }
+
     let mut json = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(start) = rest.find(['"', '/']) {
         json.push_str(&rest[..start]);
         rest = &rest[start..];
+
         let is_string = rest.starts_with('"');
         let Some(length) = (if is_string { string_length(rest) } else { comment_length(rest) }) else { break };
         if is_string {
@@ -18,8 +20,10 @@ pub(super) fn blank_comments(text: &str) -> String {
         } else {
             json.extend(rest[..length].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
         }
+
         rest = &rest[length..];
     }
+
     json.push_str(rest);
     json
 }

@@ -28,6 +28,7 @@ pub(super) fn compare(
     let root = Pair { reader: reader.root, writer: writer.root };
     let failed = failed_pairs(&rules, root, budget)?;
     let mut report = Report { rules, direction, failed, trail: Vec::new(), found: Vec::new() };
+
     let mut pending = vec![Visit { pair: root, declared: root, field: None, is_in_branch: false }];
     let mut visited = BTreeSet::new();
     while let Some(visit) = pending.pop() {
@@ -38,6 +39,7 @@ pub(super) fn compare(
             pending.extend(report.visit(visit, budget)?.into_iter().rev());
         }
     }
+
     Ok(report.found)
 }
 
@@ -55,11 +57,13 @@ fn failed_pairs(rules: &Rules<'_>, root: Pair, budget: &mut Budget) -> Result<BT
     while let Some(pair) = unvisited.pop() {
         let conditions = rules.conditions(pair, budget)?;
         budget.spend(STEPS_PER_PAIR * conditions.dependencies.len())?;
+
         if !conditions.violations.is_empty() {
             failing.push(pair);
         } else if conditions.is_choice {
             nodes.entry(pair).or_default().spare_count = conditions.dependencies.len().saturating_sub(1);
         }
+
         for dependency in conditions.dependencies {
             let node = nodes.entry(dependency.pair).or_insert_with(|| {
                 unvisited.push(dependency.pair);
@@ -68,6 +72,7 @@ fn failed_pairs(rules: &Rules<'_>, root: Pair, budget: &mut Budget) -> Result<BT
             node.dependents.push(pair);
         }
     }
+
     Ok(propagate(nodes, failing))
 }
 
@@ -77,6 +82,7 @@ fn propagate(mut nodes: BTreeMap<Pair, Node>, mut failing: Vec<Pair>) -> BTreeSe
     while let Some(pair) = failing.pop() {
         let Some(node) = nodes.remove(&pair) else { continue };
         failed.insert(pair);
+
         for dependent in node.dependents {
             match nodes.get_mut(&dependent) {
                 Some(Node { spare_count: 0, .. }) => failing.push(dependent),
@@ -85,6 +91,7 @@ fn propagate(mut nodes: BTreeMap<Pair, Node>, mut failing: Vec<Pair>) -> BTreeSe
             }
         }
     }
+
     failed
 }
 
@@ -115,14 +122,17 @@ impl Report<'_> {
         let Visit { pair, declared, field, is_in_branch } = visit;
         let mut conditions = self.rules.conditions(pair, budget)?;
         budget.spend(conditions.dependencies.len())?;
+
         for violation in conditions.violations.into_iter().take(MAX_INCOMPATIBILITIES - self.found.len()) {
             let finding = Finding { violation, pair, declared, path: self.path(field), is_in_branch };
             self.found.push(explain(&self.rules, self.direction, finding));
         }
+
         if conditions.is_choice {
             // Report only the closest branch. Every candidate branch failed, but fixing one is enough.
             conditions.dependencies.truncate(1);
         }
+
         let mut next = Vec::new();
         for dependency in conditions.dependencies.iter().filter(|it| self.failed.contains(&it.pair)) {
             let mut inner =
@@ -132,8 +142,10 @@ impl Report<'_> {
                 inner.field = Some(self.trail.len());
                 self.trail.push((name, field));
             }
+
             next.push(inner);
         }
+
         Ok(next)
     }
 
@@ -141,6 +153,7 @@ impl Report<'_> {
         let mut fields = std::iter::successors(field, |at| self.trail[*at].1).map(|at| excerpt(self.trail[at].0));
         let mut segments: Vec<_> = fields.by_ref().take(MAX_PATH_FIELDS).collect();
         segments.extend(fields.next().map(|_| "(...)".to_owned()));
+
         let (new, _) = self.direction.orient(self.rules.reader, self.rules.writer);
         let root = &new[new.root];
         segments.push(root.named.as_ref().map_or_else(|| root.label(), |named| excerpt(&named.name.simple)));

@@ -103,6 +103,7 @@ impl Builder for JsonBuilder<'_> {
         if !needs_wrapper(self.tree, union, position, &value, budget)? {
             return Ok(value);
         }
+
         *has_wrappers = true;
         let name = self.tree[union.branches[position]].branch_name().to_string();
         let wrapper = self.member(&name, value)?;

@@ -30,6 +30,7 @@ pub(super) fn check(tree: &Tree) -> Result<(), SchemaError> {
             }
         }
     }
+
     Ok(())
 }
 
@@ -43,6 +44,7 @@ impl Checker<'_> {
         let tree = self.tree;
         let depth = descend(depth)?;
         self.budget.spend(1 + float_literal(value).map_or(0, str::len) / 64)?;
+
         match (&tree[id].kind, value) {
             (Kind::Primitive(Primitive::Null), Json::Null)
             | (Kind::Primitive(Primitive::Boolean), Json::Bool(_))

@@ -16,6 +16,7 @@ pub(super) fn encode(tree: &Tree, text: &str, budget: &mut Budget) -> Result<Vec
         let stored = tree[tree.root].logical.map(|it| it.encode(&value)).transpose()?;
         return stored.as_deref().unwrap_or(&value).as_code_points().ok_or_else(|| mismatch(tree, tree.root, &value));
     }
+
     let mut encoder = Encoder { tree, budget, out: Vec::new(), origin: Origin::Input };
     encoder.write_value(tree.root, &value, 0)?;
     Ok(encoder.out)
@@ -37,8 +38,10 @@ impl Encoder<'_> {
             _ => None,
         };
         let value = stored.as_deref().unwrap_or(value);
+
         // Text costs a step per byte, because a short input can repeat a long default.
         self.budget.spend(1 + value.as_str().or_else(|| float_literal(value)).map_or(0, str::len))?;
+
         let written = match (&tree[id].kind, value) {
             (Kind::Union(union), _) => return self.write_union(id, union, value, depth),
             (Kind::Record(record), Json::Object(members)) => return self.write_record(record, members, depth),
@@ -71,6 +74,7 @@ impl Encoder<'_> {
             (Primitive::String, Json::String(text)) => self.write_bytes(text.as_bytes()),
             _ => return None,
         }
+
         Some(())
     }
 
@@ -84,6 +88,7 @@ impl Encoder<'_> {
                 (position.ok_or_else(|| mismatch(self.tree, id, value))?, value)
             }
         };
+
         self.write_count(position);
         self.write_value(union.branches[position], value, depth)
     }
@@ -93,6 +98,7 @@ impl Encoder<'_> {
         if let Some((name, _)) = members.iter().find(|(name, _)| self.is_input() && record.field(name).is_none()) {
             return Err(PayloadError::new("the schema has no such field").in_field(name));
         }
+
         for (field, value) in record.fields.iter().zip(record.arrange(members)) {
             let result = match value {
                 Some(value) => self.write_value(field.type_id, value, depth),
@@ -100,6 +106,7 @@ impl Encoder<'_> {
             };
             result.map_err(|error| error.in_field(&field.name))?;
         }
+
         Ok(())
     }
 
@@ -116,6 +123,7 @@ impl Encoder<'_> {
         for (index, value) in items.iter().enumerate() {
             self.write_value(item, value, depth).map_err(|error| error.at_index(index))?;
         }
+
         self.write_count(0);
         Ok(())
     }
@@ -127,6 +135,7 @@ impl Encoder<'_> {
             self.write_bytes(key.as_bytes());
             self.write_value(item, value, depth).map_err(|error| error.in_field(key))?;
         }
+
         self.write_count(0);
         Ok(())
     }

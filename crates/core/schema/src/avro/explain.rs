@@ -32,8 +32,10 @@ pub(super) fn explain(rules: &Rules<'_>, direction: Direction, finding: Finding<
         Violation::FixedSize { reader, writer } => fixed_size(reader, writer),
         Violation::MissingBranch => missing_branch(rules, pair, declared),
     };
+
     let (new, old) = direction.orient(Some(text.reader), text.writer);
     let (fix, _) = direction.orient(text.reader_fix, text.writer_fix);
+
     // As in Java, report any failure inside a union branch as `MISSING_UNION_BRANCH`. `path` and `fix` still describe
     // the underlying cause.
     let rule = if is_in_branch { MISSING_UNION_BRANCH } else { text.rule };
@@ -55,6 +57,7 @@ struct Text {
 fn type_mismatch(rules: &Rules<'_>, pair: Pair, declared: Pair) -> Text {
     let reader = rules.reader.describe(declared.reader);
     let writer = rules.writer.describe(declared.writer);
+
     let read = rules.reader.describe(pair.reader);
     let written = rules.writer.describe(pair.writer);
     Text {
@@ -72,6 +75,7 @@ fn name_mismatch(rules: &Rules<'_>, pair: Pair) -> Text {
     let written = &rules.writer[pair.writer];
     let reader = read.label();
     let writer = written.label();
+
     // If the writer's name has no namespace, suggest an alias with a leading dot. Without the dot, the alias would
     // inherit the reader's namespace.
     let dot = if reader.contains('.') && !writer.contains('.') { "." } else { "" };
@@ -88,6 +92,7 @@ fn name_mismatch(rules: &Rules<'_>, pair: Pair) -> Text {
 fn missing_default(tree: &Tree, field: &Field) -> Text {
     let name = excerpt(&field.name);
     let field_type = tree.describe(field.type_id);
+
     let is_null = |id: &usize| tree[*id].keyword() == "null";
     let is_nullable = is_null(&field.type_id)
         || matches!(&tree[field.type_id].kind, Kind::Union(union) if union.branches.iter().any(is_null));

@@ -45,16 +45,19 @@ impl AvroSchema {
         let schema = Self { tree: logical::annotate(schema.tree) };
         if strictness == Strictness::New {
             defaults::check(&schema.tree)?;
+
             // Check the size of the canonical text too. It can be longer than the input, and must be parseable once
             // stored.
             let canonical = schema.canonical();
             if canonical.len() > MAX_SCHEMA_BYTES {
                 return Err(SchemaError::new(format!("the canonical text is larger than {MAX_SCHEMA_BYTES} bytes")));
             }
+
             // Recheck the nesting limit. The canonical text moves each definition to its first use, which can nest
             // deeper.
             Json::parse(&canonical).map_err(|_| TooComplex)?;
         }
+
         Ok(schema)
     }
 

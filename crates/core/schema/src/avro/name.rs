@@ -37,6 +37,7 @@ impl Name {
     pub(super) fn check(&self, strictness: Strictness) -> Result<(), SchemaError> {
         check_identifier("name", &self.simple, strictness)?;
         check_length("namespace", &self.namespace)?;
+
         if strictness == Strictness::New && !self.namespace.is_empty() && !self.namespace.split('.').all(is_identifier)
         {
             return Err(invalid("namespace", &self.namespace));

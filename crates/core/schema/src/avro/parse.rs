@@ -23,7 +23,9 @@ pub(super) fn parse(text: &str, references: &[Reference<'_>], strictness: Strict
         .iter()
         .map(|reference| parse_json(reference.text).map_err(|error| inside("reference", reference.name, &error)))
         .collect::<Result<Vec<_>, _>>()?;
+
     let document = parse_json(text)?;
+
     // Parse the references leniently, because they are already registered, possibly under older rules.
     let mut parser = Parser {
         tree: Tree::default(),
@@ -35,6 +37,7 @@ pub(super) fn parse(text: &str, references: &[Reference<'_>], strictness: Strict
         parser.parse_document(json).map_err(|error| inside("reference", reference.name, &error))?;
         parser.tree.referenced_count = parser.tree.types.len();
     }
+
     parser.strictness = strictness;
     parser.tree.root = parser.parse_document(&document)?;
     Ok(parser.tree)
@@ -69,6 +72,7 @@ impl<'a> Parser<'a> {
             }
             _ => (json.as_array().unwrap_or_default().iter().collect(), Arc::clone(namespace)),
         };
+
         for child in children {
             self.declare(child, &namespace);
         }
@@ -84,6 +88,7 @@ impl<'a> Parser<'a> {
                 return Err(SchemaError::new(format!("{} is not a type", excerpt(&json.to_string()))));
             }
         };
+
         let kind = match keyword {
             "array" => Kind::Array(self.parse_type(required(json, "items", "a type", Some)?, namespace, depth)?),
             "map" => Kind::Map(self.parse_type(required(json, "values", "a type", Some)?, namespace, depth)?),
@@ -106,6 +111,7 @@ impl<'a> Parser<'a> {
             let kind = Kind::Primitive(primitive);
             return Ok(self.add(Type { kind, named: None, attributes: attributes(json, TYPE_KEYS), logical: None }));
         }
+
         let names = [Name::within(text, namespace), Name::full(text)];
         if let Some(&id) = names.iter().find_map(|name| self.tree.by_name.get(name)) {
             return Ok(id);
@@ -114,6 +120,7 @@ impl<'a> Parser<'a> {
         else {
             return Err(SchemaError::new(format!("the type \"{}\" is not defined or referenced", excerpt(text))));
         };
+
         self.parse_definition(keyword, definition, &enclosing, depth)
     }
 
@@ -123,12 +130,15 @@ impl<'a> Parser<'a> {
             if json.as_array().is_some() {
                 return Err(SchemaError::new("a union directly contains another union"));
             }
+
             let id = self.parse_type(json, namespace, depth)?;
             if union.positions.insert(self.tree[id].branch_name(), union.branches.len()).is_some() {
                 return Err(duplicate("union branch", &self.tree[id].label()));
             }
+
             union.branches.push(id);
         }
+
         Ok(self.add(Type { kind: Kind::Union(union), named: None, attributes: Vec::new(), logical: None }))
     }
 
@@ -150,8 +160,10 @@ impl<'a> Parser<'a> {
                 .is_some_and(|&first| std::ptr::eq(first, json) || (id < self.tree.referenced_count && first == json));
             return if is_repeat { Ok(id) } else { Err(duplicate("type", &name.to_string())) };
         }
+
         let mut attributes = attributes(json, TYPE_KEYS);
         attributes.retain(|(key, _)| keyword != "enum" || key != "default");
+
         // Register the name with a placeholder `kind` first, because a record's fields can refer to the record itself.
         let id = self.add(Type {
             kind: Kind::Record(Record::default()),
@@ -160,6 +172,7 @@ impl<'a> Parser<'a> {
             logical: None,
         });
         self.tree.by_name.insert(name.clone(), id);
+
         self.definitions.insert(id, json);
         self.tree.types[id].kind = match keyword {
             "enum" => Kind::Enum(parse_enum(json, self.strictness)?),
@@ -169,6 +182,7 @@ impl<'a> Parser<'a> {
                 ..self.parse_fields(json, &name.namespace, depth)?
             }),
         };
+
         Ok(id)
     }
 
@@ -177,12 +191,15 @@ impl<'a> Parser<'a> {
         for field in required(json, "fields", "an array", Json::as_array)? {
             let name = required(field, "name", "a string", Json::as_str)?;
             check_identifier("field name", name, self.strictness)?;
+
             if record.positions.insert(name.to_owned(), record.fields.len()).is_some() {
                 return Err(duplicate("field", name));
             }
+
             let field = self.parse_field(name, field, namespace, depth);
             record.fields.push(field.map_err(|error| inside("field", name, &error))?);
         }
+
         Ok(record)
     }
 
@@ -221,9 +238,11 @@ fn parse_named(json: &Json, enclosing: &Arc<str>, strictness: Strictness) -> Res
     let namespace: Arc<str> = optional_text(json, "namespace").map_or_else(|| Arc::clone(enclosing), Arc::from);
     let name = Name::within(required(json, "name", "a string", Json::as_str)?, &namespace);
     name.check(strictness)?;
+
     if name.namespace.is_empty() && Primitive::from_keyword(&name.simple).is_some() {
         return Err(SchemaError::new(format!("the name \"{name}\" belongs to a primitive type")));
     }
+
     let aliases = parse_aliases(json, |alias| Name::within(alias, &name.namespace))?;
     Ok(Named { name, doc: optional_text(json, "doc").map(str::to_owned), aliases })
 }
@@ -237,10 +256,12 @@ fn parse_enum(json: &Json, strictness: Strictness) -> Result<Enum, SchemaError> 
             return Err(duplicate("symbol", symbol));
         }
     }
+
     let default = optional_text(json, "default");
     if let Some(symbol) = default.filter(|symbol| strictness == Strictness::New && !positions.contains_key(*symbol)) {
         return Err(SchemaError::new(format!("the enum's default \"{}\" is not one of its symbols", excerpt(symbol))));
     }
+
     Ok(Enum {
         symbols: symbols.into_iter().map(str::to_owned).collect(),
         positions,
@@ -263,8 +284,10 @@ fn parse_aliases<T: Ord + Clone>(json: &Json, convert: impl Fn(&str) -> T) -> Re
     if json.get("aliases").is_none() {
         return Ok(Vec::new());
     }
+
     let aliases = required(json, "aliases", "an array of strings", as_strings)?;
     aliases.iter().try_for_each(|alias| check_length("alias", alias))?;
+
     let mut seen = BTreeSet::new();
     Ok(aliases.into_iter().map(convert).filter(|alias| seen.insert(T::clone(alias))).collect())
 }

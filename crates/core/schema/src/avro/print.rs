@@ -49,6 +49,7 @@ impl Printer<'_> {
         let depth = descend(depth)?;
         let definition = &tree[id];
         let named = definition.named.as_deref();
+
         let mut members = vec![member("type", string(definition.keyword()))];
         if let Some(named) = named {
             if std::mem::replace(&mut self.is_defined[id], true) {
@@ -56,6 +57,7 @@ impl Printer<'_> {
             }
             members.extend(heading(named, enclosing));
         }
+
         let namespace = named.map_or(enclosing, |named| &named.name.namespace);
         match &definition.kind {
             Kind::Primitive(primitive) if definition.attributes.is_empty() => return Ok(string(primitive.keyword())),
@@ -76,6 +78,7 @@ impl Printer<'_> {
             }
             Kind::Fixed(size) => members.push(member("size", Json::Number(size.to_string()))),
         }
+
         members.extend(self.attributes(&definition.attributes));
         let aliases = named.iter().flat_map(|named| &named.aliases);
         members.extend(self.aliases(aliases.map(|name| alias(name, namespace)).collect()));

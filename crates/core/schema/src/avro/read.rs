@@ -16,6 +16,7 @@ pub(super) fn read<B: Builder>(
     if tree.is_raw_bytes() {
         return Ok(builder.scalar(tree.root, Scalar::Bytes(payload))?);
     }
+
     let mut reader = Reader { tree, input: Input(payload), builder, budget };
     let value = reader.read_value(tree.root, 0)?;
     match reader.input.0.len() {
@@ -97,6 +98,7 @@ impl<B: Builder> Reader<'_, B> {
         let tree = self.tree;
         let depth = descend(depth)?;
         self.budget.spend(1)?;
+
         let scalar = match &tree[id].kind {
             Kind::Primitive(primitive) => self.input.primitive(*primitive)?,
             Kind::Fixed(size) => Scalar::Bytes(self.input.take(*size)?),
@@ -151,16 +153,20 @@ impl<B: Builder> Reader<'_, B> {
             if count == 0 {
                 return Ok(items);
             }
+
             // A negative count is followed by the size of the block, which readers use to skip it.
             let declared_bytes = if count < 0 { Some(self.input.length()?) } else { None };
             let count = usize::try_from(count.unsigned_abs()).map_err(|_| TooComplex)?;
+
             // Charge the item count to the budget. Items can take zero bytes, so the payload size does not bound their
             // count.
             self.budget.spend(count)?;
+
             let remaining_bytes = self.input.0.len();
             for _ in 0..count {
                 items.push(read_item(self, items.len())?);
             }
+
             let actual_bytes = remaining_bytes - self.input.0.len();
             if let Some(declared) = declared_bytes.filter(|declared| *declared != actual_bytes) {
                 return Err(PayloadError::new(format!("a block declares {declared} bytes, but has {actual_bytes}")));
@@ -200,6 +206,7 @@ impl<'a> Input<'a> {
         let value = self.long()?;
         let value =
             i32::try_from(value).map_err(|_| PayloadError::new(format!("{value} is out of range for an int")))?;
+
         // Like Java's decoder, reject an encoding longer than 5 bytes, even if the value fits in an int.
         if remaining_bytes - self.0.len() > 5 {
             Err(PayloadError::new("an int is longer than 5 bytes"))

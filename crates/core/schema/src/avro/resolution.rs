@@ -63,11 +63,13 @@ impl<'a> Rules<'a> {
         for (name, &id) in &reader.by_name {
             budget.spend(1)?;
             rules.by_simple_name.entry(&*name.simple).or_default().push(id);
+
             for alias in reader[id].named.iter().flat_map(|named| &named.aliases) {
                 budget.spend(1)?;
                 rules.by_alias.entry(alias).or_default().insert(id);
             }
         }
+
         Ok(rules)
     }
 
@@ -101,6 +103,7 @@ impl<'a> Rules<'a> {
             }
             _ => found.violations.push(Violation::Type),
         }
+
         Ok(found)
     }
 
@@ -123,7 +126,9 @@ impl<'a> Rules<'a> {
             let aliased = self.by_alias.get(&named.name).into_iter().flatten();
             names.extend(same_name.chain(aliased).map(|id| self.reader[*id].branch_name()));
         }
+
         budget.spend(names.len())?;
+
         let mut seen = BTreeSet::new();
         let positions =
             names.iter().filter_map(|name| union.positions.get(name).copied()).filter(|at| seen.insert(*at));
@@ -150,6 +155,7 @@ fn match_fields<'a>(
             None => {}
         }
     }
+
     Ok(())
 }
 

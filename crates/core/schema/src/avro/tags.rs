@@ -16,11 +16,13 @@ pub(super) fn visit(tree: &Tree, json: &mut Json, enclosing: &str, tagger: &mut 
         let key = if json.get("items").is_some() { "items" } else { "values" };
         return json.get_mut(key).map_or(Ok(()), |element| visit(tree, element, enclosing, tagger));
     }
+
     let namespace = json.get("namespace").and_then(Json::as_str).unwrap_or(enclosing).to_owned();
     let full = tagger.path(&namespace, name(json))?;
     let is_taken = tree.by_name.contains_key(&Name::full(name(json)));
     let simple = if is_taken { full.clone() } else { name(json).to_owned() };
     tagger.visit_json(&[(EntityType::Record, &full), (EntityType::Record, &simple)], json);
+
     let Some(Json::Array(fields)) = json.get_mut("fields") else { return Ok(()) };
     for field in fields {
         let long = tagger.path(&full, name(field))?;
@@ -28,6 +30,7 @@ pub(super) fn visit(tree: &Tree, json: &mut Json, enclosing: &str, tagger: &mut 
         tagger.visit_json(&[(EntityType::Field, &long), (EntityType::Field, &short)], field);
         field.get_mut("type").map_or(Ok(()), |field_type| visit(tree, field_type, &namespace, tagger))?;
     }
+
     Ok(())
 }
 

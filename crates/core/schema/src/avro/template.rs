@@ -24,8 +24,10 @@ impl Builder<'_> {
         if self.path.contains(&id) {
             return Ok(None);
         }
+
         descend(self.path.len())?;
         self.path.push(id);
+
         let value = self.tree[id].logical.map_or_else(|| self.stored(id), |it| Ok(Some(it.example())))?;
         self.path.pop();
         self.budget.spend(1 + value.as_ref().and_then(Json::as_str).map_or(0, str::len))?;
@@ -69,6 +71,7 @@ impl Builder<'_> {
                 plain => return Ok(plain),
             }
         }
+
         Ok(fallback)
     }
 }

@@ -33,6 +33,7 @@ pub(super) fn needs_wrapper(
     if is_choice {
         return Ok(!is_null(&union.branches[position]));
     }
+
     Ok(unwrap_branch(union, value).is_some()
         || plain_branch(tree, union, value, Origin::Input, budget)? != Some(position))
 }
@@ -68,6 +69,7 @@ pub(super) fn plain_branch(
             let Ok(encoded) = logical.encode(value) else { continue };
             stored = Some(encoded);
         }
+
         let value = stored.as_deref().unwrap_or(value);
         let accepts = match (&tree[*branch].kind, value) {
             (Kind::Primitive(Primitive::Null), Json::Null)
@@ -85,6 +87,7 @@ pub(super) fn plain_branch(
             (Kind::Record(record), Json::Object(members)) => has_fields_of(record, members, budget)?,
             _ => false,
         };
+
         if accepts && origin == Origin::Input && is_rounded(&tree[*branch].kind, value) {
             let is_wider = matches!(tree[*branch].kind, Kind::Primitive(Primitive::Double));
             if is_wider || rounding.is_none() {
@@ -94,6 +97,7 @@ pub(super) fn plain_branch(
             return Ok(Some(position));
         }
     }
+
     Ok(rounding)
 }
 
@@ -107,6 +111,7 @@ fn is_rounded(kind: &Kind, value: &Json) -> bool {
     } else {
         None
     };
+
     let digits = |text: &str| {
         let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
         mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
@@ -127,6 +132,7 @@ fn has_fields_of(record: &Record, members: &[(String, Json)], budget: &mut Budge
             return Ok(false);
         }
     }
+
     budget.spend(record.fields.len())?;
     Ok(record.fields.iter().zip(record.arrange(members)).all(|(field, it)| it.is_some() || field.default.is_some()))
 }

@@ -65,8 +65,10 @@ impl Walk<'_> {
         if visit.level > MAX_LEVELS {
             return Err(TooComplex.into());
         }
+
         let node = self.model.node(id);
         self.spend(node.steps, visit)?;
+
         let scan = Visit { scans: visit.scans.saturating_add(visit.repeats), ..visit };
         match value {
             Value::Null | Value::Bool(_) => {}
@@ -81,9 +83,11 @@ impl Walk<'_> {
                 visit = node.subschema("unevaluatedProperties").map_or(visit, |_| scan);
             }
         }
+
         for child in node.in_place() {
             self.visit(child, value, visit.in_place())?;
         }
+
         Ok(())
     }
 
@@ -99,6 +103,7 @@ impl Walk<'_> {
                 outcome.ok_or_else(|| unsupported(pattern))?;
             }
         }
+
         Ok(self.spend(text.len() / 64, visit)?)
     }
 
@@ -107,6 +112,7 @@ impl Walk<'_> {
         if node.has_unique_items {
             self.spend(uniqueness_steps(elements), visit)?;
         }
+
         let items = node.subschema("items");
         let contains = node.subschema("contains");
         let unevaluated = node.subschema("unevaluatedItems");
@@ -119,6 +125,7 @@ impl Walk<'_> {
                 self.visit(id, element, visit).map_err(|error| error.at_index(index))?;
             }
         }
+
         Ok(())
     }
 
@@ -134,11 +141,13 @@ impl Walk<'_> {
         if let Some(id) = node.subschema("propertyNames") {
             self.visit(id, &Value::from(name), visit.nested())?;
         }
+
         let mut is_covered = false;
         if let Some(&id) = node.properties.get(name) {
             is_covered = true;
             self.visit(id, value, visit.nested())?;
         }
+
         for (pattern, id) in &node.pattern_properties {
             if pattern.backtracks() {
                 return Err(PayloadError::new(format!(
@@ -147,16 +156,19 @@ impl Walk<'_> {
                     excerpt(&pattern.source)
                 )));
             }
+
             self.spend(pattern.steps(name), visit)?;
             if pattern.matches(name, self.budget)?.ok_or_else(|| unsupported(pattern))? {
                 is_covered = true;
                 self.visit(*id, value, visit.nested())?;
             }
         }
+
         let rest = node.subschema("additionalProperties").or_else(|| node.subschema("unevaluatedProperties"));
         if !is_covered && let Some(id) = rest {
             self.visit(id, value, visit.nested_and_scanned())?;
         }
+
         Ok(())
     }
 
@@ -180,9 +192,11 @@ fn division_steps(node: &Node, number: &Number) -> usize {
 /// many distinct elements collide.
 fn uniqueness_steps(elements: &[Value]) -> usize {
     const MAX_PAIRWISE_LENGTH: usize = 15;
+
     if elements.len() <= MAX_PAIRWISE_LENGTH {
         return elements.iter().map(size_steps).sum::<usize>().saturating_mul(elements.len());
     }
+
     let mut collisions: HashMap<u64, usize> = HashMap::new();
     let steps = elements.iter().map(|element| {
         let mut hasher = DefaultHasher::new();

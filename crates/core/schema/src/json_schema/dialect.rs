@@ -41,10 +41,12 @@ pub(super) fn translate(source: &str) -> Translation {
     while let Some(character) = translator.take_char() {
         translator.term(character);
     }
+
     let mut output = translator.output;
     // The outline appears twice. The bare copy exposes an unmatched closing parenthesis. The copy between two `x`
     // literals exposes the full size, because the library drops optional repetitions at the edges of a pattern.
     output.outline = format!("{0}|x(?:{0})x", output.outline);
+
     // Treat a backtracking pattern with the `x` flag as unsupported. The flag allows comments, which could hide
     // repetitions from the outline, and only the outline's size limits repetitions in the backtracking engine.
     output.is_misread |= output.needs_backtracking && has_flag(source, 'x');
@@ -118,6 +120,7 @@ impl<'a> Translator<'a> {
         loop {
             let is_set = starts_with_set(self.rest);
             self.output.is_misread |= self.rest.starts_with("&&[");
+
             match self.take_char() {
                 None => return self.emit(&class, "["),
                 Some(']') if class.len() > start => break,
@@ -127,8 +130,10 @@ impl<'a> Translator<'a> {
                 Some(bracket @ ('[' | ']')) => class.push_str(&literal(bracket)),
                 Some(character) => class.push(character),
             }
+
             follows_set = is_set;
         }
+
         class.push(']');
         self.emit(&class, "x");
     }
@@ -146,6 +151,7 @@ impl<'a> Translator<'a> {
             _ if letter.is_ascii_alphanumeric() => "",
             _ => return literal(letter),
         };
+
         self.output.needs_backtracking |= place == Place::Outside && matches!(letter, '1'..='9' | 'k');
         let ranges = POSIX_CLASSES.iter().find(|(name, _)| *name == argument).map(|(_, ranges)| *ranges);
         match (letter, ranges, place) {

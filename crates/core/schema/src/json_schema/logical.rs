@@ -21,6 +21,7 @@ impl<'a> Converter<'a> {
                 && node.types.contains(&Type::Number);
             return if stays_number { Ok(()) } else { logical.convert(self.conversion, value) };
         }
+
         match value {
             Json::Object(members) if !nodes.is_empty() => members.iter_mut().try_for_each(|(name, member)| {
                 self.budget.spend(nodes.len())?;
@@ -44,11 +45,14 @@ impl<'a> Converter<'a> {
         while let Some(id) = pending.pop() {
             let node = model.node(id);
             self.budget.spend(1 + nodes.len() + node.one_of.len() + node.any_of.len())?;
+
             if nodes.iter().any(|known| std::ptr::eq(*known, node)) {
                 continue;
             }
+
             nodes.push(node);
             pending.extend(node.references.iter().chain(&node.all_of));
+
             for alternatives in [&node.one_of, &node.any_of] {
                 let mut others = alternatives.iter().filter(|id| model.node(**id).types != [Type::Null]);
                 if let Some(only) = others.next()
@@ -58,6 +62,7 @@ impl<'a> Converter<'a> {
                 }
             }
         }
+
         Ok(nodes)
     }
 }

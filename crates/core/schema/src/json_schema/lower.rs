@@ -22,8 +22,10 @@ pub(super) fn lower(model: &Model) -> Result<Value, String> {
     if model.has_dynamic_scope {
         return Err("it overrides the target of a `$dynamicRef` or `$recursiveRef`".to_owned());
     }
+
     let mut lowering = Lowering { model, seen: BTreeSet::new(), queue: Vec::new() };
     let root = lowering.reference(ROOT);
+
     let mut definitions = Map::new();
     let mut budget = Budget::new(MAX_EXPANDED_STEPS);
     while let Some(id) = lowering.queue.pop() {
@@ -33,6 +35,7 @@ pub(super) fn lower(model: &Model) -> Result<Value, String> {
         check_expansion(model, id, 0, &mut budget)?;
         definitions.insert(format!("n{id}"), lowering.definition(model.node(id)));
     }
+
     Ok(object([("allOf", Value::Array(vec![root])), ("$defs", Value::Object(definitions))]))
 }
 
@@ -84,6 +87,7 @@ impl Lowering<'_> {
             // Never inline the schema's own `else`. The validator recognizes generated unions by their inline `else`.
             schema[keyword] = if keyword == "else" { self.reference(id) } else { self.child(id) };
         }
+
         for (keyword, members) in [
             ("properties", self.named_children(node.properties.iter())),
             ("patternProperties", self.pattern_properties(node)),
@@ -93,11 +97,13 @@ impl Lowering<'_> {
                 schema[keyword] = Value::Object(members);
             }
         }
+
         for (keyword, elements) in [("prefixItems", self.children(&node.prefix_items)), ("allOf", self.all_of(node))] {
             if !elements.is_empty() {
                 schema[keyword] = Value::Array(elements);
             }
         }
+
         schema
     }
 
@@ -112,12 +118,14 @@ impl Lowering<'_> {
             }
             members.insert(key, self.child(*id));
         }
+
         members
     }
 
     fn all_of(&mut self, node: &Node) -> Vec<Value> {
         let mut parts = self.children(&node.all_of);
         parts.extend(node.references.iter().map(|&id| self.reference(id)));
+
         for (keyword, branches) in [("anyOf", &node.any_of), ("oneOf", &node.one_of)] {
             if !branches.is_empty() {
                 // Wrap the union in an `if`, so that the library computes only a verdict. The error for a bare union
@@ -126,6 +134,7 @@ impl Lowering<'_> {
                 parts.push(object([("if", union), ("else", Value::Bool(false))]));
             }
         }
+
         parts
     }
 }
@@ -135,7 +144,9 @@ fn assertions(node: &Node) -> Value {
     if node.is_false {
         return Value::Bool(false);
     }
+
     let value = |text: &String| serde_json::from_str::<Value>(text).expect("the loader printed a valid JSON value");
+
     // An unsupported pattern can be omitted, because `cost::charge` rejects every payload that reaches one.
     let pattern = node.pattern.as_deref();
     let keywords: [(&str, Option<Value>); 8] = [
@@ -148,6 +159,7 @@ fn assertions(node: &Node) -> Value {
         ("dependentRequired", (!node.dependent_required.is_empty()).then(|| json!(node.dependent_required))),
         ("uniqueItems", node.has_unique_items.then_some(Value::Bool(true))),
     ];
+
     let numbers = node.numbers.iter().map(|(&keyword, number)| (keyword, Value::Number(number.clone())));
     object(keywords.into_iter().filter_map(|(keyword, value)| Some((keyword, value?))).chain(numbers))
 }

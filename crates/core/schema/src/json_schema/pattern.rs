@@ -85,11 +85,13 @@ impl Pattern {
     ) -> Result<Option<bool>, TooComplex> {
         spend(self.steps(text))?;
         let Some(program) = &self.program else { return Ok(None) };
+
         let value = Value::from(text);
         let matchers = match &program.engine {
             Engine::Linear { matcher, .. } => return Ok(Some(matcher.is_valid(&value))),
             Engine::Backtracking(matchers) => matchers,
         };
+
         // Charge a cost that is quadratic in the text's length. Between two backtracks, a lookaround can scan the text
         // again at each position.
         let quadratic = self.steps(text).saturating_mul(1 + text.len() / 64);
@@ -100,6 +102,7 @@ impl Pattern {
                 return Ok(Some(false));
             }
         }
+
         Ok(None)
     }
 }
@@ -122,11 +125,13 @@ impl<'a> Patterns<'a> {
         if let Some(pattern) = self.compiled.get(source) {
             return Ok(Arc::clone(pattern));
         }
+
         let program = match (self.build(source), self.strictness) {
             (Ok(program), _) => program,
             (Err(_), Strictness::Stored) => None,
             (Err(reason), Strictness::New) => return Err(format!("the pattern `{}` {reason}", excerpt(source))),
         };
+
         let pattern = Arc::new(Pattern { source: source.to_owned(), program });
         self.compiled.insert(source, Arc::clone(&pattern));
         Ok(pattern)
@@ -137,6 +142,7 @@ impl<'a> Patterns<'a> {
         if source.len() > MAX_SOURCE_BYTES {
             return Err(format!("is longer than {MAX_SOURCE_BYTES} bytes"));
         }
+
         let Translation { expression, outline, needs_backtracking, is_misread } = translate(source);
         if !needs_backtracking
             && !is_misread
@@ -144,11 +150,13 @@ impl<'a> Patterns<'a> {
         {
             return Ok(Some(program));
         }
+
         let Some(outline) = self.build_linear(&outline)? else {
             return Err(format!(
                 "is not a valid regular expression, or compiles to more than {MAX_PROGRAM_BYTES} bytes"
             ));
         };
+
         if needs_backtracking && !is_misread {
             self.build_backtracking(&expression, outline.size_bytes)
         } else {
@@ -166,6 +174,7 @@ impl<'a> Patterns<'a> {
                 return Ok(Some(Program { engine, size_bytes }));
             }
         }
+
         Ok(None)
     }
 
@@ -176,11 +185,13 @@ impl<'a> Patterns<'a> {
         // limit.
         let schema = json!({ "pattern": format!("(?:{expression})") });
         let parsing = parsing_cost(expression);
+
         // Estimate how many parts of the pattern are delegated to the linear-time engine. The size limit applies to
         // each part separately, so each part is charged to the budget.
         let parts = 1 + expression.matches(['(', '|']).count() + expression.matches(r"\b").count();
         for size_bytes in PROGRAM_BYTES.into_iter().filter(|size_bytes| *size_bytes >= outline_bytes) {
             self.spend(size_bytes.saturating_mul(parts).saturating_add(parsing) * BACKTRACK_LIMITS.len())?;
+
             let build = |limit: usize| {
                 let engine = PatternOptions::fancy_regex().backtrack_limit(limit);
                 let engine = engine.size_limit(size_bytes).dfa_size_limit(PATTERN_CACHE_BYTES);
@@ -189,12 +200,14 @@ impl<'a> Patterns<'a> {
             if let Some(matchers) = BACKTRACK_LIMITS.into_iter().map(build).collect::<Option<Vec<_>>>() {
                 return Ok(Some(Program { engine: Engine::Backtracking(matchers), size_bytes }));
             }
+
             // Stop early. If the pattern fails for a reason other than size, trying larger sizes would exhaust the
             // budget.
             if size_bytes.saturating_mul(parts) >= MAX_PROGRAM_BYTES / 4 {
                 break;
             }
         }
+
         Ok(None)
     }
 
@@ -211,6 +224,7 @@ fn parsing_cost(source: &str) -> usize {
     // The library parses the pattern again after it translates each of these escapes.
     let passes = 1 + count(&[r"\c", r"\0", r"\b"]);
     let unicode_classes = count(&[r"\p", r"\P"]);
+
     // Classes cost more in a case-insensitive pattern, because case folding visits every character of a class.
     let ignores_case = has_flag(source, 'i');
     let folded_classes = if ignores_case { unicode_classes + count(&["[", r"\S", r"\W", r"\D"]) } else { 0 };

@@ -20,6 +20,7 @@ pub(super) fn visit(
     let is_object = has_type(json, "object") || json.get("properties").is_some();
     let names = [is_property.then_some((EntityType::Field, scope)), is_object.then_some((EntityType::Record, &object))];
     tagger.visit_json(&names.into_iter().flatten().collect::<Vec<_>>(), json);
+
     for keyword in ["properties", "definitions", "$defs"] {
         let Some(Json::Object(members)) = json.get_mut(keyword) else { continue };
         let is_property = keyword == "properties";
@@ -28,22 +29,27 @@ pub(super) fn visit(
             visit(member, &tagger.path(&parent, name)?, is_property, tagger)?;
         }
     }
+
     let array = typed_path(json, scope, "array", tagger)?;
     json.get_mut("items").map_or(Ok(()), |items| visit(items, &array, false, tagger))?;
+
     for (keyword, step) in
         [("not", "not"), ("if", "conditional.if"), ("then", "conditional.then"), ("else", "conditional.else")]
     {
         let Some(inner) = json.get_mut(keyword) else { continue };
         visit(inner, &tagger.path(scope, step)?, false, tagger)?;
     }
+
     for (keyword, step) in COMBINATORS {
         let Some(Json::Array(branches)) = json.get_mut(keyword) else { continue };
         let mut branches: Vec<&mut Json> = branches.iter_mut().collect();
         branches.sort_by_cached_key(|branch| Rank::of(branch));
+
         for (index, branch) in branches.into_iter().enumerate() {
             visit(branch, &tagger.path(scope, &format!("{step}.{index}"))?, false, tagger)?;
         }
     }
+
     Ok(())
 }
 
@@ -80,6 +86,7 @@ impl Rank {
         let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let properties = json.get("properties").and_then(Json::as_object).unwrap_or_default();
         let required = json.get("required").and_then(Json::as_array).unwrap_or_default();
+
         let children = ["allOf", "anyOf", "oneOf", "items", "not"].into_iter().find_map(|keyword| {
             let value = json.get(keyword)?;
             let (count, ranks) = counted(value.as_array().unwrap_or(std::slice::from_ref(value)).iter().map(Self::of));
@@ -101,6 +108,7 @@ impl Rank {
         if has("$ref") {
             return "reference";
         }
+
         let kinds = [
             ("allOf", "combined"),
             ("anyOf", "combined"),
@@ -110,6 +118,7 @@ impl Rank {
             ("enum", "enum"),
             ("not", "not"),
         ];
+
         let by_keyword = kinds.into_iter().find(|(keyword, _)| has(keyword)).map(|(_, kind)| kind);
         match (json.get("type"), by_keyword) {
             (Some(Json::String(name)), None) => kind_of_type(name),

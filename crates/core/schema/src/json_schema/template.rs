@@ -15,22 +15,27 @@ pub(super) fn value(
     let node = model.node(id);
     let id = model.resolve(id);
     budget.spend(1)?;
+
     if node.is_false || path.contains(&id) {
         return Ok(None);
     }
     if let Some(logical) = node.logical {
         return Ok(Some(logical.example()));
     }
+
     if let Some(text) = node.constant.as_ref().or_else(|| node.enumeration.as_ref()?.first()) {
         budget.spend(text.len())?;
         return Ok(Json::parse(text).ok());
     }
+
     descend(path.len())?;
     path.push(id);
+
     let mut result = own_value(node, |name, id| {
         budget.spend(name.len())?;
         value(model, id, path, budget)
     })?;
+
     let choose = |ids: &[NodeId]| ids.iter().copied().find(|id| model.node(*id).types != [Type::Null]);
     let chosen = [choose(&node.one_of), choose(&node.any_of)];
     for id in node.references.iter().chain(&node.all_of).chain(chosen.iter().flatten()) {
@@ -44,6 +49,7 @@ pub(super) fn value(
             _ => {}
         }
     }
+
     path.pop();
     Ok(Some(result))
 }

@@ -33,6 +33,7 @@ pub(super) fn percent_decode(text: &str) -> Option<String> {
         bytes.push(byte.unwrap_or(b'%'));
         bytes.extend_from_slice(&part.as_bytes()[if byte.is_some() { 2 } else { 0 }..]);
     }
+
     String::from_utf8(bytes).ok()
 }
 
@@ -55,5 +56,6 @@ fn remove_dot_segments(path: &str) -> String {
             _ => segments.push(segment),
         }
     }
+
     segments.join("/")
 }

@@ -28,6 +28,7 @@ impl Validator {
             let pattern = Arc::clone(pattern);
             options = options.with_format(name, move |text: &str| pattern.search(text, |_| Ok(())) == Ok(Some(true)));
         }
+
         let compiled = lower(model)
             .and_then(|schema| options.build(&schema).map_err(|error| excerpt(&error.masked().to_string())));
         compiled.map(Self).map_err(|reason| PayloadError::new(format!("the schema cannot validate payloads: {reason}")))
@@ -70,6 +71,7 @@ fn locate(error: PayloadError, value: &Value, pointer: &str) -> PayloadError {
     if let (Value::Array(elements), Ok(index)) = (value, token.parse::<usize>()) {
         return locate(error, elements.get(index).unwrap_or(&Value::Null), rest).at_index(index);
     }
+
     let name = token.replace("~1", "/").replace("~0", "~");
     locate(error, &value[name.as_str()], rest).in_field(&name)
 }

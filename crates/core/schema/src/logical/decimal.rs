@@ -28,6 +28,7 @@ impl Decimal {
         let length = decode_varint(&mut bytes).ok().filter(|zigzag| zigzag % 2 == 0)? / 2;
         let (unscaled, mut rest) = bytes.split_at_checked(length.try_into().ok()?)?;
         let zigzag = u32::try_from(decode_varint(&mut rest).ok()?).ok()?;
+
         if !rest.is_empty() {
             return None;
         }
@@ -43,6 +44,7 @@ impl Decimal {
         if mantissa.len() > 2 * MAX_DIGITS as usize || !digits.all(|byte| byte.is_ascii_digit()) {
             return None;
         }
+
         let scale = i32::try_from(fraction.len()).ok()?.checked_sub(exponent.parse().ok()?)?;
         Self::new(format!("{whole}{fraction}").parse().ok()?, scale)
     }
@@ -59,10 +61,12 @@ impl Decimal {
         if shift > 2 * MAX_DIGITS {
             return None;
         }
+
         let factor = BigInt::from(10).pow(shift);
         if scale >= self.scale {
             return Self::new(self.unscaled * factor, scale);
         }
+
         Self::new(&self.unscaled / &factor, scale).filter(|it| &it.unscaled * factor == self.unscaled)
     }
 
@@ -81,6 +85,7 @@ impl Decimal {
         if i64::try_from(digits.len()).ok()? - i64::from(self.scale) > MAX_INTEGER_DIGITS {
             return None;
         }
+
         let sign = if self.unscaled.sign() == Sign::Minus { "-" } else { "" };
         Some(Json::Number(match usize::try_from(self.scale) {
             Ok(0) => format!("{sign}{digits}"),

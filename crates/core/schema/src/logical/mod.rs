@@ -153,9 +153,11 @@ impl Logical {
             ),
             Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) | Json::Array(_) => false,
         };
+
         if is_stored {
             return Ok(Cow::Borrowed(value));
         }
+
         self.try_encode(value).map(Cow::Owned).ok_or_else(|| {
             let (description, example) = self.kind.shape();
             PayloadError::new(format!("expected {description}, such as {example}"))
@@ -169,6 +171,7 @@ impl Logical {
             Conversion::Decode => self.decode(std::mem::replace(value, Json::Null)),
             Conversion::Encode => self.encode(value)?.into_owned(),
         };
+
         Ok(())
     }
 

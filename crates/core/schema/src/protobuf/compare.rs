@@ -32,6 +32,7 @@ pub(super) fn compare(
         pending: Vec::new(),
         visited: BTreeSet::new(),
     };
+
     comparer.files()?;
     Ok(comparer.found)
 }
@@ -74,16 +75,19 @@ impl<'a> Comparer<'a> {
         let reader = self.reader;
         let writer = self.writer;
         self.budget.spend(1 + reader.package.len() / 64)?;
+
         if reader.package != writer.package {
             let describe =
                 |model: &Model| (!model.package.is_empty()).then(|| format!("package {}", excerpt(&model.package)));
             self.report(Rule::PackageChanged, "package".to_owned(), describe(reader), describe(writer));
         }
+
         for message in writer.messages.iter().take_while(|message| !message.is_imported) {
             self.budget.spend(1 + (reader.package.len() + message.name.len()) / 64)?;
             if message.is_map_entry {
                 continue;
             }
+
             if let Some(counterpart) = reader.own_by_local_name(message.local_name()) {
                 self.messages(Pair { reader: counterpart, writer: message })?;
                 self.imports()?;
@@ -93,6 +97,7 @@ impl<'a> Comparer<'a> {
                 self.report(Rule::MessageRemoved, name, None, Some(definition));
             }
         }
+
         Ok(())
     }
 
@@ -101,13 +106,16 @@ impl<'a> Comparer<'a> {
         for import in std::mem::take(&mut self.pending) {
             let count_before = self.found.len();
             self.messages(import.messages)?;
+
             while let Some(indirect) = self.pending.pop() {
                 self.messages(indirect.messages)?;
             }
+
             if self.found.len() > count_before {
                 self.report_field(Rule::ImportedTypeChanged, import.site);
             }
         }
+
         Ok(())
     }
 
@@ -117,6 +125,7 @@ impl<'a> Comparer<'a> {
             let name_bytes = |it: &Field| it.type_name.len() + message.oneof_of(it).map_or(0, str::len);
             self.budget.spend(message.fields.iter().map(|field| 1 + name_bytes(field) / 64).sum())?;
         }
+
         for field in &reader.fields {
             let site = Site::new(messages, field.number);
             match site.fields.writer {
@@ -125,6 +134,7 @@ impl<'a> Comparer<'a> {
                 None => {}
             }
         }
+
         let oneofs: BTreeSet<_> = reader.oneofs.iter().map(String::as_str).collect();
         for field in &writer.fields {
             let site = Site::new(messages, field.number);
@@ -137,6 +147,7 @@ impl<'a> Comparer<'a> {
                 self.report_field(Rule::OneofFieldRemoved, site);
             }
         }
+
         self.moves_into_oneofs(messages);
         Ok(())
     }
@@ -149,12 +160,14 @@ impl<'a> Comparer<'a> {
             let (Some(oneof), Some(written)) = (field.oneof, messages.writer.field(field.number)) else { continue };
             oneofs.entry(oneof).or_default().push(written);
         }
+
         for (oneof, mut moved) in oneofs {
             // The members of one of the writer's oneofs count as not moved: that of the same name, or else the first.
             let name = messages.reader.oneofs.get(oneof).map(String::as_str);
             let members = moved.iter().filter(|field| field.oneof.is_some());
             let kept = members.min_by_key(|field| messages.writer.oneof_of(field) != name).and_then(|it| it.oneof);
             moved.retain(|field| kept.is_none() || field.oneof != kept);
+
             let rule = match moved.iter().filter(|field| field.oneof.is_none()).count() {
                 2.. => Rule::MultipleFieldsMovedToOneof,
                 _ if kept.is_some() => Rule::FieldMovedToExistingOneof,
@@ -206,6 +219,7 @@ impl<'a> Comparer<'a> {
         if self.found.len() >= MAX_INCOMPATIBILITIES {
             return;
         }
+
         let (new, old) = self.direction.orient(fields.reader, fields.writer);
         let name = new.or(old).map_or("", |field| field.name.as_str());
         let path = format!("{}.{}", excerpt(messages.reader.local_name()), excerpt(name));

@@ -17,6 +17,7 @@ use crate::{Budget, PayloadError};
 pub(super) fn pool(files: &[FileDescriptorProto]) -> Result<DescriptorPool, PayloadError> {
     // The linker makes every file visible to all others. Emulate that with one file that re-exports them all.
     const ALL: &str = "all";
+
     let names: Vec<_> = (0..files.len()).map(|index| index.to_string()).collect();
     let mut prepared = vec![FileDescriptorProto {
         name: Some(ALL.to_owned()),
@@ -24,6 +25,7 @@ pub(super) fn pool(files: &[FileDescriptorProto]) -> Result<DescriptorPool, Payl
         public_dependency: (0..).take(names.len()).collect(),
         ..FileDescriptorProto::default()
     }];
+
     for (file, name) in files.iter().zip(names) {
         let file: FileDescriptorProto =
             descriptor::interpreted(file).and_then(|it| it.transcode_to()).map_err(error)?;
@@ -35,6 +37,7 @@ pub(super) fn pool(files: &[FileDescriptorProto]) -> Result<DescriptorPool, Payl
             ..file
         });
     }
+
     let mut pool = DescriptorPool::new();
     pool.add_file_descriptor_protos(prepared)
         .map_err(|cause| error(format!("the schema cannot be used to convert payloads: {cause}")))?;
@@ -45,6 +48,7 @@ pub(super) fn pool(files: &[FileDescriptorProto]) -> Result<DescriptorPool, Payl
 pub(super) fn decode(message: MessageDescriptor, payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
     let message = DynamicMessage::decode(message, payload).map_err(error)?;
     charge_message(&message, 0, budget)?;
+
     let options = SerializeOptions::new().use_proto_field_name(true).skip_default_fields(false);
     let mut json = Vec::new();
     message.serialize_with_options(&mut serde_json::Serializer::new(&mut json), &options).map_err(error)?;
@@ -63,6 +67,7 @@ pub(super) fn encode(message: MessageDescriptor, json: &str) -> Result<Vec<u8>, 
         let path = if path.iter().len() == 0 { String::new() } else { excerpt(&path.to_string()) };
         PayloadError { path, ..error(cause) }
     })?;
+
     deserializer.end().map_err(error)?;
     Ok(message.encode_to_vec())
 }
@@ -73,17 +78,21 @@ fn charge_message(message: &DynamicMessage, depth: usize, budget: &mut Budget) -
     let depth = descend(depth)?;
     let descriptor = message.descriptor();
     budget.spend(descriptor.fields().map(|field| 1 + field.name().len() / 8).sum())?;
+
     if descriptor.full_name() == "google.protobuf.Any" {
         let any: Any = message.transcode_to().map_err(error)?;
         budget.spend(any.value.len() / 8)?;
+
         let name = any.type_url.rsplit('/').next().unwrap_or_default();
         let unknown = || error(format!("the schema does not have the type {name} of an Any"));
         let packed = descriptor.parent_pool().get_message_by_name(name).ok_or_else(unknown)?;
         return charge_message(&DynamicMessage::decode(packed, any.value.as_slice()).map_err(error)?, depth, budget);
     }
+
     for (field, value) in message.fields() {
         charge_value(value, depth, budget).map_err(|error| error.in_field(field.name()))?;
     }
+
     message.extensions().try_for_each(|(_, value)| charge_value(value, depth, budget))
 }
 

@@ -37,10 +37,12 @@ pub(super) fn parse(bytes: &[u8]) -> Result<FileDescriptorProto, SchemaError> {
         rewrite_options(&mut file, uninterpret)?;
         file.transcode_to()
     };
+
     let mut file = decode().map_err(|_| SchemaError::new("the base64 text is not a valid FileDescriptorProto"))?;
     if file.syntax().is_empty() {
         file.syntax = Some("proto2".to_owned());
     }
+
     for_each_message(&mut file.message_type, &mut |message| {
         for field in message.field.iter_mut().chain(&mut message.extension) {
             // Drop a `json_name` that equals the default, because some compilers set it on every field.
@@ -48,6 +50,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<FileDescriptorProto, SchemaError> {
             field.json_name.take_if(|name| *name == implied);
         }
     });
+
     file.extension.iter_mut().for_each(|extension| extension.json_name = None);
     Ok(file)
 }
@@ -56,6 +59,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<FileDescriptorProto, SchemaError> {
 pub(super) fn serialize(file: &FileDescriptorProto, imports: &[FileDescriptorProto]) -> String {
     let mut file = file.clone();
     retain_imports(&mut file, imports.iter().map(FileDescriptorProto::name).collect());
+
     if syntax::is_proto3(&file) {
         file.enum_type.iter_mut().for_each(put_zero_first);
         for_each_message(&mut file.message_type, &mut |message| {
@@ -64,6 +68,7 @@ pub(super) fn serialize(file: &FileDescriptorProto, imports: &[FileDescriptorPro
             message.field.iter_mut().for_each(|it| it.label = syntax::written_label(it, true).map(i32::from));
         });
     }
+
     let file = interpreted(&file).expect("the parser limits nesting to less than the decoder accepts");
     STANDARD.encode(file.encode_to_vec())
 }
@@ -119,6 +124,7 @@ fn rewrite_options(
             rewrite(options)?;
         }
     }
+
     Ok(())
 }
 
@@ -136,9 +142,11 @@ fn interpret(message: &mut DynamicMessage) -> Result<(), DecodeError> {
 /// Returns an option as a field in Protobuf's text format, if it is of a kind that is converted.
 fn text_format(option: &UninterpretedOption) -> Option<String> {
     let value = options::value(option, Order::AsWritten).ok()?;
+
     // Escape non-ASCII bytes, because the text format's lexer can use a stack frame for each multi-byte character.
     let escape = |byte: u8| if byte.is_ascii() { char::from(byte).to_string() } else { format!("\\{byte:03o}") };
     let value: String = value.bytes().map(escape).collect();
+
     let (first, rest) = option.name.split_first()?;
     let name = first.name_part.trim_start_matches('.');
     match (first.is_extension, rest) {
@@ -162,6 +170,7 @@ fn uninterpret(message: &mut DynamicMessage) -> Result<(), DecodeError> {
             written.push(written_option(name.clone(), &kind, value));
         }
     }
+
     *message = DynamicMessage::new(message.descriptor());
     message.transcode_from(&OneofOptions { uninterpreted_option: written })
 }

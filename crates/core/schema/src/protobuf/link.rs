@@ -29,9 +29,11 @@ pub(super) fn link(files: &mut [FileDescriptorProto]) -> Result<Model, SchemaErr
     for (index, file) in files.iter_mut().enumerate() {
         linker.declare_file(file, index)?;
     }
+
     for file in files {
         linker.resolve_file(file)?;
     }
+
     Ok(linker.model)
 }
 
@@ -58,14 +60,17 @@ impl Linker {
         if package.len() > MAX_PACKAGE_BYTES {
             return Err(SchemaError::new(format!("the package name is longer than {MAX_PACKAGE_BYTES} bytes")));
         }
+
         let origin =
             Origin { file: index, package_bytes: qualify(&package, "").len(), is_proto3: syntax::is_proto3(file) };
         self.declare_enums(&file.enum_type, &package, origin)?;
+
         let children = self.declare_messages(&mut file.message_type, file.extension.iter(), &package, origin)?;
         if index == 0 {
             self.model.top_level = children;
             self.model.package = package;
         }
+
         Ok(())
     }
 
@@ -81,17 +86,20 @@ impl Linker {
         // Sort implicit messages last, so that each explicit message has the same index in the descriptor and in the
         // stored text.
         messages.sort_by_cached_key(|message| syntax::is_implicit(message, &groups));
+
         let mut children = Children::default();
         for message in messages {
             let is_implicit = syntax::is_implicit(message, &groups);
             let id = self.declare_message(message, scope, origin)?;
             self.model.messages[id].is_implicit = is_implicit;
+
             if is_implicit {
                 children.implicit_count += 1;
             } else {
                 children.explicit.push(id);
             }
         }
+
         Ok(children)
     }
 
@@ -106,6 +114,7 @@ impl Linker {
         if self.declare(&name, origin)? {
             self.model.ids.insert(name.clone(), id);
         }
+
         let is_map_entry = syntax::is_map_entry(message);
         let oneof_count = message.field.iter().filter_map(syntax::written_oneof).max().map_or(0, |last| last + 1);
         self.model.messages.push(Message {
@@ -118,6 +127,7 @@ impl Linker {
             ..Message::default()
         });
         self.declare_enums(&message.enum_type, &name, origin)?;
+
         let fields = message.field.iter().chain(&message.extension);
         self.model.messages[id].children = self.declare_messages(&mut message.nested_type, fields, &name, origin)?;
         Ok(id)
@@ -146,27 +156,33 @@ impl Linker {
         for message in &mut file.message_type {
             self.resolve_message(message)?;
         }
+
         for extension in &mut file.extension {
             self.resolve_field(extension, &package)?;
         }
+
         for method in file.service.iter_mut().flat_map(|service| &mut service.method) {
             self.resolve_message_name(&mut method.input_type, &package)?;
             self.resolve_message_name(&mut method.output_type, &package)?;
         }
+
         Ok(())
     }
 
     fn resolve_message(&mut self, message: &mut DescriptorProto) -> Result<(), SchemaError> {
         let id = self.next_id;
         self.next_id += 1;
+
         let scope = self.model.messages[id].name.clone();
         for field in message.field.iter_mut().chain(&mut message.extension) {
             self.resolve_field(field, &scope)?;
         }
+
         if self.model.messages[id].is_map_entry && !is_valid_map_entry(message) {
             let name = excerpt(&scope);
             return Err(SchemaError::new(format!("the map entry {name} must have only a valid key = 1 and value = 2")));
         }
+
         let is_proto3 = self.model.messages[id].is_proto3;
         let mut fields: Vec<_> = message.field.iter().map(|field| self.model_field(field, is_proto3)).collect();
         fields.sort_by_key(|field| field.number);
@@ -194,17 +210,20 @@ impl Linker {
         if field.type_name().is_empty() {
             return Ok(());
         }
+
         let name = self.resolve(field.type_name(), scope)?;
         let is_enum = !self.model.ids.contains_key(&name);
         let is_identifier = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
         if field.default_value.as_deref().is_some_and(|default| !is_enum || !is_identifier(default)) {
             return Err(SchemaError::new(format!("the field {} has an invalid default", excerpt(field.name()))));
         }
+
         if is_enum {
             field.set_type(Type::Enum);
         } else if field.r#type() != Type::Group {
             field.set_type(Type::Message);
         }
+
         field.type_name = Some(format!(".{name}"));
         Ok(())
     }
@@ -215,6 +234,7 @@ impl Linker {
         if !self.model.ids.contains_key(&resolved) {
             return Err(SchemaError::new(format!("{} is an enum, but must be a message", excerpt(&resolved))));
         }
+
         *name = format!(".{resolved}");
         Ok(())
     }
@@ -227,11 +247,13 @@ impl Linker {
             if self.declared_in.contains_key(&candidate) {
                 return Ok(candidate);
             }
+
             if outer.is_empty() {
                 let place = if scope.is_empty() { String::new() } else { format!(" in {}", excerpt(scope)) };
                 let name = excerpt(name);
                 return Err(SchemaError::new(format!("the type {name}{place} is neither declared nor imported")));
             }
+
             outer = outer.rsplit_once('.').map_or("", |(parent, _)| parent);
         }
     }

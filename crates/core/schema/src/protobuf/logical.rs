@@ -33,6 +33,7 @@ pub(super) fn of(message: &MessageDescriptor) -> Option<Logical> {
         };
         field.name() == *name && field.kind() == expected && !field.is_list()
     };
+
     let has_fields = message.fields().len() == names.len() && message.fields().zip(names).all(is_expected);
     has_fields.then_some(Logical { kind, binary: Binary::Base64 })
 }
@@ -49,11 +50,13 @@ fn convert_message(message: &MessageDescriptor, value: &mut Json, conversion: Co
     if let Some(logical) = of(message) {
         return logical.convert(conversion, value);
     }
+
     // The fields of an `Any` are those of the message that it contains.
     let url =
         if message.full_name() == "google.protobuf.Any" { value.get("@type").and_then(Json::as_str) } else { None };
     let packed = url.and_then(|url| message.parent_pool().get_message_by_name(url.rsplit('/').next()?));
     let message = packed.as_ref().unwrap_or(message);
+
     let Json::Object(members) = value else { return Ok(()) };
     for (name, value) in members {
         let field = message.get_field_by_name(name).or_else(|| message.get_field_by_json_name(name));
@@ -61,12 +64,14 @@ fn convert_message(message: &MessageDescriptor, value: &mut Json, conversion: Co
         if conversion == Conversion::Encode && kind.as_ref().is_some_and(is_long) && may_be_rounded(value) {
             return Err(PayloadError::new("write a large integer without a fraction or an exponent").in_field(name));
         }
+
         if message.package_name() != "google.protobuf"
             && let Some(prost_reflect::Kind::Message(inner)) = kind
         {
             convert_field(&inner, value, conversion).map_err(|error| error.in_field(name))?;
         }
     }
+
     Ok(())
 }
 

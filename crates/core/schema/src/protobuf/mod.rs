@@ -61,8 +61,10 @@ impl ProtobufSchema {
             Strictness::New => MAX_SCHEMA_BYTES,
             Strictness::Stored => 8 * MAX_SCHEMA_BYTES,
         };
+
         let file = source::parse(text)?;
         let canonical = print::file(&file, Order::AsWritten, max_bytes)?;
+
         let mut files = source::with_imports(file, references, &[])?;
         let imported: BTreeSet<_> = files[1..].iter().map(FileDescriptorProto::name).collect();
         let mut unimported: Vec<_> =
@@ -75,11 +77,13 @@ impl ProtobufSchema {
             }
             linked => (linked?, None),
         };
+
         let normalized = print::file(&syntax::with_folded_maps(&files[0]), Order::Sorted, max_bytes)?;
         if missing_import.is_some() {
             // Clients can link the serialized descriptor only if it imports these files.
             files[0].dependency.append(&mut unimported);
         }
+
         let has_logical_types = model.messages.iter().any(|it| logical::by_name(&it.name).is_some());
         Ok(Self { canonical, normalized, files, model, missing_import, has_logical_types, pool: OnceLock::new() })
     }
@@ -142,6 +146,7 @@ impl ProtobufSchema {
 
     pub(crate) fn encode(&self, indexes: &[u32], json: &str) -> Result<Vec<u8>, PayloadError> {
         let message = self.descriptor(indexes)?;
+
         // The encoder explains invalid JSON. It gets the original text if possible, so that its errors point there.
         let is_json = Json::parse(json).is_ok();
         let stored = is_json.then(|| logical::convert(&message, json, Conversion::Encode)).transpose()?;
@@ -150,6 +155,7 @@ impl ProtobufSchema {
             _ => json,
         };
         let payload = convert::encode(message, text)?;
+
         // Validate the result, because the encoder does not check required fields.
         self.validate(indexes, &payload, &mut Budget::for_payloads(payload.len()))?;
         Ok(payload)

@@ -96,6 +96,7 @@ impl Model {
             indexes.push(index);
             children = &message.children;
         }
+
         Some(indexes)
     }
 

@@ -86,8 +86,10 @@ pub(super) fn quote(bytes: &[u8]) -> String {
                 _ => literal.push(character),
             }
         }
+
         literal.extend(chunk.invalid().iter().map(|byte| format!("\\{byte:03o}")));
     }
+
     literal + "\""
 }
 
@@ -136,9 +138,11 @@ impl<'a, I: Iterator<Item = &'a str>> Aggregate<I> {
             members.push((key, self.value(depth)?));
             self.tokens.next_if(|token| matches!(*token, "," | ";"));
         }
+
         if self.order == Order::Sorted {
             members.sort_by(|a, b| a.0.cmp(&b.0));
         }
+
         Some(members)
     }
 
@@ -146,6 +150,7 @@ impl<'a, I: Iterator<Item = &'a str>> Aggregate<I> {
         if !self.skip("[") {
             return self.word().map(str::to_owned);
         }
+
         let parts = std::iter::from_fn(|| self.tokens.next_if(|token| lexer::is_word(token) || *token == "/"));
         let name: String = parts.collect();
         let is_identifier = |part: &str| part.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
@@ -205,6 +210,7 @@ fn unquote(literal: &str) -> Option<Vec<u8>> {
         bytes.extend(plain.bytes().chain([byte]));
         rest = escape.get(length..)?;
     }
+
     bytes.extend(rest.bytes());
     Some(bytes)
 }

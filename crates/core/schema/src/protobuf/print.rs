@@ -53,8 +53,10 @@ impl Printer {
         if !file.package().is_empty() {
             self.line(&format!("package {};", file.package()))?;
         }
+
         self.imports(file)?;
         self.option_statements(options_of!(file))?;
+
         let mut scope = Declarations::new(&file.message_type, file.extension.iter());
         self.types(&scope.explicit, &file.enum_type)?;
         self.extensions(&file.extension, &mut scope)?;
@@ -69,6 +71,7 @@ impl Printer {
             let unless_public = if weak.contains(&index) { "weak " } else { "" };
             (if public.contains(&index) { "public " } else { unless_public }, path)
         });
+
         let mut imports = self.ordered(imports, |import| import.1);
         imports.sort_by_key(|import| import.0);
         self.starts_section = true;
@@ -80,6 +83,7 @@ impl Printer {
         for message in messages {
             self.block(&format!("message {}", message.name()), |printer| printer.message_body(message))?;
         }
+
         enums.iter().try_for_each(|enumeration| {
             self.block(&format!("enum {}", enumeration.name()), |printer| printer.enum_body(enumeration))
         })
@@ -92,6 +96,7 @@ impl Printer {
         self.option_statements(options_of!(message))?;
         self.fields(message, &mut scope)?;
         self.starts_section = true;
+
         for range in self.ordered(&message.extension_range, |range| range.start()) {
             let start = range.start();
             let end = range.end().saturating_sub(1);
@@ -100,6 +105,7 @@ impl Printer {
             let suffix = if start == end && !options.is_empty() { format!(" to {end}") } else { String::new() };
             self.line(&format!("extensions {}{suffix}{options};", range_text(start, end, MAX_FIELD_NUMBER)))?;
         }
+
         self.types(&scope.explicit, &message.enum_type)?;
         self.extensions(&message.extension, &mut scope)
     }
@@ -107,12 +113,14 @@ impl Printer {
     fn fields(&mut self, message: &DescriptorProto, scope: &mut Declarations<'_>) -> Printed {
         let mut oneofs = BTreeMap::<usize, Vec<&FieldDescriptorProto>>::new();
         self.starts_section = true;
+
         for field in self.ordered(&message.field, |field| field.number()) {
             match syntax::written_oneof(field) {
                 Some(index) => oneofs.entry(index).or_default().push(field),
                 None => self.field(field, scope)?,
             }
         }
+
         self.starts_section = true;
         for (index, members) in self.ordered(oneofs, |oneof| oneof.1.first().map(|field| field.number())) {
             let undeclared = || SchemaError::new(format!("{} has no oneof {index}", excerpt(message.name())));
@@ -123,6 +131,7 @@ impl Printer {
                 members.iter().try_for_each(|field| printer.field(field, scope))
             })?;
         }
+
         Ok(())
     }
 
@@ -131,6 +140,7 @@ impl Printer {
         let name = field.name();
         let number = field.number();
         let options = self.field_options(field)?;
+
         // Remove each implicit message from the scope when it is printed. Otherwise, many fields that share one message
         // would each print a copy of it.
         if field.r#type() == Type::Group {
@@ -154,6 +164,7 @@ impl Printer {
         if written.iter().any(|option| matches!(options::name(option).as_str(), "default" | "json_name")) {
             return Err(SchemaError::new(format!("the field {} repeats an option", excerpt(field.name()))));
         }
+
         let default = options::default_value(field).map(|value| ("default".to_owned(), value));
         let json_name = field.json_name.as_ref().map(|name| ("json_name".to_owned(), quote(name.as_bytes())));
         self.option_list(written, default.into_iter().chain(json_name).collect())
@@ -162,6 +173,7 @@ impl Printer {
     fn extensions(&mut self, fields: &[FieldDescriptorProto], scope: &mut Declarations<'_>) -> Printed {
         let fields = self.ordered(fields, |field| (field.extendee.clone(), field.number()));
         self.starts_section = true;
+
         for run in fields.chunk_by(|a, b| a.extendee == b.extendee) {
             let header = format!("extend {}", run[0].extendee());
             self.block(&header, |printer| run.iter().try_for_each(|field| printer.field(field, scope)))?;
@@ -174,10 +186,12 @@ impl Printer {
         self.reserved(ranges, i32::MAX, &declaration.reserved_name)?;
         self.option_statements(options_of!(declaration))?;
         self.starts_section = false;
+
         for value in self.ordered(&declaration.value, |value| value.number()) {
             let options = self.option_list(options_of!(value), Vec::new())?;
             self.line(&format!("{} = {}{options};", value.name(), value.number()))?;
         }
+
         Ok(())
     }
 
@@ -186,6 +200,7 @@ impl Printer {
         self.block(&format!("service {}", service.name()), |printer| {
             printer.option_statements(options_of!(service))?;
             printer.starts_section = true;
+
             for method in &service.method {
                 let input = format!("{}{}", stream(method.client_streaming()), method.input_type());
                 let output = format!("{}{}", stream(method.server_streaming()), method.output_type());
@@ -195,6 +210,7 @@ impl Printer {
                     options => printer.block(&header, |printer| printer.option_statements(options))?,
                 }
             }
+
             Ok(())
         })
     }
@@ -255,9 +271,11 @@ impl Printer {
         body(self)?;
         self.level -= 1;
         self.starts_section = false;
+
         if self.text.len() > empty_length {
             return self.line("}");
         }
+
         self.text.insert(empty_length - 1, '}');
         Ok(())
     }
@@ -267,12 +285,14 @@ impl Printer {
         if std::mem::take(&mut self.starts_section) && !self.text.is_empty() && !self.text.ends_with("{\n") {
             self.text.push('\n');
         }
+
         for line in lines.split('\n') {
             self.text.extend(std::iter::repeat_n("  ", self.level).chain([line, "\n"]));
             if self.text.len() >= self.max_bytes {
                 return Err(SchemaError::new(format!("the schema's text would exceed {} bytes", self.max_bytes)));
             }
         }
+
         Ok(())
     }
 }

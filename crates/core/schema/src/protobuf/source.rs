@@ -53,12 +53,14 @@ pub(super) fn with_imports(
 ) -> Result<Vec<FileDescriptorProto>, SchemaError> {
     let texts: BTreeMap<_, _> = references.iter().map(|reference| (reference.name, reference.text)).collect();
     let mut pending = [unimported, &root.dependency].concat();
+
     let mut files = vec![root];
     let mut seen = BTreeSet::new();
     while let Some(name) = pending.pop() {
         if !seen.insert(name.clone()) {
             continue;
         }
+
         let in_import = |error: SchemaError| SchemaError::new(format!("in the import {}: {error}", excerpt(&name)));
         let referenced = texts.get(name.as_str()).map(|text| parse(text)).transpose().map_err(in_import)?;
         if let Some(file) = referenced.or_else(|| builtin::file(&name)) {
@@ -66,6 +68,7 @@ pub(super) fn with_imports(
             files.push(FileDescriptorProto { name: Some(name), ..file });
         }
     }
+
     Ok(files)
 }
 
@@ -73,17 +76,21 @@ fn parse_text(text: &str) -> Result<FileDescriptorProto, SchemaError> {
     if lexer::tokens(text).next() == Some("edition") {
         return Err(SchemaError::new("Protobuf editions are not supported; use the syntax proto2 or proto3"));
     }
+
     check_copies(text)?;
+
     let text = simplify(text)?;
     let mut file = protox_parse::parse(FILE_NAME, &text).map_err(|error| {
         let offset = error.span().map_or(text.len(), |span| span.start);
         let line = 1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count();
         SchemaError::new(format!("line {line}: {}", excerpt(&error.to_string())))
     })?;
+
     let locations = file.source_code_info.take().unwrap_or_default().location;
     if file.syntax.is_none() && locations.iter().any(|location| location.path == [SYNTAX_FIELD]) {
         file.syntax = Some("proto2".to_owned());
     }
+
     Ok(file)
 }
 
@@ -109,6 +116,7 @@ fn simplify(text: &str) -> Result<String, SchemaError> {
             simple.push_str(piece);
         }
     }
+
     Ok(simple)
 }
 
@@ -126,6 +134,7 @@ fn check_copies(text: &str) -> Result<(), TooComplex> {
             }
         }
     }
+
     Ok(())
 }
 
@@ -142,9 +151,11 @@ fn copied_option_bytes<'a>(tokens: &mut impl Iterator<Item = &'a str>) -> usize 
             "," if option_bytes == 0 => copies += 1,
             _ => {}
         }
+
         if option_bytes > 0 || token == "[" {
             option_bytes += token.len();
         }
     }
+
     copies.saturating_mul(option_bytes)
 }

@@ -108,6 +108,7 @@ pub(super) fn with_folded_maps(file: &FileDescriptorProto) -> FileDescriptorProt
 fn fold_maps(message: &mut DescriptorProto, scope: &str) {
     let scope = qualify(scope, message.name());
     message.nested_type.iter_mut().for_each(|nested| fold_maps(nested, &scope));
+
     let entries = message.nested_type.iter_mut().filter(|nested| is_map_entry(nested));
     let mut entries: BTreeMap<_, _> = entries.map(|entry| (format!(".{scope}.{}", entry.name()), entry)).collect();
     for field in message.field.iter_mut().filter(|it| it.label() == Label::Repeated && it.r#type() == Type::Message) {

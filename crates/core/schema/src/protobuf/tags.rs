@@ -17,6 +17,7 @@ pub(super) fn visit(messages: &mut [DescriptorProto], scope: &str, tagger: &mut 
         let path = tagger.path(scope, message.name())?;
         let written = &mut message.options.get_or_insert_default().uninterpreted_option;
         visit_options(written, "confluent.message_meta", &[(EntityType::Record, &path)], tagger)?;
+
         for field in &mut message.field {
             let oneof = syntax::written_oneof(field).and_then(|index| message.oneof_decl.get(index));
             let parent = oneof.map(|oneof| tagger.path(&path, oneof.name())).transpose()?;
@@ -26,8 +27,10 @@ pub(super) fn visit(messages: &mut [DescriptorProto], scope: &str, tagger: &mut 
             let written = &mut field.options.get_or_insert_default().uninterpreted_option;
             visit_options(written, "confluent.field_meta", &names, tagger)?;
         }
+
         visit(&mut message.nested_type, &path, tagger)?;
     }
+
     Ok(())
 }
 
@@ -42,6 +45,7 @@ fn visit_options(
         [first] | [first, _] => first.is_extension && first.name_part.trim_start_matches('.') == meta,
         _ => false,
     };
+
     let mut members = Vec::new();
     for option in written.iter().filter(|option| is_meta(option)) {
         match option.name.get(1) {
@@ -49,19 +53,24 @@ fn visit_options(
             None => members.extend(options::members(option)),
         }
     }
+
     let tags = members.iter().filter(|(key, _)| key == TAGS_MEMBER).flat_map(|(_, value)| options::strings(value));
     let Some(tags) = tagger.visit(names, tags.collect()) else { return Ok(()) };
     members.retain(|(key, _)| key != TAGS_MEMBER);
+
     if !tags.is_empty() {
         let literals: Vec<_> = tags.iter().map(|tag| options::quote(tag.as_bytes())).collect();
         members.push((TAGS_MEMBER.to_owned(), options::list('[', &literals, ']')));
     }
+
     let position = written.iter().position(is_meta).unwrap_or(written.len());
     written.retain(|option| !is_meta(option));
+
     if !members.is_empty() {
         let name = vec![NamePart { name_part: meta.to_owned(), is_extension: true }];
         let aggregate_value = Some(members.iter().map(|(key, value)| format!("{key}: {value} ")).collect());
         written.insert(position, UninterpretedOption { name, aggregate_value, ..UninterpretedOption::default() });
     }
+
     Ok(())
 }

@@ -20,11 +20,14 @@ pub(super) fn message(
         let default = serde_json::to_string(&DynamicMessage::new(descriptor.clone()));
         return Ok(default.and_then(|json| Json::parse(&json)).ok());
     }
+
     if path.contains(descriptor) {
         return Ok(None);
     }
+
     descend(path.len())?;
     path.push(descriptor.clone());
+
     let mut members = Vec::new();
     for field in descriptor.fields() {
         budget.spend(1 + field.name().len())?;
@@ -32,6 +35,7 @@ pub(super) fn message(
             members.extend(field_value(&field, path, budget)?.map(|value| (field.name().to_owned(), value)));
         }
     }
+
     path.pop();
     Ok(Some(Json::Object(members)))
 }

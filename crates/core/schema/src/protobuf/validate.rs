@@ -46,14 +46,17 @@ impl Validator<'_> {
                 self.skip(key, bytes, depth).map_err(|error| error.in_field(&format!("#{}", key.0)))?;
                 continue;
             };
+
             let preceding = &start[..start.len() - bytes.len()];
             if let Err(error) = self.field(message, field, key.1, bytes, depth) {
                 return Err(self.locate(error, field, preceding, depth));
             }
+
             if field.is_required() {
                 present.push(field.number);
             }
         }
+
         check_required(message, present)
     }
 
@@ -74,6 +77,7 @@ impl Validator<'_> {
             }
             return Ok(());
         }
+
         if found != expected {
             let name = field.type_text();
             let found = describe(found);
@@ -82,6 +86,7 @@ impl Validator<'_> {
                 describe(expected)
             )));
         }
+
         match field.message.map(|id| &model.messages[id]) {
             Some(group) if found == WireType::StartGroup => self.message(group, bytes, Some(field.number), depth),
             Some(message) => self.message(message, &mut delimited(bytes)?, None, depth),
@@ -111,12 +116,14 @@ impl Validator<'_> {
         if field.label != Some(Label::Repeated) || is_packable(field) {
             return error.in_field(&field.name);
         }
+
         let mut index = 0;
         while let Ok(Some(key)) = next_key(&mut preceding, None)
             && self.skip(key, &mut preceding, depth).is_ok()
         {
             index += usize::from(key.0 == field.number);
         }
+
         error.at_index(index).in_field(&field.name)
     }
 }
@@ -133,9 +140,11 @@ fn next_key(bytes: &mut &[u8], group: Option<u32>) -> Result<Option<Key>, Payloa
 fn check_required(message: &Message, mut present: Vec<u32>) -> Result<(), PayloadError> {
     present.sort_unstable();
     present.dedup();
+
     if present.len() == message.required_count {
         return Ok(());
     }
+
     let missing = message.fields.iter().find(|it| it.is_required() && present.binary_search(&it.number).is_err());
     missing.map_or(Ok(()), |field| Err(PayloadError::new("the required field is missing").in_field(&field.name)))
 }
@@ -154,6 +163,7 @@ fn take<'a>(bytes: &mut &'a [u8], length: u64) -> Result<&'a [u8], PayloadError>
     let Some((value, rest)) = usize::try_from(length).ok().and_then(|length| all.split_at_checked(length)) else {
         return Err(PayloadError::new(format!("the value needs {length} bytes, but {} remain", all.len())));
     };
+
     *bytes = rest;
     Ok(value)
 }

@@ -31,11 +31,14 @@ impl<'a> Checker<'a> {
         if reader.node.has_unique_items && !writer.node.has_unique_items {
             self.report(KEYWORD_ADDED.named("UNIQUE_ITEMS_ADDED").about("uniqueItems"), Some(reader), Some(writer));
         }
+
         let length = reader.node.prefix_items.len().max(writer.node.prefix_items.len());
         self.budget.spend(length)?;
+
         for index in 0..length {
             self.at(Segment::Index(index), |this| this.check_item(reader, writer, index))?;
         }
+
         let Some(read) = rest(reader) else { return Ok(()) };
         let rule = match rest(writer) {
             Some(written) if written.shape == Shape::Never || read.shape != Shape::Never => {
@@ -45,6 +48,7 @@ impl<'a> Checker<'a> {
             _ if read.shape == Shape::Never => ITEMS_NARROWED.named("ADDITIONAL_ITEMS_REMOVED"),
             _ => ITEMS_NARROWED,
         };
+
         self.report(rule, Some(reader), Some(writer));
         Ok(())
     }
@@ -52,6 +56,7 @@ impl<'a> Checker<'a> {
     fn check_item(&mut self, reader: View<'a>, writer: View<'a>, index: usize) -> Result<(), TooComplex> {
         let item = |array: View<'a>| array.node.prefix_items.get(index).map(|&id| array.child(id));
         let read = item(reader);
+
         let written = item(writer);
         let Some(accepted) = read.or_else(|| rest(reader)).filter(|it| it.shape != Shape::Any) else { return Ok(()) };
         let rule = match written.or_else(|| rest(writer)) {
@@ -64,6 +69,7 @@ impl<'a> Checker<'a> {
                 (false, None, _) => ITEM_REMOVED.named("ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"),
             },
         };
+
         self.report(rule, read, written);
         Ok(())
     }

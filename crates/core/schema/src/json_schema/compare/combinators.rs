@@ -37,6 +37,7 @@ impl<'a> Checker<'a> {
         let read = reader.branches();
         let written = writer.branches();
         self.budget.spend(read.len() + written.len())?;
+
         match (read.as_slice(), written.as_slice()) {
             (&[read], &[written]) => return self.check(read, written).map(drop),
             // If both sides use the same combinator, do not unwrap a single branch. The branch lists are compared
@@ -46,6 +47,7 @@ impl<'a> Checker<'a> {
             (_, &[written]) => return self.check(reader, written).map(drop),
             _ => {}
         }
+
         let (is_compatible, rule) = match (reader.combinator(), writer.combinator()) {
             (Some(Combinator::Any | Combinator::One), None) => (self.any_reads(&read, &[writer])?, TYPE_CHANGED),
             (None, Some(Combinator::All)) => (self.any_reads(&[reader], &written)?, TYPE_CHANGED),
@@ -59,9 +61,11 @@ impl<'a> Checker<'a> {
             }
             (Some(_), Some(_)) => (false, COMBINATOR_CHANGED),
         };
+
         if !is_compatible {
             self.report(rule, Some(reader), Some(writer));
         }
+
         Ok(())
     }
 
@@ -88,11 +92,13 @@ impl<'a> Checker<'a> {
         if needy.len() > partners.len() {
             self.report(if is_product { PRODUCT_EXTENDED } else { SUM_NARROWED }, Some(reader), Some(writer));
         }
+
         let mut fits = |branch: usize, partner: usize| {
             let branch = needy[branch];
             let partner = partners[partner];
             if is_product { self.probe(branch, partner) } else { self.probe(partner, branch) }
         };
+
         let mut matching = Matching { owners: vec![None; partners.len()], next: 0 };
         let mut spare = needy.len().saturating_sub(partners.len());
         for (index, branch) in needy.iter().enumerate() {
@@ -103,8 +109,10 @@ impl<'a> Checker<'a> {
                 self.report(BRANCHES_CHANGED.about(&branch.node.summary), Some(reader), Some(writer));
                 break;
             }
+
             spare -= 1;
         }
+
         Ok(())
     }
 }
@@ -135,11 +143,13 @@ impl Matching {
                 if !fits(claim.0, partner)? || claims.contains_key(&partner) {
                     continue;
                 }
+
                 claims.insert(partner, claim);
                 if let Some(owner) = self.owners[partner] {
                     queue.push_back((owner, Some(partner)));
                     continue;
                 }
+
                 self.next = partner + 1;
                 let mut vacant = Some(partner);
                 while let Some(partner) = vacant {
@@ -147,9 +157,11 @@ impl Matching {
                     self.owners[partner] = Some(claimant);
                     vacant = previous;
                 }
+
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 }

@@ -42,6 +42,7 @@ pub(super) fn compare<'a>(
         assumed: Vec::new(),
         reported: HashSet::new(),
     };
+
     checker.check(reader, writer)?;
     Ok(checker.found)
 }
@@ -132,25 +133,31 @@ impl<'a> Checker<'a> {
             }
             Some(false) | None => {}
         }
+
         if self.level == MAX_LEVELS {
             return Err(TooComplex);
         }
+
         let violations = self.violations;
         let assumed = self.assumed.len();
+
         // Assume that a new pair is compatible. Keep an existing negative verdict: such a pair is compared again only
         // to report the reasons.
         let is_known = !*self.verdicts.entry(pair).or_insert(true);
         if is_known {
             self.reported.insert(pair);
         }
+
         self.assumed.push(pair);
         self.level += 1;
         self.check_shapes(reader, writer)?;
         self.level -= 1;
+
         let is_compatible = self.violations == violations;
         if !is_compatible {
             self.reject(pair, assumed);
         }
+
         Ok(is_compatible)
     }
 
@@ -160,6 +167,7 @@ impl<'a> Checker<'a> {
         for dependent in self.assumed.drain(assumed..) {
             self.verdicts.remove(&dependent);
         }
+
         self.verdicts.insert(pair, false);
         if !self.is_probing {
             self.reported.insert(pair);
@@ -199,6 +207,7 @@ impl<'a> Checker<'a> {
             }
             _ => self.report(TYPE_CHANGED, Some(reader), Some(writer)),
         }
+
         Ok(())
     }
 
@@ -216,6 +225,7 @@ impl<'a> Checker<'a> {
             (Type::Object, Type::Object) => self.check_objects(reader, writer)?,
             _ => self.report(TYPE_CHANGED, Some(reader), Some(writer)),
         }
+
         Ok(())
     }
 
@@ -224,10 +234,12 @@ impl<'a> Checker<'a> {
         if self.is_probing || self.found.len() == MAX_INCOMPATIBILITIES {
             return;
         }
+
         let direction = self.comparison.direction;
         let (new, old) = direction.orient(reader, writer);
         let (fix, _) = direction.orient(rule.backward_fix, rule.forward_fix);
         let detail = excerpt(rule.detail);
+
         let path = self.path.iter().enumerate().map(|(position, segment)| match segment {
             Segment::Name(name) => format!("{}{}", if position == 0 { "" } else { "." }, excerpt(name)),
             Segment::Index(index) => format!("[{index}]"),

@@ -63,12 +63,14 @@ impl<'a> Checker<'a> {
         for (name, &id) in &reader.node.properties {
             self.at(Segment::Name(name), |this| this.check_property(reader, writer, name, id))?;
         }
+
         for (name, &id) in &writer.node.properties {
             self.budget.spend(1)?;
             if !reader.node.properties.contains_key(name) {
                 self.at(Segment::Name(name), |this| this.check_removed_property(reader, name, writer.child(id)))?;
             }
         }
+
         self.check_undeclared(reader, writer)?;
         self.check_dependencies(reader, writer)
     }
@@ -76,6 +78,7 @@ impl<'a> Checker<'a> {
     /// Checks the reader's property `name`, whose schema is `id`.
     fn check_property(&mut self, reader: View<'a>, writer: View<'a>, name: &str, id: NodeId) -> Result<(), TooComplex> {
         self.budget.spend(1)?;
+
         let read = reader.child(id);
         let is_required = reader.node.required.contains(name);
         let is_needed = is_required && !reader.has_default(id);
@@ -99,10 +102,12 @@ impl<'a> Checker<'a> {
                     self.report(ADDED_NOT_COVERED, Some(read), None);
                 }
             }
+
             if is_needed {
                 self.report(REQUIRED_ADDED, Some(read), None);
             }
         }
+
         Ok(())
     }
 
@@ -116,6 +121,7 @@ impl<'a> Checker<'a> {
                 self.report(REMOVED_NOT_COVERED, None, Some(written));
             }
         }
+
         Ok(())
     }
 
@@ -127,6 +133,7 @@ impl<'a> Checker<'a> {
                 self.at(Segment::Name(&pattern.source), |this| this.check(reader.child(*id), writer.child(*written)))?;
             }
         }
+
         let Some(read) = additional(reader) else { return Ok(()) };
         match additional(writer) {
             Some(written) if written.shape == Shape::Never => {}
@@ -137,6 +144,7 @@ impl<'a> Checker<'a> {
                 self.at(Segment::Name("*"), |this| this.check(read, written))?;
             }
         }
+
         Ok(())
     }
 
@@ -150,6 +158,7 @@ impl<'a> Checker<'a> {
             };
             self.report(DEPENDENCY.named(rule).about(name), Some(reader), Some(writer));
         }
+
         for (name, &id) in &reader.node.dependent_schemas {
             if let Some(&written) = writer.node.dependent_schemas.get(name) {
                 self.check(reader.child(id), writer.child(written))?;
@@ -157,6 +166,7 @@ impl<'a> Checker<'a> {
                 self.report(DEPENDENCY.named("DEPENDENCY_SCHEMA_ADDED").about(name), Some(reader), Some(writer));
             }
         }
+
         Ok(())
     }
 
@@ -172,9 +182,11 @@ impl<'a> Checker<'a> {
                 covers.push(object.child(*id));
             }
         }
+
         if !is_matched {
             covers.extend(additional(object));
         }
+
         Ok(covers)
     }
 

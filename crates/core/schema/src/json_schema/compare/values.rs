@@ -51,6 +51,7 @@ impl<'a> Checker<'a> {
 
     pub(super) fn check_numbers(&mut self, reader: View<'a>, writer: View<'a>) {
         self.check_bounds(reader, writer, Type::Number);
+
         let Some(read) = reader.node.numbers.get("multipleOf") else { return };
         let rule = match writer.node.numbers.get("multipleOf") {
             None => KEYWORD_ADDED.named("MULTIPLE_OF_ADDED"),
@@ -63,6 +64,7 @@ impl<'a> Checker<'a> {
 
     pub(super) fn check_strings(&mut self, reader: View<'a>, writer: View<'a>) {
         self.check_bounds(reader, writer, Type::String);
+
         let Some(read) = &reader.node.pattern else { return };
         let rule = match &writer.node.pattern {
             None => KEYWORD_ADDED.named("PATTERN_ADDED"),
@@ -109,6 +111,7 @@ fn decimal(number: &Number) -> Option<(u128, i32)> {
         Some(integer) => format!("{integer:e}"),
         None => format!("{:e}", number.as_f64()?),
     };
+
     let (mantissa, exponent) = text.split_once('e')?;
     let digits = mantissa.replace('.', "");
     let exponent = exponent.parse::<i32>().ok()? + 1 - i32::try_from(digits.len()).ok()?;

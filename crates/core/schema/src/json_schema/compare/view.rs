@@ -96,6 +96,7 @@ fn parts(node: &Node) -> impl Iterator<Item = Shape> {
         [] => node.constrains(kind),
         declared => declared == [kind],
     });
+
     let others = [
         (node.is_false, Shape::Never),
         (node.types.len() > 1, Shape::TypeList),

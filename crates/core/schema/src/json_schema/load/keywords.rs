@@ -59,17 +59,21 @@ pub(super) fn read<'a>(loader: &mut Loader<'a>, json: &'a Json, resource: usize,
     if !matches!(json, Json::Object(_) | Json::Bool(_)) {
         return Err("a schema must be an object or a boolean".to_owned());
     }
+
     let is_false = matches!(json, Json::Bool(false));
     let has_default = json.get("default").is_some();
     let logical = Logical::in_connect_json(json.get("title"), json.get("connect.parameters"));
     let node = Node { summary: summary(json), is_false, has_default, logical, ..Node::default() };
     let mut reader = Reader { loader, json, resource, draft, node };
+
     for keyword in ["$schema", "title", "description", "format"] {
         string(json, keyword)?;
     }
+
     for keyword in ["definitions", "$defs"] {
         reader.schema_map(keyword)?;
     }
+
     if !draft.ignores_siblings_of_ref(json) {
         reader.read_values()?;
         reader.read_numbers()?;
@@ -78,6 +82,7 @@ pub(super) fn read<'a>(loader: &mut Loader<'a>, json: &'a Json, resource: usize,
         reader.read_properties()?;
         reader.read_dependencies()?;
     }
+
     Ok(Node { steps: steps(&reader.node), ..reader.node })
 }
 
@@ -96,10 +101,12 @@ pub(super) fn summary(json: &Json) -> String {
             })
         }
     }
+
     let mut prefix = Prefix(String::new());
     if write!(prefix, "{json}").is_err() {
         prefix.0.push_str("...");
     }
+
     prefix.0
 }
 
@@ -123,15 +130,18 @@ impl<'a> Reader<'a, '_> {
                 }
             }
         }
+
         let text = |value: &Json| with_normal_numbers(value).sorted().to_string();
         if let Some(values) = self.json.get("enum") {
             let values = values.as_array().ok_or_else(|| must_be("enum", "an array"))?;
             self.node.enumeration = Some(values.iter().map(text).collect());
         }
+
         self.node.constant = self.since(Draft::V6, "const").map(text);
         if let Some(source) = string(self.json, "pattern")? {
             self.node.pattern = Some(self.loader.patterns.compile(source)?);
         }
+
         Ok(())
     }
 
@@ -151,15 +161,18 @@ impl<'a> Reader<'a, '_> {
             };
             self.node.numbers.extend(limit.map(|limit| (keyword, limit)));
         }
+
         for keyword in ["minContains", "maxContains"] {
             if let Some(value) = self.since(Draft::V2019, keyword) {
                 self.node.numbers.insert(keyword, count(value, keyword)?);
             }
         }
+
         if let Some(value) = self.json.get("multipleOf") {
             let divisor = number(value).filter(|divisor| divisor.as_f64().is_some_and(|divisor| divisor > 0.0));
             self.node.numbers.insert("multipleOf", divisor.ok_or_else(|| must_be("multipleOf", "a positive number"))?);
         }
+
         Ok(())
     }
 
@@ -167,9 +180,11 @@ impl<'a> Reader<'a, '_> {
         for (keyword, draft) in SUBSCHEMAS {
             self.set_subschema(keyword, self.since(draft, keyword))?;
         }
+
         self.node.all_of = self.schema_list("allOf")?;
         self.node.any_of = self.schema_list("anyOf")?;
         self.node.one_of = self.schema_list("oneOf")?;
+
         let is_empty = |keyword: &&str| self.json.get(keyword).and_then(Json::as_array).is_some_and(<[_]>::is_empty);
         ["allOf", "anyOf", "oneOf"].into_iter().find(is_empty).map_or(Ok(()), |it| Err(must_be(it, "non-empty")))
     }
@@ -182,21 +197,26 @@ impl<'a> Reader<'a, '_> {
             self.node.prefix_items = self.schema_list("items")?;
             rest = self.json.get("additionalItems");
         }
+
         if let Some(value) = self.json.get("uniqueItems") {
             self.node.has_unique_items = boolean(value, "uniqueItems")?;
         }
+
         self.set_subschema("items", rest)
     }
 
     fn read_properties(&mut self) -> Result<(), String> {
         let properties = self.schema_map("properties")?;
         self.node.properties = properties.into_iter().map(|(name, id)| (name.to_owned(), id)).collect();
+
         for (source, id) in self.schema_map("patternProperties")? {
             self.node.pattern_properties.push((self.loader.patterns.compile(source)?, id));
         }
+
         if let Some(value) = self.json.get("required") {
             self.node.required = names(value, "required")?;
         }
+
         Ok(())
     }
 
@@ -213,6 +233,7 @@ impl<'a> Reader<'a, '_> {
                 }
             }
         }
+
         Ok(())
     }
 

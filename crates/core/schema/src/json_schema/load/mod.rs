@@ -31,16 +31,19 @@ pub(super) fn load(
         let name = excerpt(reference.name);
         Json::parse(reference.text).map_err(|error| SchemaError::new(format!("invalid JSON in {name}: {error}")))
     };
+
     let documents = references.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
     let mut loader = Loader::new(strictness);
     let draft = Draft::of(document).unwrap_or(Draft::V7);
     loader.add_document(document, "", draft).map_err(SchemaError::new)?;
     loader.read_queue()?;
+
     for (reference, document) in references.iter().zip(&documents) {
         loader
             .add_document(document, reference.name, Draft::of(document).unwrap_or(draft))
             .map_err(SchemaError::new)?;
     }
+
     loader.finish()
 }
 
@@ -83,10 +86,12 @@ impl<'a> Loader<'a> {
         if id >= MAX_SUBSCHEMAS {
             return Err(format!("the schema and its references have more than {MAX_SUBSCHEMAS} subschemas"));
         }
+
         if id == self.nodes.len() {
             self.nodes.push(Node::default());
             self.queue.push_back((id, json, resource));
         }
+
         Ok(id)
     }
 
@@ -114,6 +119,7 @@ impl<'a> Loader<'a> {
         if let Some(schema_base) = self.resources.first().map(|schema| schema.base.clone()) {
             self.register(&schema_base, name, resource)?;
         }
+
         self.resources.push(Resource { root, base, draft });
         self.subschema(root, resource).map(drop)
     }
@@ -124,6 +130,7 @@ impl<'a> Loader<'a> {
         if uri.len() > MAX_URI_BYTES {
             return Err(format!("the URI {} is longer than {MAX_URI_BYTES} bytes", excerpt(&uri)));
         }
+
         self.resources_by_uri.entry(uri.clone()).or_insert(resource);
         Ok(uri)
     }
@@ -138,15 +145,18 @@ impl<'a> Loader<'a> {
             // has not been read yet.
             self.read_queue()?;
         }
+
         for (from, to) in targets {
             let node = &mut self.nodes[from];
             node.references.extend(node.alias.take());
+
             if node.is_empty() {
                 node.alias = Some(to);
             } else {
                 node.references.push(to);
             }
         }
+
         shorten_aliases(&mut self.nodes)?;
         let has_dynamic_scope = self.has_dynamic_reference && self.has_repeated_dynamic_anchor;
         Ok(Model { nodes: self.nodes, has_dynamic_scope })
@@ -166,6 +176,7 @@ impl<'a> Loader<'a> {
         if draft >= Draft::V2019 {
             self.read_anchors(id, json, resource)?;
         }
+
         for (keyword, since) in [("$ref", Draft::V4), ("$recursiveRef", Draft::V2019), ("$dynamicRef", Draft::V2020)] {
             if let Some(target) = keywords::string(json, keyword)?
                 && draft >= since
@@ -174,6 +185,7 @@ impl<'a> Loader<'a> {
                 self.links.push(Link { from: id, target, resource });
             }
         }
+
         keywords::read(self, json, resource, draft)
     }
 
@@ -183,9 +195,11 @@ impl<'a> Loader<'a> {
         let is_root = std::ptr::eq(self.resources[outer].root, json);
         let text = keywords::string(json, if draft == Draft::V4 { "id" } else { "$id" })?;
         let Some(text) = text else { return Ok(outer) };
+
         if !is_root && draft.ignores_siblings_of_ref(json) {
             return Ok(outer);
         }
+
         let (location, anchor) = uri::split_fragment(text);
         let resource = if is_root || location.is_empty() { outer } else { self.resources.len() };
         if !location.is_empty() {
@@ -197,6 +211,7 @@ impl<'a> Loader<'a> {
                 self.resources.push(Resource { root: json, base, draft: Draft::of(json).unwrap_or(draft) });
             }
         }
+
         self.anchors.entry((resource, anchor)).or_insert(id);
         Ok(resource)
     }
@@ -206,10 +221,12 @@ impl<'a> Loader<'a> {
         for anchor in keywords::string(json, "$anchor")?.into_iter().chain(dynamic) {
             self.anchors.entry((resource, anchor)).or_insert(id);
         }
+
         let recursive = (json.get("$recursiveAnchor") == Some(&Json::Bool(true))).then_some("");
         if let Some(anchor) = dynamic.or(recursive) {
             self.has_repeated_dynamic_anchor |= !self.dynamic_anchors.insert(anchor);
         }
+
         Ok(())
     }
 
@@ -223,9 +240,11 @@ impl<'a> Loader<'a> {
             let found = find(&self.resources[link.resource].base).or_else(|| find(""));
             found.ok_or("no reference has this name, and schemas are never retrieved from a URL")?
         };
+
         if !fragment.is_empty() && !fragment.starts_with(['/', '%']) {
             return self.anchors.get(&(resource, fragment)).copied().ok_or_else(|| "no such anchor".to_owned());
         }
+
         let target = self.follow(self.resources[resource].root, fragment).ok_or("the pointer has no target")?;
         self.subschema(target, resource)
     }
@@ -235,6 +254,7 @@ impl<'a> Loader<'a> {
         let pointer = uri::percent_decode(fragment)?;
         let mut tokens = pointer.split('/');
         tokens.next().filter(|first| first.is_empty())?;
+
         for token in tokens {
             json = if let Some(members) = json.as_object() {
                 let index = || members.iter().map(|(name, value)| (name.as_str(), value)).collect();
@@ -244,6 +264,7 @@ impl<'a> Loader<'a> {
                 json.as_array()?.get(token.parse::<usize>().ok()?)?
             };
         }
+
         Some(json)
     }
 }
@@ -260,9 +281,11 @@ fn shorten_aliases(nodes: &mut [Node]) -> Result<(), SchemaError> {
             chain.push(end);
             end = next;
         }
+
         for id in chain {
             nodes[id].alias = Some(end);
         }
     }
+
     Ok(())
 }
