@@ -72,6 +72,7 @@ impl Command {
         } else {
             words.extend(args.chain(options));
         }
+
         words.extend(self.following.iter().map(|(operator, next)| format!("{operator} {}", next.render(connection))));
         words.join(" ")
     }
