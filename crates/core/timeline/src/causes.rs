@@ -46,6 +46,7 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
         } else if record.kind == "broker.stopping" {
             seen_ms.insert((record.on.clone(), "broker.stopping"), time_ms);
         }
+
         if let Some((on, kind, level)) = implied_event(&record) {
             let is_recent = |at_ms: &i64| time_ms.saturating_sub(*at_ms) <= OPERATION_MS;
             // A process that is shutting down is expected to end.
@@ -59,8 +60,10 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
                 });
             }
         }
+
         all.push(record);
     }
+
     all
 }
 
@@ -81,6 +84,7 @@ fn implied_event(record: &Record) -> Option<(Id, &'static str, Level)> {
         | Trigger::AssignReplicasToDirs(_)
         | Trigger::SelfHealing => return None,
     };
+
     // The controller's timers share one operation, so it can also contain elections that have other causes.
     let is_unrelated = record.kind == "leader.elected" && record.node("from") != Some(node);
     if is_unrelated { None } else { Some((Id::Broker(node), kind, level)) }
@@ -132,6 +136,7 @@ impl Index<'_> {
                     "session_expired" | "sync_missed" | "rebalance_missed" => "member.expired",
                     _ => return None,
                 };
+
                 // The coordinator reports both in one step.
                 known(self.closest(at, &record.on, kind, 0, is_local))
             }
@@ -145,6 +150,7 @@ impl Index<'_> {
         if record.kind != "ctrl.elected" || record.trigger.is_some() {
             return known(self.implied(at));
         }
+
         let previous = self.previous_controller(at)?;
         let stopped = self.last_if(at, &Id::Broker(previous), "broker.stopping", &["broker.started"]);
         let stopped = stopped.filter(|it| Some(*it) > self.controller_start(at, &Id::Broker(previous)));
@@ -166,15 +172,18 @@ impl Index<'_> {
         let record = &self.records[at];
         let in_operation =
             |node, kind| self.closest(at, &Id::Broker(node), kind, SKEW_MS, |it: &Record| it.trigger == record.trigger);
+
         if record.kind == "leader.elected" && record.node("from").is_none() {
             let is_same_leader = |it: &Record| it.node("leader") == record.node("to");
             if let Some(recovery) = self.closest(at, &record.on, "recovery.elected", SKEW_MS, is_same_leader) {
                 return known(Some(recovery));
             }
         }
+
         if record.kind.starts_with("isr.") && record.trigger.is_none() {
             return known(self.closest(at, &record.on, "recovery.elected", SKEW_MS, |_| true));
         }
+
         match *record.trigger.as_ref()? {
             Trigger::ProcessDied(node) | Trigger::SessionExpired(node) => {
                 let root = self.implied(at)?;
@@ -209,10 +218,12 @@ impl Index<'_> {
                 .filter(|position| left.map_or(self.distance_ms(at, *position) <= RETURN_MS, |left| left < *position));
             return known(self.running_reassignment(at).filter(is_added)).or(guessed(returned));
         }
+
         let finished = self.closest(at, &record.on, "reassignment.finished", 0, |it| !it.lists("to", broker));
         if finished.is_some() || broker == leader {
             return known(finished);
         }
+
         let reported = self.stall(at, leader, |it| it.node("follower") == Some(broker));
         guessed(reported.or_else(|| self.replica_failure(at, broker)))
     }
@@ -233,6 +244,7 @@ impl Index<'_> {
     fn stall(&self, at: usize, node: i32, is_match: impl Fn(&Record) -> bool) -> Option<usize> {
         let on = Id::Broker(node);
         let began = self.last(at, &on, &["stall.began"], &is_match);
+
         let ended = self.last(at, &on, &["stall.ended"], &is_match);
         let restarted = self.last(at, &on, &["broker.started"], |_| true).max(self.controller_start(at, &on));
         if began > ended.max(restarted) {

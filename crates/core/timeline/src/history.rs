@@ -52,14 +52,17 @@ impl History {
             section.omitted_ms = section.omitted_ms.max(Some(record.key.time_ms));
             return;
         }
+
         if section.entries.contains_key(&record.key) {
             return;
         }
+
         let json: Arc<str> = record.to_json().into();
         let size_bytes = ENTRY_BYTES + json.len() + record.on.to_string().len();
         section.size_bytes += size_bytes;
         section.entries.insert(record.key, Entry { position: self.position, on: record.on.clone(), json, size_bytes });
         self.position += 1;
+
         while self.size_bytes() > self.max_bytes {
             let largest = self.sections.iter_mut().max_by_key(|it| it.size_bytes).expect("there are categories");
             let (key, entry) = largest.entries.pop_first().expect("only records take memory");
@@ -90,12 +93,14 @@ impl History {
             if position == 0 {
                 lines.extend(section.omitted_ms.map(|time_ms| marker(category, time_ms)));
             }
+
             for (key, entry) in &section.entries {
                 if entry.position >= position && node.is_none_or(|node| node == key.node) {
                     entries.push(entry);
                 }
             }
         }
+
         entries.sort_by_key(|it| it.position);
         lines.extend(entries.into_iter().map(|it| Arc::clone(&it.json)));
         lines
@@ -113,12 +118,14 @@ impl History {
                 category == Category::Node || (key.time_ms >= since_ms && may_involve(query.about.as_ref(), &entry.on))
             });
             let in_range = needed.clone().rev().filter(|(key, _)| key.time_ms <= until_ms);
+
             let later = needed.filter(|(key, _)| key.time_ms > until_ms);
             let later = later.take_while(|(key, _)| key.time_ms <= until_ms.saturating_add(MARGIN_MS));
             let omitted_ms = in_range.clone().nth(MAX_SELECTED).map(|(key, _)| key.time_ms);
             lines.extend(in_range.chain(later).take(MAX_SELECTED).map(|(_, entry)| Arc::clone(&entry.json)));
             lines.extend(omitted_ms.max(section.omitted_ms).map(|time_ms| marker(category, time_ms)));
         }
+
         lines
     }
 }

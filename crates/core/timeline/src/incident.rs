@@ -111,6 +111,7 @@ pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Ve
         for other in related.into_iter().flatten() {
             sets.join(at, other);
         }
+
         let is_group = record.category() == Category::Group;
         if (is_group || related == [None; 2])
             && let Some(similarity) = similarity(record)
@@ -120,10 +121,12 @@ pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Ve
             sets.join(at, previous);
         }
     }
+
     let mut members = BTreeMap::<usize, Vec<usize>>::new();
     for at in 0..causes.len() {
         members.entry(sets.root(at)).or_default().push(at);
     }
+
     let wanted = members.values().filter(|members| members.iter().any(|at| is_wanted(&index.records[*at])));
     wanted.map(|members| incident(index, &causes, members)).collect()
 }
@@ -138,6 +141,7 @@ fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
     if let ("ctrl.started", Id::Controller(node)) = (kind, &record.on) {
         return last_step_of_outage(index, at, &Id::Broker(*node));
     }
+
     let timed_out = |node| index.closest(at, &Id::Broker(node), "heartbeat.missed", STALL_MS, |_| true);
     let (beginning, same_fields): (_, &[&str]) = match kind {
         // The session of a node that has frozen times out only after the others have reacted.
@@ -158,6 +162,7 @@ fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
         "meta.repaired" => ("meta.damaged", &[]),
         _ => return None,
     };
+
     index.last(at, &record.on, &[beginning], |earlier| {
         same_fields.iter().all(|name| earlier.d.get(*name) == record.d.get(*name))
     })
@@ -173,6 +178,7 @@ fn similarity(record: &Record) -> Option<Similarity<'_>> {
     if let Some(requester) = record.requester() {
         return Some(Similarity::Request(record.key.node, requester));
     }
+
     Some(match kind {
         _ if OUTAGE.contains(&kind) || kind == "ctrl.elected" => return None,
         _ if matches!(record.on, Id::Group(_) | Id::Transaction(_)) => Similarity::Subject(&record.on),
@@ -203,8 +209,10 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
             cause: causes[at].map(|cause| EventCause { id: id(cause.at), is_guess: cause.is_guess }),
         });
     }
+
     // The controller fences a broker last in the batch that also has the effects.
     events.sort_by_key(|it| (it.time_ms, Category::of(&it.kind) != Category::Node));
+
     let rank = |at: &usize| {
         let record = &records[*at];
         // A topic is reported after the configs that it is created with, and a move after those of its throttle.
@@ -212,12 +220,14 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
         let is_symptom = record.node("follower").is_some() || SYMPTOMS.contains(&&*record.kind);
         (causes[*at].is_none(), record.category() == Category::Node, !is_symptom, is_operation, Reverse(*at))
     };
+
     let main = members.iter().copied().max_by_key(rank).expect("an incident has an event");
     let all: Vec<&Record> = members.iter().map(|at| &records[*at]).collect();
     let (text, summary) = match rebalance_headline(&all) {
         Some(text) => (text, summary(all.iter().copied())),
         None => (sentence(&records[main]), summary(members.iter().filter(|at| **at != main).map(|at| &records[*at]))),
     };
+
     Incident {
         id: events[0].id.clone(),
         started_at_ms: events[0].time_ms,

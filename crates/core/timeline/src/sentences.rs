@@ -118,6 +118,7 @@ impl Words<'_> {
     fn partition_event(&self) -> Option<String> {
         let subject = name(&self.0.on);
         let node = self.0.key.node;
+
         let to = self.value("to");
         let offsets = || format!("offsets {} to {}", self.value("first_offset"), self.value("last_offset"));
         Some(match &*self.0.kind {
@@ -148,6 +149,7 @@ impl Words<'_> {
     fn group_event(&self) -> Option<String> {
         let subject = name(&self.0.on);
         let member = self.value("member");
+
         let client = format!("The consumer {} at {}", self.value("client_id"), self.value("host"));
         let reason = self.message("reason").replace('_', " ");
         Some(match &*self.0.kind {

@@ -40,20 +40,24 @@ impl Timeline {
         let since_ms = query.since_ms.unwrap_or(i64::MIN);
         let until_ms = query.until_ms.unwrap_or(i64::MAX);
         records.sort_by_key(|it| it.key);
+
         let mut gaps = BTreeMap::new();
         for record in &records {
             if [OMITTED, DROPPED].contains(&&*record.kind) && record.key.time_ms >= since_ms {
                 gaps.insert(record.category(), record.key.time_ms);
             }
         }
+
         records.retain(|it| it.kind != OMITTED);
         records.dedup_by_key(|it| it.key);
+
         let records = add_implied_events(records);
         let mut incidents =
             fold(&Index::new(&records), |record| query.about.as_ref().is_none_or(|id| involves(record, id)));
         incidents.retain(|it| (it.is_ongoing || it.ended_at_ms >= since_ms) && it.started_at_ms <= until_ms);
         incidents.sort_by_key(|it| it.started_at_ms);
         incidents.reverse();
+
         let gaps = gaps.into_iter().map(|(category, before_ms)| Gap { category, before_ms }).collect();
         Self { is_available: true, incidents, gaps, warnings: Vec::new() }
     }
