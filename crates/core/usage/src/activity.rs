@@ -82,6 +82,7 @@ impl Allowance {
             self.was_exceeded = true;
             return false;
         }
+
         self.used_bytes += bytes;
         true
     }
@@ -116,6 +117,7 @@ impl Activity {
         self.first_seen_ms.get_or_insert(now_ms);
         self.last_seen_ms = now_ms;
         self.requests.add(1, now_ms);
+
         match outcome {
             Outcome::Closed => {}
             Outcome::Response(_) if matches!(request.detail, Detail::Inspection) => {}
@@ -124,6 +126,7 @@ impl Activity {
             }
             Outcome::Response(body) => self.count_response(request, body, now_ms),
         }
+
         None
     }
 
@@ -131,6 +134,7 @@ impl Activity {
         let Detail::Produce(writes) = request else { return None };
         let Writes { acks, topics, .. } = writes;
         let mut rejection = None;
+
         // The response need not list the partitions in the order of the request.
         let mut failed = BTreeMap::<TopicKey, BTreeSet<i32>>::new();
         if let Outcome::Response(ResponseBody::Produce(response)) = outcome {
@@ -145,10 +149,12 @@ impl Activity {
                     if is_due && is_rejection(error) {
                         rejection = Some(Rejection { topic: key.clone(), error });
                     }
+
                     failed.entry(key).or_default().insert(partition.index);
                 }
             }
         }
+
         for (key, batches) in topics {
             let failed = failed.get(key);
             for (partition, batch) in batches {
@@ -157,6 +163,7 @@ impl Activity {
                 }
             }
         }
+
         rejection
     }
 
@@ -193,6 +200,7 @@ impl Activity {
                     has_failed = true;
                     self.count_error(request.api, ErrorCode::from_wire(code), request.detail.resource(), now_ms);
                 });
+
                 if let (Detail::Membership { group, subscription }, false) = (&request.detail, has_failed) {
                     self.groups.see(group, now_ms, || self.memory.take(NAME_BYTES));
                     if let Some(topics) = subscription {
@@ -241,6 +249,7 @@ impl Activity {
                 missing.push(Subscription { group: group.clone(), topic: topic.clone(), last_seen_ms });
             }
         }
+
         missing
     }
 
@@ -256,6 +265,7 @@ impl Activity {
             self.count_topic_error(request.api, code, key, now_ms);
             return;
         }
+
         let isolation =
             if let Detail::Fetch { is_read_committed } = request.detail { Some(is_read_committed) } else { None };
         let size_bytes = records.map_or(0, Records::size_bytes);
@@ -321,6 +331,7 @@ impl Activity {
         let is_complete = self.addresses.is_complete_since(since_ms)
             && self.libraries.is_complete_since(settings_since_ms)
             && self.groups.is_complete_since(since_ms);
+
         let groups = self.groups.since(since_ms);
         let mut client = Client {
             addresses: self.addresses.since(since_ms).map(|it| it.value.to_canonical().to_string()).collect(),
@@ -338,12 +349,14 @@ impl Activity {
             is_truncated: self.memory.was_exceeded || !is_complete,
             ..Client::default()
         };
+
         for (key, topic) in &self.topics {
             if let Some(name) = catalog.topic_name(key) {
                 client.produces.extend(topic.writes(&name, now_ms, epoch_ms));
                 client.consumes.extend(topic.reads(&name, now_ms, epoch_ms));
             }
         }
+
         for seen in self.errors.since(i64::MIN) {
             let (api, error, resource) = &seen.value;
             client.errors.push(ClientError {
@@ -356,6 +369,7 @@ impl Activity {
                 ..naming(resource.as_ref(), catalog)
             });
         }
+
         client
     }
 }

@@ -20,6 +20,7 @@ impl Rate {
         if self.total == 0 {
             self.window_start_ms = now_ms;
         }
+
         self.advance(now_ms);
         self.total = self.total.saturating_add(amount);
         self.current = self.current.saturating_add(amount);
@@ -27,6 +28,7 @@ impl Rate {
 
     pub(crate) fn per_second(mut self, now_ms: i64) -> f64 {
         self.advance(now_ms);
+
         let mut amount = self.current as f64;
         let mut interval_ms = now_ms - self.window_start_ms;
         if let Some(previous) = self.previous {

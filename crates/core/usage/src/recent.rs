@@ -30,6 +30,7 @@ impl<T: PartialEq + Clone, const N: usize> Recent<T, N> {
             entry.count += 1;
             return Some(std::mem::replace(&mut entry.last_ms, now_ms));
         }
+
         let entry = Seen { value: value.clone(), count: 1, last_ms: now_ms, max_bytes: None };
         if self.entries.len() < N && may_grow() {
             self.entries.reserve_exact(1);
@@ -38,6 +39,7 @@ impl<T: PartialEq + Clone, const N: usize> Recent<T, N> {
             self.replaced_ms = Some(oldest.last_ms);
             *oldest = entry;
         }
+
         None
     }
 

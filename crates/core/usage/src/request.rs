@@ -185,6 +185,7 @@ fn produce_detail(request: &ProduceRequest) -> Detail {
                 batches.push((partition.index, header));
             }
         }
+
         topics.push((TopicKey::new(&topic.name, topic.topic_id), batches));
     }
 
@@ -198,6 +199,7 @@ pub fn shorten(text: &str) -> String {
     if text.len() <= MAX_NAME_BYTES {
         return text.to_owned();
     }
+
     let mut end = MAX_NAME_BYTES - '…'.len_utf8();
     while !text.is_char_boundary(end) {
         end -= 1;

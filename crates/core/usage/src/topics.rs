@@ -44,19 +44,23 @@ impl TopicActivity {
         self.bytes_in.add(batch.size_bytes.into(), now_ms);
         self.batches += 1;
         self.written_ms = Some(now_ms);
+
         if let Some(index) = ACKS.iter().position(|(value, _)| *value == acks) {
             self.acks_ms[index] = Some(now_ms);
         }
+
         let codec = batch.attributes.compression().ok();
         if let Some(index) = CODECS.iter().position(|it| Some(*it) == codec) {
             self.codecs_ms[index] = Some(now_ms);
         }
+
         if batch.producer_id.is_none() {
             self.not_idempotent_ms = Some(now_ms);
         }
         if batch.attributes.is_transactional() {
             self.transactional_ms = Some(now_ms);
         }
+
         self.see_timestamp(batch.max_timestamp.get(), now_ms);
     }
 

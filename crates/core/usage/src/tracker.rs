@@ -130,27 +130,33 @@ impl Tracker {
             }
             return None;
         }
+
         if connection.client.as_ref().is_none_or(|(_, names)| names.client_id != request.client_id) {
             if let Some((number, _)) = connection.client.take() {
                 self.detach(number);
             }
+
             let names = Names { user: sender.user.to_owned(), client_id: request.client_id.clone() };
             let client = self.attach(names, now_ms);
             connection = self.connections.get_mut(&sender.connection)?;
             connection.client = client;
             connection.identify_at_ms = now_ms;
         }
+
         let (number, _) = connection.client.as_ref()?;
         let activity = &mut self.clients.get_mut(number).expect("a connected client is not forgotten").activity;
         let other_bytes = self.used_bytes - activity.memory.used_bytes;
         activity.memory.max_bytes = (self.max_bytes - other_bytes).min(self.max_bytes / CLIENT_SHARE_DIVISOR);
+
         if now_ms >= connection.identify_at_ms {
             connection.identify_at_ms = now_ms + IDENTIFY_INTERVAL_MS;
             activity.identify(sender.address, connection.library.as_ref(), now_ms);
         }
+
         if throttle_time_ms > 0 {
             activity.count_throttling(throttle_time_ms, now_ms);
         }
+
         let rejection = activity.count(request, outcome, now_ms);
         self.used_bytes = other_bytes + activity.memory.used_bytes;
         self.make_room();
@@ -188,14 +194,17 @@ impl Tracker {
             client.activity.last_connected_ms = now_ms;
             return Some((number, Arc::clone(&client.names)));
         }
+
         self.make_room();
         let names = Arc::new(names);
         let mut client = Snapshot { names: Arc::clone(&names), connections: 1, activity: Activity::default() };
         client.activity.last_connected_ms = now_ms;
+
         if self.used_bytes + client.size_bytes() > self.max_bytes {
             self.full_ms = Some(now_ms);
             return None;
         }
+
         let number = self.next_number;
         self.next_number += 1;
         self.used_bytes += client.size_bytes();
@@ -218,6 +227,7 @@ impl Tracker {
             let client = self.clients.remove(&number).expect("a client that has left is still known");
             self.numbers.remove(&client.names);
             self.used_bytes -= client.size_bytes();
+
             if has_topics {
                 self.forgotten_ms = self.forgotten_ms.max(last_seen_ms);
             }
