@@ -112,6 +112,7 @@ impl Error {
         if let Self::Consume(error) = self {
             return error.code();
         }
+
         match self.produce_error() {
             Some(ProduceError::Request(code)) => Some(code),
             Some(ProduceError::Expired { last_error }) => last_error,

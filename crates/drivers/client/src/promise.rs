@@ -58,6 +58,7 @@ impl<T> Waiter<T> {
                 wakers.push(cx.waker().clone());
             }
         }
+
         // Look again, because the value may have been set before the waker was in the list.
         self.get().map_or(Poll::Pending, Poll::Ready)
     }

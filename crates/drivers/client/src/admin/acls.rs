@@ -47,9 +47,11 @@ impl Admin {
             permission_type: filter.permission_type,
             ..Default::default()
         };
+
         let attempt = |_| async move {
             let response = operation.call(Target::Any, request.clone()).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
+
             sorted(
                 response
                     .resources
@@ -72,9 +74,11 @@ impl Admin {
         let attempt = |_| async move {
             let results = operation.call(Target::Any, request.clone()).await?.filter_results;
             results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
+
             if results.len() != filters.len() {
                 return Err(omitted());
             }
+
             let acls: Vec<_> = results.into_iter().flat_map(|it| it.matching_acls).collect();
             acls.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
             sorted(acls.into_iter().map(deleted))

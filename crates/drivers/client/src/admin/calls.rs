@@ -58,6 +58,7 @@ impl Calls {
     ) -> oneshot::Receiver<Result<ResponseBody>> {
         let (reply, response) = oneshot::channel();
         self.call_count += 1;
+
         let call = Call { target, api, started_at: Instant::now(), failures_before: self.failure_count, reply };
         self.calls.insert(self.call_count, call);
         send(&mut self.core, self.call_count);
@@ -105,6 +106,7 @@ impl Machine for Calls {
         while let Some(AdminEvent { token, result }) = self.core.poll_event() {
             self.complete(token, result.map_err(|code| explain(code, status)));
         }
+
         if self.failure_count != status.failure_count() {
             self.failure_count = status.failure_count();
             self.fail_unreachable(status);

@@ -105,8 +105,10 @@ impl Admin {
             let mut response =
                 operation.call(Target::Any, DescribeQuorumRequest { topics, ..Default::default() }).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
+
             let quorum = response.topics.pop().and_then(|mut topic| topic.partitions.pop()).ok_or_else(omitted)?;
             Error::check(quorum.error_code, quorum.error_message.as_deref())?;
+
             Ok(Quorum {
                 leader: NodeId::from_wire(quorum.leader_id).ok_or(ErrorCode::LeaderNotAvailable)?,
                 leader_epoch: LeaderEpoch::new(quorum.leader_epoch),
@@ -128,6 +130,7 @@ impl Admin {
             let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
             let response = operation.call(Target::Any, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
+
             let fenced = response.brokers.into_iter().filter(|it| it.is_fenced);
             let fenced = fenced.map(|broker| BrokerDescription {
                 id: NodeId::new(broker.broker_id),
@@ -163,6 +166,7 @@ impl Admin {
             };
             let response = operation.call(Target::Any, request).await?;
             Error::check(response.error_code, None)?;
+
             let supported = response.supported_features.into_iter();
             let mut features = BTreeMap::from_iter(
                 supported.map(|it| (it.name, Feature { level: 0, supported: it.min_version..=it.max_version })),
@@ -171,6 +175,7 @@ impl Admin {
                 let level = feature.max_version_level;
                 features.entry(feature.name).or_insert(Feature { level, supported: level..=level }).level = level;
             }
+
             Ok(features)
         };
         operation.retry(attempt).await
@@ -191,6 +196,7 @@ impl Admin {
             let topic = |topic, partitions| DescribableLogDirTopic { topic, partitions, ..Default::default() };
             nest(&partitions, |it| it.partition.get(), topic)
         });
+
         let topics = &topics;
         let send = |target| async move {
             let topics = topics.clone();
@@ -201,12 +207,15 @@ impl Admin {
                 }
                 request
             };
+
             let response = operation.call_with(target, i16::MAX, build).await?;
             Error::check(response.error_code, None)?;
+
             // Before version 3, a broker rejects an unauthorized client with an empty list.
             if response.results.is_empty() {
                 return Err(ErrorCode::ClusterAuthorizationFailed.into());
             }
+
             Ok(response.results.into_iter().map(log_dir).collect())
         };
         operation.on_all_brokers(send).await
@@ -226,6 +235,7 @@ impl Admin {
         let operation = self.operation("moving replicas between log directories");
         let mut partitions = partitions.to_vec();
         partitions.sort_unstable();
+
         let topic = |name, partitions| AlterReplicaLogDirTopic { name, partitions, ..Default::default() };
         let topics = nest(&partitions, |it| it.partition.get(), topic);
         let dirs = vec![AlterReplicaLogDir { path: path.into(), topics, ..Default::default() }];
@@ -248,6 +258,7 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
         has_hung_disk: replica.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG),
         is_waiting_to_vote: replica.unknown_tagged_fields.iter().any(|(tag, _)| tag == WAITING_VOTER_TAG),
     });
+
     let mut replicas: Vec<_> = replicas.collect();
     replicas.sort_by_key(|replica| replica.id);
     replicas
@@ -260,6 +271,7 @@ fn log_dir(dir: DescribeLogDirsResult) -> LogDir {
             topic.partitions.iter().map(|it| (it.partition_index, write_rate(it))).filter(|(_, rate)| *rate > 0);
         written_bytes_per_second.extend(rates.map(|(index, rate)| (TopicPartition::new(&*topic.name, index), rate)));
     }
+
     let topics = dir.topics.into_iter().map(|it| (it.name, it.partitions));
     LogDir {
         written_bytes_per_second,

@@ -110,23 +110,27 @@ impl Admin {
         let locate = |resources: Vec<ConfigResource>, _| async move {
             Ok(resources.into_iter().map(|it| (it.clone(), Ok(it.target()))).collect())
         };
+
         let send = |target, resources: Vec<ConfigResource>| async move {
             let requested = resources.iter().map(ConfigResource::to_wire).map(|(resource_type, resource_name)| {
                 let configuration_keys = (!names.is_empty()).then(|| names.to_vec());
                 DescribeConfigsResource { resource_type, resource_name, configuration_keys, ..Default::default() }
             });
+
             let request =
                 DescribeConfigsRequest { resources: requested.collect(), include_synonyms: true, ..Default::default() };
             let build = move |version| DescribeConfigsRequest {
                 include_documentation: version >= FIRST_VERSION_WITH_DOCUMENTATION,
                 ..request.clone()
             };
+
             let results =
                 operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|result| {
                     let key = (result.resource_type, result.resource_name);
                     let resource = resources.iter().find(|resource| resource.to_wire() == key)?;
                     let mut entries: Vec<_> = result.configs.into_iter().map(entry).collect();
                     entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+
                     Some((
                         resource.clone(),
                         Error::check(result.error_code, result.error_message.as_deref()).map(|()| entries),
@@ -159,6 +163,7 @@ impl Admin {
     ) -> Result<()> {
         const APPEND: i8 = 2;
         const SUBTRACT: i8 = 3;
+
         let config_operation = if is_listed { APPEND } else { SUBTRACT };
         let config =
             AlterableConfig { name: name.into(), config_operation, value: Some(item.into()), ..Default::default() };
@@ -186,6 +191,7 @@ impl Admin {
         let (resource_type, resource_name) = resource.to_wire();
         let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
         let request = &IncrementalAlterConfigsRequest { resources, validate_only, ..Default::default() };
+
         let operation = self.operation("changing configs");
         let attempt = |_| async move {
             let result =
@@ -199,6 +205,7 @@ impl Admin {
 fn set_or_delete(changes: &[(String, Option<String>)]) -> Vec<AlterableConfig> {
     const SET: i8 = 0;
     const DELETE: i8 = 1;
+
     let configs = changes.iter().cloned().map(|(name, value)| {
         let config_operation = if value.is_some() { SET } else { DELETE };
         AlterableConfig { name, config_operation, value, ..Default::default() }

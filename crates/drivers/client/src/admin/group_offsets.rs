@@ -28,6 +28,7 @@ impl Admin {
                 .map(|(id, it)| (id, it.map_err(Error::from)))
                 .collect())
         };
+
         // One group per request works in every version, and bounds the size of a response.
         operation.on_coordinators(Coordinator::Group, group_ids, 1, send).await
     }
@@ -42,11 +43,13 @@ impl Admin {
         let operation = self.operation("committing offsets");
         let offsets = BTreeMap::from_iter(offsets);
         let partitions: Vec<_> = offsets.keys().cloned().collect();
+
         let partition = |partition: &TopicPartition| OffsetCommitRequestPartition {
             partition_index: partition.partition.get(),
             committed_offset: offsets[partition].get(),
             ..Default::default()
         };
+
         let topic = |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() };
         let topics = nest(&partitions, partition, topic);
         let request = &OffsetCommitRequest { group_id: group_id.into(), topics, ..Default::default() };
@@ -56,6 +59,7 @@ impl Admin {
                 operation.call_with(target, LAST_OFFSETS_VERSION_WITH_NAMES, move |_| request.clone()).await?;
             let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
             let results: Results<_, _> = flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None)));
+
             // The response has no top-level error code, so a coordinator error appears on every partition.
             let transient = results.values().find_map(|it| it.clone().err().filter(is_transient));
             transient.map_or(Ok(results), Err)

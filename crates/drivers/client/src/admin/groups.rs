@@ -53,16 +53,19 @@ impl Admin {
                     Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => continue,
                     response => GroupDescription::read(response?, coordinator(target)),
                 };
+
                 let found = described
                     .into_iter()
                     .filter(|(_, it)| !it.as_ref().is_err_and(|(code, _)| GroupType::may_differ_after(*code)));
                 groups
                     .extend(found.map(|(id, it)| (id, it.map_err(|(code, message)| Error::Broker { code, message }))));
                 pending.retain(|id| !groups.contains_key(id));
+
                 if pending.is_empty() {
                     break;
                 }
             }
+
             groups.extend(pending.into_iter().map(|id| (id, Err(ErrorCode::GroupIdNotFound.into()))));
             Ok(groups)
         };
@@ -88,6 +91,7 @@ impl Admin {
     pub async fn remove_group_member(&self, id: &str, group: &GroupDescription, member_id: &str) -> Result<()> {
         let group_id = id.to_owned();
         let member_id = member_id.to_owned();
+
         let member_epoch = LEAVE_EPOCH;
         let request = match group.group_type {
             // Unlike a heartbeat, this also removes the classic members of a consumer group.

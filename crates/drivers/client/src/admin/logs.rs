@@ -47,8 +47,10 @@ impl Admin {
                 offset: offsets[partition].get(),
                 ..Default::default()
             };
+
             let topic = |name, partitions| DeleteRecordsTopic { name, partitions, ..Default::default() };
             let topics = nest(&partitions, partition, topic);
+
             let timeout_ms = operation.timeout_ms();
             let response = operation.call(target, DeleteRecordsRequest { topics, timeout_ms, ..Default::default() });
             Ok(flatten(response.await?.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {

@@ -62,6 +62,7 @@ impl Admin {
                 port: listener.port,
                 ..Default::default()
             });
+
             let request = AddRaftVoterRequest {
                 cluster_id: None,
                 timeout_ms: operation.timeout_ms(),
@@ -70,6 +71,7 @@ impl Admin {
                 listeners: Vec::from_iter(listeners),
                 ..Default::default()
             };
+
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())
         };
@@ -90,6 +92,7 @@ impl Admin {
                 voter_directory_id: directory,
                 ..Default::default()
             };
+
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())
         };
@@ -103,6 +106,7 @@ impl Admin {
     pub async fn update_features(&self, updates: &[FeatureUpdate], validate_only: bool) -> Result<()> {
         const UPGRADE: i8 = 1;
         const SAFE_DOWNGRADE: i8 = 2;
+
         let operation = self.operation("changing feature levels");
         let send = |target| async move {
             let updates = updates.iter().map(|update| FeatureUpdateKey {
@@ -111,6 +115,7 @@ impl Admin {
                 upgrade_type: if update.is_downgrade { SAFE_DOWNGRADE } else { UPGRADE },
                 ..Default::default()
             });
+
             let timeout_ms = operation.timeout_ms();
             let request = UpdateFeaturesRequest {
                 timeout_ms,
@@ -118,6 +123,7 @@ impl Admin {
                 validate_only,
                 ..Default::default()
             };
+
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
             response.results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))

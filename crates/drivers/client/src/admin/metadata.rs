@@ -164,8 +164,10 @@ impl Operation<'_> {
     pub(super) async fn await_propagation(self, name: &str, is_applied: impl Fn(Option<&TopicDescription>) -> bool) {
         let operation = self.limited_to(PROPAGATION_LIMIT);
         let is_applied = &is_applied;
+
         // The change is committed, so an error here must not fail the call.
         let Ok(cluster) = operation.cluster().await else { return };
+
         let mut polls = Vec::new();
         for broker in cluster.brokers {
             polls.push(async move {
@@ -182,6 +184,7 @@ impl Operation<'_> {
                 }
             });
         }
+
         concurrently(polls).await;
     }
 
@@ -199,8 +202,10 @@ impl Operation<'_> {
                 names.clone().filter(|it| it.is_empty() || !is_old).map(|it| it.into_iter().map(topic).collect());
             MetadataRequest { topics, allow_auto_topic_creation: is_old, ..Default::default() }
         };
+
         let response = self.call_with(target, i16::MAX, build).await?;
         Error::check(response.error_code, None)?;
+
         // Treat an empty broker list as a retriable error. A broker that is still starting lists no brokers or topics.
         if response.brokers.is_empty() { Err(ErrorCode::LeaderNotAvailable.into()) } else { Ok(response) }
     }
@@ -218,6 +223,7 @@ fn metadata(response: MetadataResponse) -> Result<Metadata> {
         port: broker.port,
         rack: broker.rack,
     });
+
     // Skip unknown topics, because a topic may be deleted while the broker builds the response.
     let topics = response.topics.into_iter().filter(|it| it.error_code != ErrorCode::UnknownTopicOrPartition.code());
     let mut metadata = Metadata {
@@ -235,6 +241,7 @@ fn topic(topic: MetadataResponseTopic) -> Result<TopicDescription> {
     Error::check(topic.error_code, None)?;
     let mut partitions: Vec<_> = topic.partitions.into_iter().map(partition).collect();
     partitions.sort_unstable_by_key(|partition| partition.id);
+
     Ok(TopicDescription {
         name: topic.name.ok_or_else(omitted)?.into(),
         id: (!topic.topic_id.is_zero()).then_some(topic.topic_id),

@@ -218,6 +218,7 @@ impl Admin {
                 self.driver.with(|calls, now| calls.start(target, api, |core, token| send(core, now, token, target)));
             response.await.unwrap_or(Err(Error::Closed))
         };
+
         // Boxed, because the future holds a request body.
         self.probe.limit(target, Box::pin(call)).await
     }
@@ -235,10 +236,12 @@ impl Admin {
     /// Fails if no bootstrap address is reachable, or after `request.timeout.ms`.
     pub async fn brokers(&self) -> Result<Vec<Broker>> {
         self.driver.bootstrap().await?;
+
         let known = self.driver.until(|calls, _| {
             let brokers: Vec<_> = calls.core.brokers().cloned().collect();
             (!brokers.is_empty()).then_some(brokers)
         });
+
         let timeout = Duration::from_millis(self.config.client.request_timeout_ms.into());
         tokio::time::timeout(timeout, known).await.map_err(|_| self.driver.timed_out("fetching the list of brokers"))?
     }

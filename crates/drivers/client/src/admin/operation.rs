@@ -119,6 +119,7 @@ impl Operation<'_> {
                     Err(error) => outcomes.push((item, Err(error))),
                 }
             }
+
             let mut requests = Vec::new();
             for (node, items) in by_target {
                 for (rank, items) in items.chunks(per_request).map(<[K]>::to_vec).enumerate() {
@@ -126,18 +127,23 @@ impl Operation<'_> {
                     requests.push((rank, async move { complete(items, response.await) }));
                 }
             }
+
             // Interleave the requests by broker, so that the brokers work in parallel.
             requests.sort_by_key(|(rank, _)| *rank);
+
             let (_, requests): (Vec<_>, Vec<_>) = requests.into_iter().unzip();
             outcomes.extend(concurrently(requests).await.into_iter().flatten());
+
             for (item, outcome) in outcomes {
                 results.entry(item).and_modify(|result| update(result, outcome));
             }
+
             pending.retain(|item| results[item].as_ref().is_err_and(is_transient));
             if !pending.is_empty() && !self.back_off(&mut failures).await {
                 break;
             }
         }
+
         results
     }
 
@@ -147,6 +153,7 @@ impl Operation<'_> {
         let max = Duration::from_millis(self.admin.config().client.retry_backoff_max_ms.into());
         let backoff = FIRST_BACKOFF.saturating_mul(2_u32.saturating_pow(*failures)).min(max);
         *failures = failures.saturating_add(1);
+
         let has_time = Instant::now() + backoff < self.deadline;
         if has_time {
             sleep(backoff).await;
@@ -175,6 +182,7 @@ pub(super) fn is_transient(error: &Error) -> bool {
         ErrorCode::EligibleLeadersNotAvailable,
         ErrorCode::CorruptMessage,
     ];
+
     let is_avoided = matches!(error, Error::Unresponsive { .. });
     error.is_retriable() && !is_avoided && !error.code().is_some_and(|code| FINAL.contains(&code))
 }

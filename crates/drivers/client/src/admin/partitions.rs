@@ -70,6 +70,7 @@ impl Admin {
                 replicas: targets[partition].as_ref().map(|replicas| replicas.iter().map(|node| node.get()).collect()),
                 ..Default::default()
             };
+
             let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
             let topics = nest(&partitions, partition, topic);
             let timeout_ms = operation.timeout_ms();
@@ -79,8 +80,10 @@ impl Admin {
                 allow_replication_factor_change: may_change_factor || version == 0,
                 ..Default::default()
             };
+
             let response = operation.call_with(target, i16::MAX, build).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
+
             let topics = response.responses.into_iter().map(|it| (it.name, it.partitions));
             Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
         };
@@ -105,10 +108,13 @@ impl Admin {
             let timeout_ms = operation.timeout_ms();
             let mut request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
             request.unknown_tagged_fields.push(BALANCER_STATUS_TAG, Bytes::new());
+
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
+
             let status = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == BALANCER_STATUS_TAG);
             let status = status.map(|(_, json)| BalancerStatus::decode(json)).transpose()?;
+
             let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
                 let [replicas, adding, removing] =
                     [partition.replicas, partition.adding_replicas, partition.removing_replicas].map(node_ids);
@@ -135,8 +141,10 @@ impl Admin {
                 timeout_ms: operation.timeout_ms(),
                 ..Default::default()
             };
+
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, None)?;
+
             let topics = response.replica_election_results.into_iter().map(|it| (it.topic, it.partition_result));
             Ok(flatten(topics, |it| (it.partition_id, Error::check(it.error_code, it.error_message.as_deref()))))
         };

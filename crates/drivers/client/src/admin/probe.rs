@@ -44,12 +44,14 @@ impl Admin {
     pub async fn probe(&self, limit: Duration) -> Probe {
         let admin = &self.avoiding(&Probe::default());
         let Ok(Ok(brokers)) = timeout(limit * SLOWDOWN_MAX, admin.brokers()).await else { return Probe::default() };
+
         let send = |id| Box::pin(async move { (id, admin.operation("probing").cluster_of(Target::Broker(id)).await) });
         let mut responses = FuturesUnordered::from_iter(brokers.iter().map(|broker| send(broker.id)));
         let mut unresponsive = BTreeMap::from_iter(brokers.iter().map(|broker| (broker.id, None)));
         let started_at = Instant::now();
         let mut fastest = None;
         let mut limit_now = limit * SLOWDOWN_MAX;
+
         let mut slow = BTreeSet::new();
         let mut prompt = limit / SLOW_DIVISOR;
         while !unresponsive.is_empty()
@@ -60,9 +62,11 @@ impl Admin {
                     fastest = Some(id);
                     limit_now = limit_now.min(limit.max(started_at.elapsed() * SLOWDOWN_MAX));
                     prompt = prompt.max(started_at.elapsed() * SLOWDOWN_MAX);
+
                     // The cached list is out of date if a broker has joined or has been fenced.
                     let live = BTreeSet::from_iter(cluster.brokers.iter().map(|broker| broker.id));
                     responses.extend(live.iter().copied().filter(|it| !unresponsive.contains_key(it)).map(send));
+
                     let others = live.into_iter().filter(|it| *it != id);
                     unresponsive = others.map(|it| (it, unresponsive.remove(&it).flatten())).collect();
                 }
@@ -82,6 +86,7 @@ impl Admin {
                 Err(error) => _ = unresponsive.entry(id).and_modify(|it| *it = error.connection_error().cloned()),
             }
         }
+
         if fastest.is_some() { Probe { fastest, unresponsive, slow, deadline: None } } else { Probe::default() }
     }
 

@@ -20,12 +20,14 @@ impl Admin {
             // A filter that is empty and not strict matches every entity.
             let response = operation.call(Target::Any, DescribeClientQuotasRequest::default()).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
+
             let mut quotas = Quotas::default();
             for entry in response.entries.unwrap_or_default() {
                 let parts = entry.entity.iter().map(|it| (it.entity_type.as_str(), it.entity_name.clone()));
                 let Some(entity) = QuotaEntity::from_parts(parts) else { continue };
                 entry.values.iter().for_each(|it| quotas.set(entity.clone(), &it.key, Some(it.value)));
             }
+
             Ok(quotas)
         };
         operation.retry(attempt).await
@@ -64,6 +66,7 @@ fn entry(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)]) -> EntryData
         entity_name: name.to_wire(),
         ..Default::default()
     });
+
     let ops = changes.iter().map(|(key, value)| OpData {
         key: key.name().into(),
         value: value.unwrap_or_default(),

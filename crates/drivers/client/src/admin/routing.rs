@@ -40,6 +40,7 @@ impl Operation<'_> {
             };
             Ok(items.iter().map(|item| (item.clone(), leader(partition_of(item)))).collect())
         };
+
         let send = |target, items| {
             let response = send(target, items);
             async move {
@@ -69,15 +70,18 @@ impl Operation<'_> {
             let mut found = Results::new();
             for keys in keys.chunks(ITEMS_PER_REQUEST) {
                 found.extend(self.find_coordinators(coordinator, keys.to_vec()).await?);
+
                 // A broker that predates KIP-699 locates only the first key, so request the others one by one.
                 let mut requests = Vec::new();
                 for key in keys.iter().filter(|key| !found.contains_key(*key)) {
                     requests.push(self.find_coordinators(coordinator, vec![key.clone()]));
                 }
+
                 for response in concurrently(requests).await {
                     found.extend(response?);
                 }
             }
+
             Ok(found)
         };
         self.route(keys, per_request, locate, send).await
@@ -123,6 +127,7 @@ impl Operation<'_> {
                 }
                 _ => {}
             }
+
             result
         })
         .await
@@ -156,11 +161,13 @@ impl Operation<'_> {
                 let response = send(Target::Broker(broker.id));
                 requests.push(async move { (id, response.await) });
             }
+
             let results = Results::from_iter(concurrently(requests).await);
             let should_retry = results.values().any(|result| result.as_ref().is_err_and(is_transient));
             if !should_retry || !self.back_off(&mut failures).await {
                 return Ok(results);
             }
+
             match self.cluster().await {
                 Ok(cluster) => brokers = cluster.brokers,
                 Err(Error::TimedOut { .. }) => return Ok(results),
@@ -192,6 +199,7 @@ impl Operation<'_> {
                 FindCoordinatorRequest { key: key.clone(), ..request }
             }
         };
+
         let response = self.call_with(Target::Any, i16::MAX, build).await?;
         let located = |code, message: Option<String>, node| {
             Error::check(code, message.as_deref()).map(|()| Target::Broker(NodeId::new(node)))
@@ -199,6 +207,7 @@ impl Operation<'_> {
         if response.coordinators.is_empty() {
             return Ok([(first, located(response.error_code, response.error_message, response.node_id))].into());
         }
+
         let found = response.coordinators.into_iter();
         let found = found.map(|it| (it.key, located(it.error_code, it.error_message, it.node_id)));
         Ok(complete(requested, Ok(found.collect())))

@@ -28,6 +28,7 @@ impl Admin {
             let groups = requests::share_offsets(operation.call(target, requests::describe_share_offsets(ids)).await?);
             Ok(groups.into_iter().map(|(id, offsets)| (id, offsets.map_err(Error::from))).collect())
         };
+
         // One group per request bounds the size of a response.
         operation.on_coordinators(Coordinator::Group, group_ids, 1, send).await
     }
@@ -43,16 +44,19 @@ impl Admin {
         let operation = self.operation("setting start offsets");
         let offsets = BTreeMap::from_iter(offsets);
         let partitions: Vec<_> = offsets.keys().cloned().collect();
+
         let partition = |partition: &TopicPartition| AlterShareGroupOffsetsRequestPartition {
             partition_index: partition.partition.get(),
             start_offset: offsets[partition].get(),
             ..Default::default()
         };
+
         let topic = |topic_name, partitions| AlterShareGroupOffsetsRequestTopic {
             topic_name,
             partitions,
             ..Default::default()
         };
+
         let topics = nest(&partitions, partition, topic);
         let request = &AlterShareGroupOffsetsRequest { group_id: group_id.into(), topics, ..Default::default() };
         let send = |target| async move {
@@ -73,6 +77,7 @@ impl Admin {
     ) -> Results<String, ()> {
         let operation = self.operation("deleting start offsets");
         let names = Vec::from_iter(topics);
+
         let topic = |topic_name| DeleteShareGroupOffsetsRequestTopic { topic_name, ..Default::default() };
         let topics = names.iter().cloned().map(topic).collect();
         let request = &DeleteShareGroupOffsetsRequest { group_id: group_id.into(), topics, ..Default::default() };

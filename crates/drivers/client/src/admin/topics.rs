@@ -58,6 +58,7 @@ impl NewTopic {
             value: Some(value.into()),
             ..Default::default()
         });
+
         self
     }
 }
@@ -103,9 +104,11 @@ impl Admin {
                 }
                 request
             };
+
             let result = operation.call_with(target, i16::MAX, build).await?.responses.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())
         };
+
         operation.change_once(ErrorCode::UnknownTopicOrPartition, send).await?;
         operation.await_propagation(name, |it| it.is_none()).await;
         Ok(())
@@ -121,6 +124,7 @@ impl Admin {
         let operation = self.operation("adding partitions");
         let send = |target| operation.create_partitions(target, name, total, false);
         operation.change_once(ErrorCode::InvalidPartitions, send).await?;
+
         let total = usize::try_from(total).unwrap_or(0);
         operation.await_propagation(name, |it| it.is_some_and(|topic| topic.partitions.len() >= total)).await;
         Ok(())
@@ -153,6 +157,7 @@ impl Operation<'_> {
             let request = CreateTopicsRequest { topics, timeout_ms, validate_only, ..Default::default() };
             let result = self.call(target, request).await?.topics.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())?;
+
             Ok(CreatedTopic {
                 id: (!result.topic_id.is_zero()).then_some(result.topic_id),
                 partitions: (result.num_partitions > 0).then_some(result.num_partitions),

@@ -67,6 +67,7 @@ impl Admin {
         let send = |target| async move {
             let response = operation.call(target, ListTransactionsRequest::default()).await?;
             Error::check(response.error_code, None)?;
+
             let listings = response.transaction_states.into_iter().map(|transaction| TransactionListing {
                 transactional_id: transaction.transactional_id,
                 producer_id: ProducerId::new(transaction.producer_id),
@@ -159,6 +160,7 @@ impl Admin {
                 coordinator_epoch: state.coordinator_epoch.unwrap_or(0),
                 ..Default::default()
             }];
+
             let response = operation.call(target, WriteTxnMarkersRequest { markers, ..Default::default() }).await?;
             let topics = response.markers.into_iter().flat_map(|it| it.topics).map(|it| (it.name, it.partitions));
             Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None))))

@@ -63,6 +63,7 @@ impl Admin {
             let (least, most) = ITERATIONS.into_inner();
             return Err(Error::InvalidArgument(format!("the iteration count must be from {least} to {most}")));
         }
+
         let operation = self.operation("setting the password");
         for mechanism in mechanisms {
             let salt = ottla_sasl::random_salt();
@@ -74,9 +75,11 @@ impl Admin {
                 salt: salt.into(),
                 ..Default::default()
             };
+
             let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion], ..Default::default() };
             operation.retry(|_| alter(operation, Target::Any, request.clone())).await?;
         }
+
         Ok(())
     }
 

@@ -180,6 +180,7 @@ impl Consumer {
         while let Some(notice) = self.driver.with(|state, _| state.notices.pop_front()) {
             notice.iter().for_each(|event| self.run_callback(event));
         }
+
         // The final commit is explicit, so that its outcome can be returned.
         let commit = (self.config.enable_auto_commit && self.config.has_group()).then(|| self.commit());
         let Self { driver, .. } = self;
@@ -187,6 +188,7 @@ impl Consumer {
             state.core.disable_auto_commit();
             close(&mut state.core, now);
         });
+
         driver.stopped().await;
         if let Some(commit) = commit { commit.await } else { Ok(()) }
     }

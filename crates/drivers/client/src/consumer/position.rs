@@ -69,6 +69,7 @@ impl Consumer {
                 state.core.position(partition).map(Ok).or_else(|| state.take_denial(partition).map(Err))
             }
         });
+
         let timeout = Duration::from_millis(self.config.default_api_timeout_ms.into());
         let position = tokio::time::timeout(timeout, position).await;
         Ok(position.map_err(|_| self.driver.timed_out("looking up the position"))???)

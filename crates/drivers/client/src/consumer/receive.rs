@@ -127,6 +127,7 @@ impl Consumer {
             Some(notice) => Some(Some(notice)),
             None => (state.core.receive(now, limit, sink) > 0).then_some(None),
         }));
+
         budget.made_progress();
         Poll::Ready(Ok(notice?.transpose()?.inspect(|event| self.run_callback(event))))
     }

@@ -55,6 +55,7 @@ impl State {
                 && error.partition().is_none_or(|it| it == partition)
                 && !is_other_topic
         };
+
         let index = self.notices.iter().position(|notice| notice.as_ref().is_err_and(is_denial))?;
         self.notices.remove(index)?.err()
     }

@@ -30,6 +30,7 @@ impl Clock {
             self.wall_us = read_wall_us();
             self.wall_read_us = mono_us;
         }
+
         let wall_ms = self.wall_us.saturating_add(mono_us.saturating_sub(self.wall_read_us)) / 1000;
         Now { mono_us, wall: Timestamp::new(wall_ms.cast_signed()) }
     }

@@ -102,18 +102,22 @@ impl Connection {
         if self.is_closing {
             return self.poll_open(cx, &mut receive).map(|_| Ok(()));
         }
+
         loop {
             if let Socket::Connecting(connecting) = &mut self.socket {
                 self.socket = Socket::Open(ready!(connecting.as_mut().poll(cx))?);
             }
+
             let Err(error) = ready!(self.poll_open(cx, &mut receive)) else { return Poll::Ready(Ok(())) };
             self.connector.reload_after(&error);
+
             if !self.has_responded() {
                 return Poll::Ready(Err(self.connector.explain_first_failure(error)));
             }
             if error.failure != ConnectionFailure::Lost || !self.may_need_sasl() {
                 return Poll::Ready(Err(error));
             }
+
             let connector = self.connector.clone();
             self.socket = Socket::Connecting(Box::pin(async move { Err(connector.explain_early_close(error).await) }));
         }
@@ -126,10 +130,12 @@ impl Connection {
             if self.poll_write_in_time(cx)?.is_ready() && self.is_closing {
                 return Poll::Ready(Ok(()));
             }
+
             // A closing connection reads only if its last requests are waiting for a re-authentication.
             if self.is_closing && self.held.is_empty() {
                 return Poll::Pending;
             }
+
             let response = ready!(self.poll_read(cx, receive))?;
             self.handle_sasl_response(response)?;
         }
@@ -151,11 +157,13 @@ impl Connection {
         if self.reauthentication.is_none() && !self.held.is_empty() {
             self.reauthentication = self.due_session().map(Reauthentication::start);
         }
+
         if let Some(reauthentication) = &mut self.reauthentication
             && let Poll::Ready(request) = reauthentication.poll_request(cx)?
         {
             self.unwritten.push([request], false);
         }
+
         Ok(())
     }
 
@@ -163,11 +171,13 @@ impl Connection {
         let (Some(reauthentication), Socket::Open(stream)) = (&mut self.reauthentication, &mut self.socket) else {
             return Ok(());
         };
+
         if let Some(session) = reauthentication.handle_response(response)? {
             stream.session = Some(Box::new(session));
             self.reauthentication = None;
             mem::take(&mut self.held).into_iter().for_each(|frame| self.queue(frame));
         }
+
         Ok(())
     }
 
@@ -177,9 +187,11 @@ impl Connection {
         if poll.is_ready() || (self.unwritten.size_bytes() < unwritten_bytes && !self.is_closing) {
             self.write_timer = None;
         }
+
         if poll.is_ready() {
             return poll;
         }
+
         ready!(self.write_timer.get_or_insert_with(|| Box::pin(sleep(self.write_timeout))).as_mut().poll(cx));
         Poll::Ready(Err(ConnectionError::new(self.address.clone(), ConnectionFailure::TimedOut)))
     }
@@ -203,6 +215,7 @@ impl Connection {
                 self.response_count += 1;
                 receive(frame);
             }
+
             let read = ready!(pin!(stream.read_buf(self.reader.buffer())).poll(cx));
             match read {
                 Ok(0) => return Poll::Ready(Err(failed(ConnectionFailure::Lost))),

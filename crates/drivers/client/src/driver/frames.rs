@@ -38,6 +38,7 @@ impl FrameReader {
             None | Some(0) if spare_bytes < READ_BYTES / 4 => self.buffer.reserve(READ_BYTES),
             _ => {}
         }
+
         &mut self.buffer
     }
 

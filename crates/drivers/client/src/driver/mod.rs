@@ -75,6 +75,7 @@ impl<M: Machine> Driver<M> {
             .map_err(|_| Error::Environment("a client must be created inside a tokio runtime".into()))?;
         let mut clock = Clock::new();
         machine.core().step(clock.now(), Input::Tick);
+
         let state = Arc::new(Mutex::new(State {
             machine,
             clock,
@@ -85,6 +86,7 @@ impl<M: Machine> Driver<M> {
             waiters: Vec::new(),
             is_stopped: false,
         }));
+
         let write_timeout = Duration::from_millis(config.request_timeout_ms.into());
         let mut task = Task::new(Arc::clone(&state), connector, write_timeout);
         runtime.spawn(poll_fn(move |cx| task.poll(cx)));
@@ -97,6 +99,7 @@ impl<M: Machine> Driver<M> {
         let now = state.clock.now();
         let result = call(&mut state.machine, now);
         let task = state.settle();
+
         drop(state);
         task.into_iter().for_each(Waker::wake);
         result
@@ -158,11 +161,13 @@ impl<M: Machine> Driver<M> {
             None if state.is_stopped => Poll::Ready(Err(Error::Closed)),
             None => Poll::Pending,
         };
+
         // Register the waker before calling `settle`, because the events that `settle` dispatches may satisfy the
         // condition.
         if poll.is_pending() && !state.waiters.iter().any(|it| it.will_wake(cx.waker())) {
             state.waiters.push(cx.waker().clone());
         }
+
         let task = state.settle();
         drop(state);
         task.into_iter().for_each(Waker::wake);
@@ -189,12 +194,14 @@ impl<M: Machine> State<M> {
             self.status.unwritten_bytes += effect.size_bytes();
             self.effects.push(effect);
         }
+
         if self.machine.dispatch(&self.status) {
             self.wake_waiters();
         }
         if self.is_stopped {
             self.machine.abandon();
         }
+
         let deadline_us = self.machine.core().next_deadline();
         let is_earlier = deadline_us.is_some_and(|at_us| self.timer_us.is_none_or(|timer_us| at_us < timer_us));
         self.task.take_if(|_| is_earlier || !self.effects.is_empty() || self.machine.is_closed())

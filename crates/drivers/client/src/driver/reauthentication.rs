@@ -39,6 +39,7 @@ impl Reauthentication {
             }
             Some(Next::Request(request)) => Ok(request.clone()),
         };
+
         self.next = None;
         Poll::Ready(request)
     }
@@ -50,6 +51,7 @@ impl Reauthentication {
             Progress::NeedsToken => Next::Token(Box::pin(self.exchange.session().clone().token())),
             Progress::Authenticated(session) => return Ok(Some(session)),
         });
+
         Ok(None)
     }
 }

@@ -94,10 +94,12 @@ impl Status {
         } else {
             tracing::debug!(%error, "connection failed");
         }
+
         self.failures.retain(|(_, earlier)| earlier.address != error.address);
         if self.failures.len() == FAILURES_MAX {
             self.failures.remove(0);
         }
+
         self.failures.push((self.failure_count, error));
         self.failure_count += 1;
         self.last_failure_at = Some(Instant::now());

@@ -66,12 +66,16 @@ impl<M: Machine> Task<M> {
         loop {
             let Work { effects, deadline, is_closed } = self.step(cx);
             effects.into_iter().for_each(|effect| self.execute(effect));
+
             let unwritten_bytes = self.unwritten_bytes();
             self.poll_connections(cx);
+
             if is_closed && self.connections.is_empty() && self.reports.is_empty() {
                 return Poll::Ready(());
             }
+
             let is_due = deadline.is_some_and(|deadline| self.poll_timer(cx, deadline));
+
             // Run another round after a write: with `acks=0`, `send` and `flush` wait for writes, and no response will
             // arrive to wake them.
             let has_written = self.unwritten_bytes() < unwritten_bytes;
@@ -94,15 +98,18 @@ impl<M: Machine> Task<M> {
                 Report::DroppedRecords => state.status.dropped_count += 1,
             }
         }
+
         if state.machine.core().next_deadline().is_some_and(|at_us| at_us <= now.mono_us + DEADLINE_SLACK_US) {
             state.machine.core().step(now, Input::Tick);
         }
+
         let queued = state.effects.iter().map(Effect::size_bytes).sum::<usize>();
         state.status.unwritten_bytes = unwritten_bytes + queued;
         state.settle();
         state.wake_waiters();
         state.task = Some(cx.waker().clone());
         state.timer_us = state.machine.core().next_deadline();
+
         Work {
             effects: mem::take(&mut state.effects),
             deadline: state.timer_us.map(|at_us| state.clock.instant_of(at_us)),
@@ -127,6 +134,7 @@ impl<M: Machine> Task<M> {
             Effect::Close { connection } => {
                 let Some(connection) = self.connections.get_mut(&connection) else { return };
                 connection.close();
+
                 if !connection.has_responded() {
                     let error = ConnectionError::new(connection.address.clone(), ConnectionFailure::TimedOut);
                     self.reports.push(Report::Failed(error));
@@ -143,6 +151,7 @@ impl<M: Machine> Task<M> {
             if connection.has_responded() && !had_responded {
                 reports.push(Report::Responded(connection.address.clone()));
             }
+
             // The first response does not prove that the broker accepts the client, because a SASL listener responds to
             // ApiVersions even without authentication. Wait for the outcome of the client's next request, if there is
             // one. That request is sent in the round after the ApiVersions response.
@@ -153,6 +162,7 @@ impl<M: Machine> Task<M> {
             if is_admitted && !mem::replace(&mut self.has_reported_admission, true) {
                 reports.push(Report::Admitted);
             }
+
             let Poll::Ready(result) = poll else { return true };
             reports.extend(result.err().map(Report::Failed));
             reports.extend(connection.has_unwritten_records().then_some(Report::DroppedRecords));

@@ -50,14 +50,18 @@ impl WriteQueue {
             let flushed = mem::take(&mut self.unflushed_bytes);
             self.size_bytes -= flushed;
             self.produce_bytes = self.produce_bytes.saturating_sub(flushed);
+
             if self.chunks.is_empty() {
                 return Poll::Ready(Ok(()));
             }
+
             let slices: Vec<_> = self.chunks.iter().take(WRITE_CHUNKS_MAX).map(|it| IoSlice::new(it)).collect();
             self.unflushed_bytes = ready!(stream.as_mut().poll_write_vectored(cx, &slices))?;
+
             if self.unflushed_bytes == 0 {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
+
             self.advance(self.unflushed_bytes);
         }
     }

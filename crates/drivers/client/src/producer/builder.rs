@@ -85,6 +85,7 @@ impl ProducerBuilder {
         if config.linger_ms >= config.delivery_timeout_ms {
             return Err(ConfigError::Inconsistent("linger.ms must be less than delivery.timeout.ms.").into());
         }
+
         let core = client_core::Producer::new(config.clone(), driver::seed()?)?;
         Ok(Producer {
             driver: Arc::new(Driver::spawn(State::new(core), &config.client, connector)?),

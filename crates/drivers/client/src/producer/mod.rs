@@ -161,17 +161,20 @@ impl Producer {
             Err(AppendError::Failed(cause)) => Break(Err(state.explain(cause, None))),
             Err(AppendError::WouldBlock(cause)) => Continue(cause),
         };
+
         // Make the first attempt without starting a timer. That is much cheaper, and the attempt nearly always
         // succeeds.
         let mut blocked_by = match blocked_by.map_or_else(|| self.driver.with(&mut attempt), Continue) {
             Break(result) => return result,
             Continue(cause) => cause,
         };
+
         let attempts = async {
             loop {
                 // A call that waits for metadata leaves the queue, so that it does not hold up other topics.
                 let needs_memory = blocked_by == ProduceError::BufferExhausted;
                 let _place = if needs_memory { Some(self.line.reach_front().await) } else { None };
+
                 let changed = self.driver.until(|state, now| {
                     let outcome = attempt(state, now);
                     let is_unchanged = matches!(&outcome, Continue(cause) if *cause == blocked_by);
@@ -183,9 +186,11 @@ impl Producer {
                 }
             }
         };
+
         if let Ok(result) = timeout(self.max_block(), attempts).await {
             return result;
         }
+
         let connection = self.driver.connection_error();
         Err(self.driver.with(|state, _| {
             give_up(state, blocked_by);

@@ -44,6 +44,7 @@ impl State {
     pub(super) fn new(mut core: Producer) -> Self {
         core.combine_lingering_batches();
         core.forget_idle_topics(TOPIC_IDLE_MS_MAX);
+
         Self {
             core,
             calls: PendingCalls::default(),
@@ -60,10 +61,12 @@ impl State {
         if self.unwritten_bytes > self.core.config().buffer_memory as usize {
             return Err(AppendError::WouldBlock(ProduceError::BufferExhausted));
         }
+
         let record = self.core.append(now, record)?;
         if record.index == 0 {
             self.batches.push_back(Some(Batch { outcome: Promise::new(), failures_before: self.failure_count }));
         }
+
         let batch = self.slot(record.batch).and_then(|slot| slot.as_ref()).expect("an open batch has not completed");
         Ok(Delivery { batch: batch.outcome.waiter(), record })
     }
@@ -80,6 +83,7 @@ impl State {
         if let Some(error) = self.transaction_error() {
             return Err(error);
         }
+
         match failure {
             Some(error) if self.core.transaction_state().is_none() => Err(error),
             _ => Ok(()),
@@ -163,11 +167,13 @@ impl Machine for State {
                 self.failures.record(Error::Produce { cause, connection: status.connection_error() });
             }
         }
+
         let mut has_events = false;
         while let Some(event) = self.core.poll_event() {
             self.handle_event(event, status);
             has_events = true;
         }
+
         has_events
     }
 
@@ -183,6 +189,7 @@ impl Machine for State {
         if !self.batches.is_empty() || self.unwritten_bytes > 0 {
             self.failures.record(Error::Closed);
         }
+
         for batch in self.batches.iter().flatten() {
             batch.outcome.set(Err(BatchFailure { error: Error::Closed, record_errors: Vec::new() }));
         }

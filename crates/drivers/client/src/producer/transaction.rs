@@ -120,6 +120,7 @@ impl Producer {
         if offsets.is_empty() {
             return Ok(());
         }
+
         let started = self.driver.until(|state, now| {
             match state.core.send_offsets_to_transaction(now, offsets.iter().cloned(), group.clone()) {
                 Ok(()) => Some(Ok(state.calls.offsets.insert(Promise::new()).waiter())),
@@ -127,6 +128,7 @@ impl Producer {
                 Err(error) => Some(Err(error)),
             }
         });
+
         let sent = async { outcome_of(started.await??).await };
         timeout(self.max_block(), sent)
             .await
@@ -170,6 +172,7 @@ impl Producer {
         })?;
         let result =
             timeout(self.max_block(), outcome_of(waiter)).await.map_err(|_| self.driver.timed_out(operation))?;
+
         self.driver
             .with(|state, _| state.calls.transition.take_if(|(it, outcome)| *it == transition && outcome.is_set()));
         result

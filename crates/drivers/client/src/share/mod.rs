@@ -150,6 +150,7 @@ impl ShareConsumer {
             let id = state.core.close(now);
             state.await_commit(id)
         });
+
         self.driver.stopped().await;
         commit.await?.into_result()
     }
@@ -162,6 +163,7 @@ impl ShareConsumer {
     fn poll_receive(&self, cx: &mut Context<'_>, limit: usize, sink: impl FnMut(ShareRecord)) -> Poll<Result<usize>> {
         // Yield periodically, so that a loop over buffered records does not starve the background task.
         let budget = ready!(coop::poll_proceed(cx));
+
         let result = ready!(self.driver.poll_until(cx, |state, now| match state.errors.pop_front() {
             Some(error) => Some(Err(error.into())),
             None => {
@@ -169,6 +171,7 @@ impl ShareConsumer {
                 (count > 0 || limit == 0).then_some(Ok(count))
             }
         }));
+
         budget.made_progress();
         Poll::Ready(result?)
     }

@@ -117,6 +117,7 @@ fn explain(partition: &TopicPartition, code: ErrorCode, status: &Status) -> Erro
     if matches!(code, ErrorCode::NetworkException | ErrorCode::RequestTimedOut) {
         return Error::NoResponse { code, connection: status.connection_error() };
     }
+
     let cause =
         if code == ErrorCode::InvalidRecordState { ", because a record was not locked for this member" } else { "" };
     Error::Broker { code, message: Some(format!("acknowledgements for {partition} failed{cause}")) }

@@ -47,6 +47,7 @@ impl Connector {
         if key == PROTOCOL_KEY || ottla_tls::CLIENT_KEYS.contains(&key) || ottla_sasl::client::KEYS.contains(&key) {
             return Ok(());
         }
+
         let message = if key.starts_with("sasl.kerberos.") {
             "Kerberos is not supported; remove this property, and use SCRAM, PLAIN or OAUTHBEARER"
         } else {
@@ -66,6 +67,7 @@ impl Connector {
             key: PROTOCOL_KEY.into(),
             message: format!("must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, not \"{name:.80}\""),
         })?;
+
         let tls = protocol.uses_tls().then(|| ClientTls::from_properties(properties)).transpose()?;
         let sasl = protocol.uses_sasl().then(|| ClientConfig::from_properties(properties)).transpose()?;
         Ok(Self { tls: tls.map(Arc::new), login: sasl.map(|config| Arc::new(Login::new(config))), ..Self::default() })
@@ -181,10 +183,12 @@ impl Connector {
             let frame = stream.round_trip(address, &sasl::handshake_request(address, "")?).await?;
             sasl::handshake_response(address, frame)
         };
+
         let Ok(Ok(response)) = timeout(PROBE_TIMEOUT, probe).await else { return error };
         if response.error_code != ErrorCode::UnsupportedSaslMechanism.code() {
             return error;
         }
+
         let protocol = if self.tls.is_some() { SecurityProtocol::SaslSsl } else { SecurityProtocol::SaslPlaintext };
         let reason = format!(
             "the listener requires SASL; set security.protocol to {protocol}, and sasl.mechanism to one of: {}",
@@ -204,6 +208,7 @@ impl Connector {
         if let Some(defect) = &self.defect {
             return Err(ConnectionError::authentication(address.clone(), defect.to_string()));
         }
+
         let mut stream = self.open(address).await?;
         if let Some(login) = &self.login {
             stream.authenticate(&Session::new(address.clone(), Arc::clone(login))).await?;

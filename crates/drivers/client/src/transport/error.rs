@@ -114,6 +114,7 @@ impl fmt::Display for ConnectionError {
             ConnectionFailure::Tls => write!(f, "the TLS handshake with {address} failed"),
             ConnectionFailure::Authentication => write!(f, "cannot authenticate to {address}"),
         }?;
+
         self.io_error().map_or(Ok(()), |cause| write!(f, ": {}", ottla_tls::explain(cause)))?;
         self.hint.map_or(Ok(()), |hint| write!(f, "; {hint}"))
     }
@@ -129,6 +130,7 @@ fn certificate_hint(error: &rustls::Error) -> Option<&'static str> {
     use AlertDescription as Alert;
     use CertificateError as Certificate;
     use rustls::Error::{AlertReceived, InvalidCertificate, PeerIncompatible};
+
     Some(match error {
         InvalidCertificate(Certificate::NotValidForName | Certificate::NotValidForNameContext { .. }) => {
             "connect to a host name that the certificate lists, or see ssl.endpoint.identification.algorithm"

@@ -103,6 +103,7 @@ async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes)
     let (Some(scheme @ ("http" | "https")), Some(host)) = (uri.scheme_str(), uri.host()) else {
         return Err(Failure::permanent("the URL must start with http://, https:// or file:".into()));
     };
+
     let is_https = scheme == "https";
     let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
     let address = Address { host: host.trim_matches(['[', ']']).into(), port };
@@ -110,6 +111,7 @@ async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes)
         .uri(uri.path_and_query().map_or("/", |it| it.as_str()))
         .header(HOST, uri.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}")))
         .header(ACCEPT, "application/json");
+
     let request = request.body(body).map_err(|error| Failure::permanent(format!("the request is invalid: {error}")))?;
     let attempt = async {
         let sender = match tls {
@@ -120,6 +122,7 @@ async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes)
         let result = round_trip(sender, request).await;
         result.map_err(|it| Failure { reason: format!("the request to {address} failed: {}", it.reason), ..it })
     };
+
     let result = timeout(TIMEOUT, Box::pin(attempt)).await;
     result.map_err(|_| Failure::retriable(format!("{address} did not respond in time")))?
 }
@@ -137,6 +140,7 @@ async fn connect_with_system_roots(address: &Address) -> Result<Sender, Failure>
 async fn round_trip(mut sender: Sender, request: Request<Bytes>) -> Result<Bytes, Failure> {
     let broken = |error: hyper::Error| Failure::retriable(error.to_string());
     sender.ready().await.map_err(broken)?;
+
     let (head, body) = sender.send_request(request.map(Full::new)).await.map_err(broken)?.into_parts();
     let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
     let body = body.map_err(|error| Failure::retriable(format!("cannot read the response: {error}")))?;

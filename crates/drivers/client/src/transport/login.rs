@@ -91,6 +91,7 @@ impl Login {
         if let Some(cached) = cache.as_ref().filter(is_fresh) {
             return Ok(cached.token.clone());
         }
+
         let result = request.await;
         let now_ms = now_ms();
         let left_ms = |token: &AccessToken| token.expires_at_ms.map(|at_ms| at_ms.saturating_sub(now_ms));
@@ -104,6 +105,7 @@ impl Login {
                 (left_ms.min(RETRY_MS), token)
             }
         };
+
         let refresh_at_ms = now_ms.saturating_add(reuse_ms);
         *cache = Some(CachedToken { token: token.clone(), requested: Instant::now(), refresh_at_ms });
         Ok(token)

@@ -43,8 +43,10 @@ async fn open_resolved(
     let failed = |failure| move |cause| ConnectionError::with_cause(address.clone(), failure, cause);
     let socket = connect_to_any(candidates).await.map_err(failed(ConnectionFailure::Connect))?;
     let Some(tls) = tls else { return Ok(Stream::plaintext(socket)) };
+
     let name =
         ottla_tls::server_name(&address.host).map_err(io::Error::other).map_err(failed(ConnectionFailure::Tls))?;
+
     // Boxed, because the state of a TLS connection is large and every caller's future would include it.
     let handshake = Box::pin(TlsConnector::from(tls.config()).connect(name, socket));
     handshake.await.map(Stream::tls).map_err(|cause| ConnectionError::tls(address.clone(), cause))
@@ -63,6 +65,7 @@ async fn connect_to_any(candidates: &[SocketAddr]) -> io::Result<TcpStream> {
             Err(_) => {}
         }
     };
+
     // Requests are batched before they are written, so Nagle's algorithm would only add latency.
     socket.set_nodelay(true)?;
     Ok(socket)

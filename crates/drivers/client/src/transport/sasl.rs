@@ -101,14 +101,17 @@ impl Exchange {
             let response = handshake_response(&self.session.address, frame)?;
             return self.check_handshake(&response).map(|()| Progress::NeedsToken);
         };
+
         let Ok((CORRELATION_ID, ResponseBody::SaslAuthenticate(response))) =
             decode_response(ApiKey::SaslAuthenticate, VERSION, frame)
         else {
             return Err(ConnectionError::new(self.session.address.clone(), ConnectionFailure::NotKafka));
         };
+
         if response.error_code != 0 {
             return Err(self.rejection(response));
         }
+
         match mechanism.step(&response.auth_bytes).map_err(|reason| self.session.failed(reason))? {
             Some(message) => self.authenticate_request(message).map(Progress::Send),
             None => Ok(Progress::Authenticated(self.established(response.session_lifetime_ms))),

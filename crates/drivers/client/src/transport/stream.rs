@@ -106,10 +106,12 @@ impl Stream {
         };
         self.write_all(request).await.map_err(broken)?;
         self.flush().await.map_err(broken)?;
+
         let length = usize::try_from(self.read_i32().await.map_err(broken)?).ok();
         let Some(length) = length.filter(|length| *length <= RESPONSE_BYTES_MAX) else {
             return Err(ConnectionError::new(address.clone(), ConnectionFailure::NotKafka));
         };
+
         let mut response = vec![0; length];
         self.read_exact(&mut response).await.map_err(broken)?;
         Ok(response.into())
