@@ -85,6 +85,7 @@ impl Restore {
             let is_past = first.is_some_and(|first| first.get().saturating_add(retention_ms) < now.get());
             Ok::<_, RestoreError>(is_past.then(|| Arc::clone(&topic.name)))
         });
+
         let names: Vec<_> = checks.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
         Ok(names.into_iter().flatten().collect())
     }
@@ -116,6 +117,7 @@ impl Restore {
     pub fn describe_lag(&self) -> Option<String> {
         let summary = self.point.summary();
         let lag_ms = summary.latest.clock_ms.saturating_sub(summary.complete?.clock_ms);
+
         let configs = self.source.image().configs.get(&ConfigResource::cluster());
         let interval_ms: i64 = configs.get("ottla.backup.interval.ms")?.trim().parse().ok()?;
         if lag_ms <= interval_ms.max(MIN_REPORTED_LAG_MS) {

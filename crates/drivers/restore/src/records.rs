@@ -42,6 +42,7 @@ pub(crate) fn list_segments(
             });
         }
     }
+
     records
 }
 
@@ -62,15 +63,18 @@ impl Restore {
                 points.push((backup, latest));
             }
         }
+
         let mut issued = IssuedSchemaIds::default();
         for (backup, point) in points {
             for (context, id) in &point.used_ids().schema_ids {
                 issued.add_id(context.clone(), *id);
             }
+
             for (log, _) in point.leader_epochs().filter(|(log, _)| point.topic_of(*log) == Some(&name)) {
                 read(backup, &backup.plan(point, log).await?, &mut |key, value| issued.add(key, value)).await?;
             }
         }
+
         Ok(issued)
     }
 
@@ -99,6 +103,7 @@ impl Restore {
                 read(&self.backup, plan, &mut |key, value| groups.add(&topic.name, key, value)).await?;
             }
         }
+
         Ok(groups
             .repairs(image, now)
             .into_iter()
@@ -125,5 +130,6 @@ async fn read(backup: &Backup, plan: &PartitionPlan, visit: Visitor<'_>) -> Resu
             }
         }
     }
+
     Ok(())
 }

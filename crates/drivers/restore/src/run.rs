@@ -135,8 +135,10 @@ impl Restore {
     async fn list_backups(&self, cluster_id: &str, history: HistoryId) -> Result<Vec<Listing>, RestoreError> {
         let mut backups = self.backup.others().await?;
         backups.push(self.backup.clone());
+
         let mut listings = list(backups).await?;
         listings.retain(|listing| listing.latest.as_ref().is_none_or(|latest| latest.history() != Some(history)));
+
         if listings.iter().any(|listing| listing.backup.cluster_id() == cluster_id) {
             return Err(Self::taken_id_error(cluster_id));
         }
@@ -176,10 +178,12 @@ impl Restore {
             .of_cluster(host.logs.cluster_id())
             .register(history, &self.backup, segments, used_ids, host.now)
             .await?;
+
         let latest = self.backup.load(At::Latest).await?;
         if !segments.iter().all(|segment| latest.holds(segment)) {
             return refuse("the restore point has expired or been deleted during the restore; choose another one");
         }
+
         Ok(())
     }
 }
@@ -204,6 +208,7 @@ impl Attempt<'_> {
                 RestoredPartition { end_offset: log.offsets.end, leader_epoch, log_dir: log.log_dir },
             );
         }
+
         Ok(())
     }
 
@@ -216,17 +221,21 @@ impl Attempt<'_> {
         let log = plan.log;
         let config = topic_config(self.source.image(), &self.restore.config, topic).log;
         let open = LogOpen { log, topic: Arc::clone(&topic.name), config, log_dir: None, has_remote_leader: false };
+
         let has_offsets = Source::refers_to_offsets(topic);
         let rewrite = |batch: Bytes| {
             // The storage rejects an empty result as an invalid batch.
             if has_offsets { self.source.limit_offsets(topic, batch, earlier).unwrap_or_default() } else { batch }
         };
+
         let leader = (self.issued.first_epoch(), self.host.now);
         let storage = &self.host.storage;
+
         // An earlier attempt may have limited the offsets to other ends, or have had records without their tombstones.
         if has_offsets || open.config.cleanup_policy.compact {
             storage.restore(&self.restore.backup, &PartitionPlan::empty(log), open.clone(), leader, &rewrite).await?;
         }
+
         storage.restore(&self.restore.backup, plan, open, leader, &rewrite).await
     }
 
@@ -241,6 +250,7 @@ impl Attempt<'_> {
                 }
             }
         }
+
         partitions
     }
 
@@ -252,15 +262,18 @@ impl Attempt<'_> {
             let partition = restored.get_mut(&log).expect("all partitions have been restored");
             let mut batch = BatchBuilder::new();
             batch.push(&NewRecord { timestamp: *now, key: key.as_deref(), value: value.as_deref(), headers: &[] });
+
             let batch = PendingBatch::parse(batch.build(), partition.end_offset, partition.leader_epoch);
             let batches = vec![batch.expect("the batch has just been built")];
             partition.end_offset = logs.append(&LogWrite { log, batches, now: *now })?.log_end_offset;
             ends.insert(log, partition.end_offset);
         }
+
         for (log, end) in ends {
             logs.flush(log, end)?;
             logs.update_high_watermark(log, end);
         }
+
         Ok(())
     }
 }

@@ -28,6 +28,7 @@ pub async fn list(backups: Vec<Backup>) -> Result<Vec<Listing>, RestoreError> {
         };
         listings.push(Listing { backup, latest });
     }
+
     Ok(listings)
 }
 
@@ -40,16 +41,19 @@ pub async fn choose(mut backups: Vec<Backup>, cluster_id: Option<&str>) -> Resul
     if backups.is_empty() {
         return refuse("the store has no backup; check the URL, including its prefix");
     }
+
     if let Some(id) = cluster_id {
         let ids = backups.iter().map(Backup::cluster_id).collect::<Vec<_>>().join(", ");
         let found = backups.into_iter().find(|backup| backup.cluster_id() == id);
         return found.map_or_else(|| refuse(format!("the store has no backup of {id}, only of {ids}")), Ok);
     }
+
     if backups.len() > 1 {
         let is_unused = |latest: &RestorePoint| latest.damage.is_none() && latest.summary().metadata_end.is_none();
         let used = list(backups).await?.into_iter().filter(|it| !it.latest.as_ref().is_some_and(is_unused));
         backups = used.map(|listing| listing.backup).collect();
     }
+
     <[Backup; 1]>::try_from(backups).map(|[only]| only).map_err(|_| RestoreError::Ambiguous)
 }
 
@@ -79,6 +83,7 @@ pub async fn delete(backup: &Backup, is_forced: bool, sleep: impl AsyncFnMut(u64
              --source-is-gone has a complete backup. Run ottla backup now on such a cluster first, or pass --force"
         ));
     }
+
     check_source_is_gone(backup, sleep).await?;
     Ok(backup.delete().await?)
 }

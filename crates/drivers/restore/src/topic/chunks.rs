@@ -83,11 +83,13 @@ impl Chunker {
             let batch = batch?;
             // A new checksum must not hide damage.
             batch.check_crc()?;
+
             // An abort marker may be among the lost records, and the producer's next commit must not replace it.
             let gap = self.offsets.end..batch.header().base_offset;
             if self.losses.iter().any(|start| gap.contains(start)) {
                 self.abort_open_transactions();
             }
+
             let end = batch.header().next_offset();
             if let Some(mut producer) = batch.header().producer() {
                 producer.id = restored_id(producer.id);
@@ -97,6 +99,7 @@ impl Chunker {
                 self.add(batch.bytes(), end);
             }
         }
+
         Ok(std::mem::take(&mut self.complete))
     }
 
@@ -113,11 +116,13 @@ impl Chunker {
         if self.offsets.end < end {
             self.add(&BatchBuilder::new().base_offset(Offset::new(end.get() - 1)).build(), end);
         }
+
         for producer in std::mem::take(&mut self.committed) {
             if let Some(marker) = self.open.remove(&producer) {
                 self.add_marker(&marker, TransactionResult::Commit);
             }
         }
+
         self.abort_open_transactions();
         self.close_chunk();
         self.complete

@@ -117,6 +117,7 @@ impl TopicRestore {
                  transaction.timeout.ms. Without it, the transaction is restored as aborted"
             ));
         }
+
         missing
     }
 
@@ -231,6 +232,7 @@ impl TopicRestore {
         let logs = self.restore.partitions.iter().filter(|(topic, _)| topic.id != self.topic.id);
         let replays = stream::iter(logs).map(|(internal, plan)| self.read_offsets(internal, plan));
         let mut replays = replays.buffer_unordered(CONCURRENT_PARTITIONS);
+
         let mut groups = OrdMap::<Group, GroupOffsets>::new();
         while let Some(replay) = replays.try_next().await? {
             let is_share = replay.is_share_state;
@@ -240,6 +242,7 @@ impl TopicRestore {
                 groups.entry(Group { id, is_share }).or_default().insert(partition, commit);
             }
         }
+
         Ok(groups)
     }
 

@@ -76,13 +76,16 @@ impl<'a> Replay<'a> {
                     }
                 }
             }
+
             if header.attributes.is_control() {
                 continue;
             }
+
             let body = batch.decompressed(MAX_DECOMPRESSED_BYTES)?;
             for record in RecordIter::new(header, &body) {
                 let record = record?;
                 let key = Bytes::copy_from_slice(record.key.unwrap_or_default());
+
                 let value = record.value.map(Bytes::copy_from_slice);
                 let change = if self.is_share_state {
                     ShareStateRecord::from_key_value(key, value)?.and_then(|it| self.share_change(it))
@@ -90,10 +93,12 @@ impl<'a> Replay<'a> {
                     GroupRecord::from_key_value(key, value)?.and_then(|it| self.group_change(it))
                 };
                 let Some(change) = change else { continue };
+
                 let may_follow_deletion = self.only_commits_from.is_some_and(|from| record.offset >= from);
                 if may_follow_deletion && (change.commit.is_none() || !change.has_topic_id) {
                     continue;
                 }
+
                 match header.producer_id {
                     Some(producer) if header.attributes.is_transactional() => {
                         self.pending.entry(producer).or_default().push((record.offset, change));
@@ -102,6 +107,7 @@ impl<'a> Replay<'a> {
                 }
             }
         }
+
         Ok(())
     }
 
