@@ -77,6 +77,7 @@ impl LagMonitor {
         let collector = Collector::new(ScanPolicy::Lazy);
         let state = State { collector, last: None };
         let (coordinated, measured) = Default::default();
+
         let next_unmonitored = Instant::now().into();
         let monitor =
             Arc::new(Self { driver, endpoints, state: state.into(), next_unmonitored, coordinated, measured });
@@ -139,6 +140,7 @@ impl LagMonitor {
     async fn run(self: Arc<Self>, interval: Duration) {
         let mut ticks = tokio::time::interval(interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         let mut partitions = 0;
         loop {
             ticks.tick().await;
@@ -148,6 +150,7 @@ impl LagMonitor {
                 NodeState::Ready => {}
                 NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
             }
+
             let mut refresh = pin!(self.refresh());
             let measurement = if partitions < MAX_INLINE_PARTITIONS {
                 refresh.await
@@ -158,6 +161,7 @@ impl LagMonitor {
             if !measurement.is_partial() {
                 partitions = measurement.groups.iter().map(|group| group.partitions.len()).sum();
             }
+
             self.measured.send_replace(measurement);
         }
     }
@@ -167,11 +171,13 @@ impl LagMonitor {
         let measurement = self.measure_with(|collector| collector.periodic(self)).await;
         let own = BTreeSet::from_iter(self.driver.monitored_groups().into_ids());
         let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
+
         let mut coordinated = self.coordinated.lock();
         if !measurement.is_partial() {
             let over_budget = if measurement.is_over_budget { own.len().saturating_sub(groups.len()) } else { 0 };
             *coordinated = Arc::new(Coordinated { groups: BTreeMap::new(), over_budget });
         }
+
         Arc::make_mut(&mut coordinated).groups.extend(groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)));
         measurement
     }
@@ -187,6 +193,7 @@ impl LagMonitor {
     async fn measure_unmonitored(&self, id: &str, coordinator: NodeId) -> Measurement {
         let mut next = self.next_unmonitored.lock().await;
         tokio::time::sleep_until((*next).into()).await;
+
         let started = Instant::now();
         let collector = &mut Collector::new(ScanPolicy::Eager);
         let measurement = self.collect(collector, Collection::named_groups([(id.to_owned(), coordinator)])).await;
@@ -195,6 +202,7 @@ impl LagMonitor {
         for lag in measurement.groups.iter_mut().flat_map(|group| &mut group.partitions) {
             lag.trend = None;
         }
+
         *next = started + UNMONITORED_SPACING.max(started.elapsed() * 2);
         measurement
     }
@@ -213,6 +221,7 @@ impl LagMonitor {
                 })),
                 Progress::Done(measurement) => return measurement,
             }
+
             let (broker, connection, reply) =
                 in_flight.next().await.expect("a waiting collection has a call in flight");
             idle.insert(broker, connection);

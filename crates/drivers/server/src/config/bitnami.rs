@@ -66,13 +66,16 @@ pub(super) fn apply_defaults(sources: &mut Sources, variables: &BTreeMap<String,
             image.variables.insert(target.to_owned(), read(Path::new(path)).map_err(|it| format!("{name}: {it}"))?);
         }
     }
+
     if let Some(id) = image.variable("KAFKA_CLUSTER_ID").or_else(|| image.variable("KAFKA_KRAFT_CLUSTER_ID")) {
         image.default("ottla.cluster.id", id);
     }
+
     let file = image.config_file("server.properties");
     if file.exists() && !image.sources.iter().any(|(_, entry)| matches!(entry.origin, Origin::File(..))) {
         return Err(format!("Bitnami's image would read {}; pass it with --config, or remove it", file.display()));
     }
+
     image.apply_tls()?;
     image.apply_sasl()
 }
@@ -88,17 +91,20 @@ impl Image<'_> {
         if !listeners.iter().any(|name| self.is_used(name)) {
             return Ok(());
         }
+
         for name in listeners {
             if let Some(value) = self.variable(&format!("KAFKA_TLS_{name}_CLIENT_AUTH")) {
                 self.default(&prefixed(&name, "ssl.client.auth"), value);
             }
         }
+
         self.default("ssl.client.auth", self.variable("KAFKA_TLS_CLIENT_AUTH").unwrap_or_else(|| "required".into()));
         if let Some(password) = self.variable("KAFKA_CERTIFICATE_PASSWORD") {
             for key in ["ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"] {
                 self.default(key, password.clone());
             }
         }
+
         let is_pem = self.variable("KAFKA_TLS_TYPE").is_some_and(|format| format.eq_ignore_ascii_case("PEM"));
         let [key, chain, key_store, trust_store] =
             ["keystore.key", "keystore.pem", "keystore.jks", if is_pem { "truststore.pem" } else { "truststore.jks" }]
@@ -107,39 +113,48 @@ impl Image<'_> {
             let path = self.variable("KAFKA_TLS_TRUSTSTORE_FILE").unwrap_or_else(|| trust_store.display().to_string());
             self.default("ssl.truststore.location", path);
         }
+
         if self.property("ssl.keystore.location").or(self.property("ssl.keystore.key")).is_some() {
             return Ok(());
         }
+
         if is_pem {
             self.default("ssl.keystore.key", read(&key)?);
             self.default("ssl.keystore.certificate.chain", read(&chain)?);
         } else {
             self.default("ssl.keystore.location", key_store.display().to_string());
         }
+
         Ok(())
     }
 
     fn apply_sasl(&mut self) -> Result<(), String> {
         let mut listeners = self.listeners(|protocol| protocol.starts_with("SASL"));
         listeners.retain(|name| self.is_used(name));
+
         if listeners.is_empty() {
             return Ok(());
         }
+
         self.default(MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512".to_owned());
+
         let enabled = self.mechanisms(MECHANISMS);
         let clients = self.clients()?;
         let jaas_file = self.config_file(JAAS_FILE);
+
         // Older images copy or generate the file that `KAFKA_OPTS` names.
         if self.property(FILE_KEY).is_none_or(|path| Path::new(&path) == Path::new(CONFIG_DIR).join(JAAS_FILE)) {
             let path = if jaas_file.exists() { jaas_file.display().to_string() } else { String::new() };
             self.sources.put(FILE_KEY, path, ORIGIN);
         }
+
         let mut scram_users: BTreeMap<_, _> = BTreeMap::new();
         for (mechanism, (user, password)) in
             enabled.iter().flat_map(|mechanism| clients.iter().map(move |login| (mechanism, login)))
         {
             scram_users.insert((*mechanism, user.clone()), password.clone());
         }
+
         for name in listeners {
             let mut mechanisms = enabled.clone();
             let mut users = clients.clone();
@@ -152,6 +167,7 @@ impl Image<'_> {
                 users = Vec::new();
                 self.default(&prefixed(&name, MECHANISMS), self.property(CONTROLLER_MECHANISM).unwrap_or_default());
             }
+
             let mut login = None;
             if let Some((prefix, default_user, mechanism_key)) = own {
                 let user = self.variable(&format!("{prefix}_USER")).unwrap_or_else(|| default_user.to_owned());
@@ -164,19 +180,23 @@ impl Image<'_> {
                     return Err(format!("the listener {name} uses SASL; set {prefix}_PASSWORD, which has no default"));
                 }
             }
+
             for mechanism in mechanisms.into_iter().filter(|it| *it != Mechanism::OAuthBearer && !jaas_file.exists()) {
                 if let Some(config) = jaas_config(mechanism, login.as_ref(), &users) {
                     self.default(&jaas_key(&name, mechanism), config);
                 }
             }
         }
+
         scram_users.retain(|(mechanism, _), _| matches!(mechanism, Mechanism::Scram(_)));
+
         let entries = scram_users.iter().map(|((mechanism, user), password)| {
             format!("{mechanism}=[name={},password={}]", jaas::quote(user), jaas::quote(password))
         });
         if !scram_users.is_empty() {
             self.default("ottla.sasl.scram.bootstrap.credentials", entries.collect::<Vec<_>>().join(";"));
         }
+
         Ok(())
     }
 
@@ -187,9 +207,11 @@ impl Image<'_> {
         if users.is_empty() && !passwords.is_empty() {
             users.push("user".to_owned());
         }
+
         if users.len() != passwords.len() {
             return Err(format!("{CLIENT_PASSWORDS} must have one password for each user in {CLIENT_USERS}"));
         }
+
         Ok(users.into_iter().zip(passwords).collect())
     }
 
@@ -260,6 +282,7 @@ fn jaas_config(mechanism: Mechanism, own: Option<&Login>, clients: &[Login]) -> 
     if mechanism == Mechanism::Plain {
         options.extend(clients.iter().chain(own).map(|(user, password)| (format!("user_{user}"), password)));
     }
+
     (!options.is_empty())
         .then(|| jaas::config(mechanism, options.iter().map(|(name, value)| (&**name, value.as_str()))))
 }

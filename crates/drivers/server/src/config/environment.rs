@@ -102,10 +102,12 @@ impl Sources {
     pub fn environment(&mut self, variables: impl IntoIterator<Item = (String, String)>) -> EnvironmentReport {
         let variables: BTreeMap<String, String> = variables.into_iter().collect();
         let mut report = EnvironmentReport::default();
+
         // A node started in a client application's environment must not pick up that application's settings.
         let is_for_broker = variables.keys().any(|name| {
             name.starts_with(bitnami::PREFIX) || property_name(name, KAFKA_PREFIX).is_some_and(|it| is_broker_only(&it))
         });
+
         // Files for other images often set `KAFKA_CLUSTER_ID` too, although those images ignore it.
         let is_for_bitnami = |name: &String| {
             name.starts_with(bitnami::PREFIX) || (bitnami::is_variable(name) && !name.ends_with("_CLUSTER_ID"))
@@ -113,6 +115,7 @@ impl Sources {
         if is_for_broker && variables.keys().any(is_for_bitnami) {
             let own = variables.iter().filter(|(name, _)| bitnami::is_variable(name));
             self.bitnami = Some(Secrets(own.map(|(name, value)| (name.clone(), value.clone())).collect()));
+
             // Keep the data on the image's volume, if one is mounted.
             if Path::new(bitnami::DATA_DIR).ancestors().nth(2).is_some_and(Path::is_dir)
                 && self.get("log.dirs").or(self.get("log.dir")).is_none()
@@ -120,6 +123,7 @@ impl Sources {
                 self.put("log.dir", bitnami::DATA_DIR, Origin::Environment("KAFKA_CFG_*".to_owned()));
             }
         }
+
         // Later variables override earlier ones. In alphabetical order, `OTTLA_*` comes last, so it takes precedence.
         for (name, value) in variables {
             let has_jvm_options =
@@ -128,6 +132,7 @@ impl Sources {
                 report.applied.push(name);
                 continue;
             }
+
             match classify(&name, &value, is_for_broker) {
                 Variable::Unrelated => {}
                 Variable::Ignored => report.ignored.push(name),
@@ -149,6 +154,7 @@ impl Sources {
                 }
             }
         }
+
         report
     }
 
@@ -162,6 +168,7 @@ impl Sources {
         {
             self.errors.push(format!("{other} and {name} set {key} to different values; remove one of them"));
         }
+
         self.put(key, value, Origin::Environment(name));
     }
 
@@ -181,8 +188,10 @@ impl Sources {
                     format!("environment variable {variable}: Ottla cannot apply -D{name}; remove it, and {remedy}");
                 self.tls_errors.push(error);
             }
+
             self.system_properties.0.insert(name.to_owned(), value.to_owned());
         }
+
         has_jaas_file
     }
 
@@ -203,15 +212,18 @@ impl Sources {
     pub fn image_defaults(&mut self) {
         const VOTERS: &str = "KAFKA_CONTROLLER_QUORUM_VOTERS";
         const ADVERTISED: &str = "KAFKA_ADVERTISED_LISTENERS";
+
         if self.get(CLUSTER_ID_KEY).is_none() && self.effective_value(VOTERS).is_some() {
             self.put(CLUSTER_ID_KEY, IMAGE_CLUSTER_ID, Origin::Environment(VOTERS.to_owned()));
         }
+
         if let Some(advertised) = self.effective_value(ADVERTISED)
             && self.get("listeners").is_none()
         {
             let listeners = advertised.split(',').map(with_wildcard_host).collect::<Vec<_>>().join(",");
             self.put("listeners", listeners, Origin::Environment(ADVERTISED.to_owned()));
         }
+
         if let Some(variables) = self.bitnami.take() {
             let error = bitnami::apply_defaults(self, &variables.0).err();
             self.errors.extend(error);
@@ -241,12 +253,14 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
     if NOT_SETTINGS.contains(&name) {
         return Variable::Unrelated;
     }
+
     if name == CLUSTER_ID {
         // Other platforms also set `CLUSTER_ID`, so use it only if it is a valid Kafka cluster id or other variables
         // configure a broker.
         let is_kafka_cluster_id = !value.is_empty() && (is_for_broker || Uuid::parse(value).is_some());
         return if is_kafka_cluster_id { Variable::Property(CLUSTER_ID_KEY.to_owned()) } else { Variable::Ignored };
     }
+
     if let Some(key) = property_name(name, OTTLA_PREFIX) {
         let own = format!("ottla.{key}");
         return if is_service_link(name, value) {
@@ -255,8 +269,10 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
             Variable::Property(if broker::find(&own).is_some() { own } else { key })
         };
     }
+
     let bitnami_key = property_name(name, bitnami::PREFIX).map(|key| bitnami::property_name(&key));
     let Some(key) = bitnami_key.or_else(|| property_name(name, KAFKA_PREFIX)) else { return Variable::Unrelated };
+
     // The image treats `KAFKA_LISTENERS` and `KAFKA_ADVERTISED_LISTENERS` as unset when they are empty.
     let is_unset = value.is_empty() && matches!(key.as_str(), "listeners" | "advertised.listeners");
     if !is_for_broker || is_unset || is_service_link(name, value) || is_for_jvm(name) {

@@ -27,11 +27,13 @@ pub(super) fn apply_file(
         let key = key(listener, *mechanism);
         !node.properties.contains_key(&key) && node.check_listener_prefix(&key).is_ok()
     });
+
     let path = node.properties.get(FILE_KEY).map(|path| path.trim().to_owned()).unwrap_or_default();
     let mut warnings = BTreeSet::new();
     if missing.is_empty() || path.is_empty() {
         return Ok(warnings);
     }
+
     let failed = |message| ConfigError::new(FILE_KEY, format!("{path}: {message}"));
     let text = std::fs::read_to_string(&path).map_err(|error| failed(format!("cannot read the JAAS file: {error}")))?;
     let file = JaasFile::parse(&text).map_err(failed)?;
@@ -41,6 +43,7 @@ pub(super) fn apply_file(
             None => _ = warnings.insert(format!("{path} has no KafkaServer section for the listener {listener}")),
         }
     }
+
     Ok(warnings)
 }
 
@@ -53,10 +56,12 @@ fn used_mechanisms(node: &NodeConfig) -> BTreeSet<(String, Mechanism)> {
         (node.replication.listener.clone(), node.inter_broker_client_properties(), "sasl.mechanism"),
         (node.controller_listener_name(), node.controller_client_properties(), "sasl.mechanism"),
     ];
+
     let mut used = BTreeSet::new();
     for (listener, properties, key) in incoming.chain(outgoing) {
         let names = properties.get(key).into_iter().flat_map(|list| list.split(','));
         used.extend(names.filter_map(|name| Some((listener.clone(), Mechanism::from_name(name.trim())?))));
     }
+
     used
 }

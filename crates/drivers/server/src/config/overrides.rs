@@ -21,11 +21,13 @@ pub(crate) fn apply(config: &NodeConfig, overrides: &ConfigMap) -> Result<NodeCo
     if overrides.is_empty() {
         return Ok(config.clone());
     }
+
     let failed = |ConfigError { key, message }| SecurityError { what: "the node".to_owned(), key, message };
     let mut resolved = overrides.clone();
     for (key, value) in resolved.iter_mut().filter(|(key, _)| is_connection_property(key)) {
         *value = providers::resolve(key, value, &config.properties).map_err(failed)?;
     }
+
     config
         .with_connection_overrides(&resolved)
         .map_err(|mut it| redact(failed(it.swap_remove(0)), overrides, &resolved))
@@ -72,10 +74,12 @@ pub(crate) fn save(config: &NodeConfig, overrides: &ConfigMap) -> io::Result<()>
     if overrides.is_empty() {
         return if path.exists() { fs::remove_file(path) } else { Ok(()) };
     }
+
     let content = serde_json::to_vec(overrides)?;
     if fs::read(&path).is_ok_and(|saved| saved == content) {
         return Ok(());
     }
+
     let temporary = path.with_extension("tmp");
     let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
     file.write_all(&content)?;

@@ -45,9 +45,11 @@ pub(super) fn resolve(key: &str, mut value: &str, declarations: &Properties) -> 
             }
             _ => format!("${{{inner}}}"),
         };
+
         resolved.extend([before, &replacement]);
         value = after;
     }
+
     Ok(resolved + value)
 }
 
@@ -66,6 +68,7 @@ fn look_up(alias: &str, reference: &str, declarations: &Properties) -> Result<St
         let supported = CLASSES.map(|(name, _)| name).join(", ");
         format!("Ottla cannot load the Java class {class}; provide the value through one of {supported}")
     })?;
+
     let (path, key) = reference.split_once(':').unwrap_or(("", reference));
     lookup(&|name| setting(&format!("param.{name}")), path, key)
 }
@@ -74,12 +77,14 @@ fn from_environment(parameter: &dyn Fn(&str) -> Option<String>, path: &str, name
     if !path.is_empty() {
         return Err("an environment variable has no path".to_owned());
     }
+
     if let Some(pattern) = parameter("allowlist.pattern") {
         let allowed = Regex::new(&format!(r"\A(?:{pattern})\z"));
         if !allowed.map_err(|error| format!("allowlist.pattern is invalid: {error}"))?.is_match(name) {
             return Err("the provider's allowlist.pattern excludes this variable".to_owned());
         }
     }
+
     std::env::var(name).map_err(|_| "the environment variable is not set".to_owned())
 }
 
@@ -107,6 +112,7 @@ fn read(path: &Path, parameter: &dyn Fn(&str) -> Option<String>) -> Result<Strin
             return Err("the file is outside the provider's allowed.paths".to_owned());
         }
     }
+
     // Reading a device or a pipe might never end.
     if path.is_file() { fs::read_to_string(path).map_err(unreadable) } else { Err("it is not a file".to_owned()) }
 }

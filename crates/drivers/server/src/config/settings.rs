@@ -31,18 +31,22 @@ pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
             Err(error) => errors.push(format_error(sources, &error)),
         }
     }
+
     if !errors.is_empty() {
         return Err(errors);
     }
+
     let redact = |ConfigError { key, message }: &ConfigError| {
         format_error(sources, &ConfigError::new(key, providers::redact(key, message, &raw, &properties)))
     };
     let describe = |errors: &[ConfigError]| errors.iter().map(redact).collect::<Vec<_>>();
     let mut warnings = [sources.duplicate_warnings(), &describe(&check_properties(&properties).warnings)].concat();
+
     let mut node = NodeConfig::from_properties(properties.clone()).map_err(|errors| describe(&errors))?;
     if !sources.tls_errors.is_empty() && node.listeners.iter().any(|listener| listener.protocol.uses_tls()) {
         return Err(sources.tls_errors.clone());
     }
+
     warnings.extend(jaas::apply_file(&mut node, &sources.system_properties.0).map_err(|error| describe(&[error]))?);
     warnings.extend(apply_available_memory(&mut node));
     Ok(Settings { node, warnings })
@@ -53,6 +57,7 @@ fn apply_available_memory(node: &mut NodeConfig) -> Option<String> {
     let Some(available_bytes) = platform::available_memory_bytes() else {
         return Some(format!("the size of this machine's memory is unknown; make sure that {MEMORY_MAX_BYTES} is set"));
     };
+
     node.set_available_memory(available_bytes);
     if node.memory.max_bytes <= available_bytes {
         return None;
@@ -65,6 +70,7 @@ fn apply_available_memory(node: &mut NodeConfig) -> Option<String> {
 fn format_error(sources: &Sources, error: &ConfigError) -> String {
     let ConfigError { key, message } = error;
     let location = sources.get(key).map(|entry| format!("{}: ", entry.origin)).unwrap_or_default();
+
     let name = if message.starts_with(key.as_str()) { String::new() } else { format!("{key}: ") };
     let is_known = names().any(|known| known == unprefixed(key)) || broker::is_not_applicable(key);
     let suggestion =

@@ -103,6 +103,7 @@ impl Sources {
             std::fs::read(path).map_err(|source| SourceError::Unreadable { path: path.to_owned(), source })?;
         let entries =
             properties::parse(content).map_err(|source| SourceError::Syntax { path: path.to_owned(), source })?;
+
         let shared: Arc<Path> = Arc::from(path);
         for entry in entries {
             let origin = Origin::File(Arc::clone(&shared), entry.line);
@@ -111,6 +112,7 @@ impl Sources {
                 self.duplicate_warnings.push(message);
             }
         }
+
         Ok(())
     }
 
@@ -160,6 +162,7 @@ fn edit_distance(a: &str, b: &str) -> usize {
             row[j + 1] = replaced.min(row[j] + 1).min(diagonal + 1);
         }
     }
+
     row[b.len()]
 }
 

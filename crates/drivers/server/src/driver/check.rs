@@ -39,6 +39,7 @@ impl Driver {
                 }));
             }
         }
+
         None
     }
 
@@ -48,6 +49,7 @@ impl Driver {
             Tier::Heavy => &self.pools.heavy_checks,
             Tier::Schemas => &self.pools.schema_checks,
         };
+
         let driver = Arc::clone(self);
         pool.run(move || driver.step(driver.check(pending, tier)));
     }

@@ -50,9 +50,11 @@ impl Driver {
         loop {
             let jobs = log_queue.take()?;
             self.queued_jobs.fetch_sub(jobs.len(), Ordering::Relaxed);
+
             if !jobs.iter().all(job::is_in_memory) {
                 return Some(self.batch_of(jobs, Some(log_queue)));
             }
+
             let reports = self.execute_jobs(jobs);
             debug_assert!(reports.is_empty(), "a job in memory has no report");
         }
@@ -105,6 +107,7 @@ impl Driver {
             if driver.clock.mono().since_us(queued_at) > LONG_WAIT_US {
                 batch.jobs.iter_mut().for_each(require_verification);
             }
+
             let pool = driver.pool_for(&batch);
             loop {
                 driver.step(driver.execute_jobs(batch.jobs));
@@ -112,6 +115,7 @@ impl Driver {
                 if pool.queued() > 0 || !std::ptr::eq(pool, driver.pool_for(&next)) {
                     return driver.run_on_pool(next);
                 }
+
                 batch = next;
             }
         });
@@ -134,11 +138,13 @@ impl Driver {
             self.flusher.request(self, log, up_to);
             return None;
         }
+
         if let DiskJob::DeleteStray(id, part) = job
             && let Some(path) = self.storage.stray_path(id)
         {
             tracing::info!(path = %path.display(), ?part, "deleting stray records that the partition's replicas have");
         }
+
         // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
         // too, and are reported after the node's first job, which opens the metadata log.
         let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_) | DiskJob::Delete(_));
@@ -147,6 +153,7 @@ impl Driver {
         if let Some(started) = append_started {
             self.congestion.on_append(started, self.clock.mono());
         }
+
         if may_add_strays {
             for path in self.storage.take_new_strays() {
                 tracing::warn!(
@@ -156,6 +163,7 @@ impl Driver {
                 );
             }
         }
+
         report.map(Input::Disk)
     }
 }

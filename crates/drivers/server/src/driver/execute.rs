@@ -20,16 +20,20 @@ impl Driver {
         work.calls.drain(..).for_each(|queue| queue.wake());
         work.denials.drain(..).for_each(|denial| _ = self.with_security_sink(|sink| sink.on_denied(&denial)));
         self.respond(work);
+
         for job in work.computations.drain(..) {
             let driver = Arc::clone(self);
             self.pools.metadata.run(move || driver.step([job.run()]));
         }
+
         for (ticket, jobs) in work.checks.drain(..) {
             reports.extend(self.check(PendingChecks::new(ticket, jobs), Tier::Inline).map(InboxEntry::Input));
         }
+
         if !work.log_queues.is_empty() || !work.jobs.is_empty() || !work.handed_over.is_empty() {
             self.start_disk_jobs(work);
         }
+
         for (ticket, job) in work.remote_jobs.drain(..) {
             let remote = self.remote.get().expect("the core issues remote jobs only if the node has a store");
             let driver = Arc::clone(self);
@@ -39,6 +43,7 @@ impl Driver {
                 driver.step([Input::Remote(Box::new(RemoteReport { ticket, job, result }))]);
             });
         }
+
         match work.state.take() {
             Some(NodeState::Ready) => self.become_ready(),
             Some(state) => drop(self.state.send_replace(state)),
@@ -63,6 +68,7 @@ impl Driver {
             let responses = work.responses.split_off(work.responses.len() - RESPONSES_PER_TASK);
             self.runtime.spawn(async move { deliver(responses) });
         }
+
         deliver(work.responses.drain(..));
         for (responder, response) in work.deferred_responses.drain(..) {
             self.pools.metadata.run(move || responder.build_and_respond(response));

@@ -41,6 +41,7 @@ impl Flusher {
                 let reports: Vec<Input> = requests.into_iter().map(flush).collect();
                 driver.flusher.durations.observe(started.elapsed());
                 driver.step(reports);
+
                 if driver.pools.for_flush(group, log_dir).queued() > 0 {
                     return Self::start(&driver, group, log_dir);
                 }

@@ -27,6 +27,7 @@ impl Holds {
             self.window = window;
             self.longest_us = 0;
         }
+
         let held_us = ended.since_us(started);
         self.total_us += held_us;
         self.longest_us = self.longest_us.max(held_us);

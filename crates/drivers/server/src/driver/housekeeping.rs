@@ -32,6 +32,7 @@ pub(super) fn start(driver: Arc<Driver>, runtime: &Handle) {
             driver.housekeeper.due.notified().await;
             tokio::time::sleep(INTERVAL).await;
             driver.housekeeper.is_due.store(false, Ordering::SeqCst);
+
             for (log_dir, is_running) in driver.housekeeper.is_running.iter().enumerate() {
                 // On a saturated disk a run can outlast the interval, and overlapping runs would occupy the pool.
                 if !is_running.swap(true, Ordering::AcqRel) {

@@ -58,6 +58,7 @@ impl InlineBudget {
         let Some(bytes) = bytes.filter(|bytes| self.appended_bytes + bytes <= INLINE_BUDGET_BYTES) else {
             return false;
         };
+
         self.appended_bytes += bytes;
         true
     }

@@ -180,6 +180,7 @@ impl Driver {
             effects: Effects::default(),
             holds: Holds::default(),
         };
+
         let driver = Arc::new(Self {
             inbox: Inbox::new(core),
             pools: Pools::new(cores, storage.log_dir_count(), runtime),
@@ -200,6 +201,7 @@ impl Driver {
             coalescer: CachePadded::default(),
             runtime: runtime.clone(),
         });
+
         let timer_driver = Arc::clone(&driver);
         runtime.spawn(async move {
             loop {
@@ -207,6 +209,7 @@ impl Driver {
                 timer_driver.step([Input::Tick]);
             }
         });
+
         housekeeping::start(Arc::clone(&driver), runtime);
         driver
     }
@@ -267,6 +270,7 @@ impl Driver {
             core.holds.record(started, self.clock.mono());
             result
         });
+
         self.run();
         result
     }
@@ -300,12 +304,14 @@ impl Driver {
     /// Describes all of the node's replicas. They are read in chunks, and the core lock is released between chunks.
     pub(crate) fn replicas(self: &Arc<Self>) -> Vec<ReplicaReport> {
         const SLICE: usize = 512;
+
         let mut replicas: Vec<ReplicaReport> = Vec::new();
         loop {
             let after = replicas.last().map(|replica| replica.log);
             let slice = self.inspect(|core| core.machine.replicas(after, SLICE));
             let is_last = slice.len() < SLICE;
             replicas.extend(slice);
+
             if is_last {
                 return replicas;
             }
@@ -427,6 +433,7 @@ impl Driver {
         if !self.coalescer.is_concurrent(connection, self.clock.mono()) {
             return self.submit(requests);
         }
+
         self.enqueue(requests);
         if self.coalescer.schedule() {
             let driver = Arc::clone(self);
@@ -459,6 +466,7 @@ impl Driver {
     fn run_with(self: &Arc<Self>, mut reports: Vec<InboxEntry>, mut work: Work) {
         // Reset the coalescer before reading the inbox, so that later requests schedule their own step.
         self.coalescer.begin_step();
+
         loop {
             self.step_inbox(&mut reports, &mut work);
             self.execute(&mut work, &mut reports);
@@ -480,6 +488,7 @@ impl Driver {
     fn step_all(self: &Arc<Self>, core: &mut Core, entries: &mut Vec<InboxEntry>, work: &mut Work) {
         let Core { machine, observer, responders, log_queues, effects, holds } = core;
         self.steps.fetch_add(1, Ordering::Relaxed);
+
         let now = self.clock.now();
         let mut inputs = entries.drain(..).map(|entry| match entry {
             InboxEntry::Input(input) => {
@@ -497,11 +506,14 @@ impl Driver {
                 Input::Disconnected(requests)
             }
         });
+
         machine.step_all(now, &mut inputs, effects, &mut **observer);
         drop(inputs);
+
         for effect in effects.drain(..) {
             route_effect(self, effect, responders, log_queues, work);
         }
+
         self.timer.set(machine.next_deadline());
         holds.record(now.mono, self.clock.mono());
     }
@@ -557,8 +569,10 @@ fn route_effect(
         Effect::IdTaken => return work.state = Some(NodeState::IdTaken),
         Effect::Disk(job) => job,
     };
+
     // Count the job first, because the queue's owner may take it at once.
     driver.queued_jobs.fetch_add(job.ordering_key().is_some().into(), Ordering::Relaxed);
+
     match log_queues.push(job) {
         Queued::Unordered(job) => work.jobs.push(job),
         Queued::Owned(log_queue) => work.log_queues.push(log_queue),

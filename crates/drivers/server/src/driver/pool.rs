@@ -70,9 +70,11 @@ impl Pool {
             state.queue.push_back(Box::new(task));
             return;
         }
+
         let running = state.running + 1;
         state.set_running(running, Instant::now());
         drop(state);
+
         let shared = Arc::clone(&self.shared);
         self.shared.runtime.spawn_blocking(move || shared.work(Box::new(task)));
     }

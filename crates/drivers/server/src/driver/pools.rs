@@ -81,6 +81,7 @@ impl Pools {
                     | DiskJob::UpdateHighWatermark(..)
             )
         };
+
         match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {
             None => &self.of(log_dir).records,
             Some(job) if is_metadata(job) => &self.quorum,

@@ -43,6 +43,7 @@ impl Timer {
                 self.deadline_moved.notified().await;
                 continue;
             }
+
             if clock.mono().as_micros() >= at {
                 if let Some(until) = not_before.take() {
                     tokio::time::sleep_until(until).await;
@@ -50,6 +51,7 @@ impl Timer {
                 self.at_micros.store(NEVER, Ordering::Release);
                 return;
             }
+
             tokio::select! {
                 () = tokio::time::sleep_until(clock.instant(Mono::from_micros(at))) => {}
                 () = self.deadline_moved.notified() => {}

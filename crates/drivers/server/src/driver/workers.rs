@@ -46,6 +46,7 @@ pub(crate) fn start(count: usize, log_dirs: usize) -> io::Result<Runtime> {
         .on_thread_unpark(move || woken.on_unpark())
         .enable_all()
         .build()?;
+
     let workers = runtime.handle().clone();
     let watching = Arc::clone(&watchdog);
     let thread = thread::Builder::new().name("ottla-watch".to_owned()).spawn(move || watching.run(count, &workers))?;
@@ -54,6 +55,7 @@ pub(crate) fn start(count: usize, log_dirs: usize) -> io::Result<Runtime> {
         let _guard = guard;
         std::future::pending::<()>().await;
     });
+
     Ok(runtime)
 }
 
@@ -94,6 +96,7 @@ impl Watchdog {
     fn on_unpark(&self) {
         self.parked.fetch_sub(1, Ordering::SeqCst);
         self.wakes.fetch_add(1, Ordering::Relaxed);
+
         if self.is_idle.load(Ordering::SeqCst)
             && self.is_idle.swap(false, Ordering::SeqCst)
             && let Some(thread) = self.thread.get()
@@ -105,6 +108,7 @@ impl Watchdog {
     /// Runs the watchdog until it is stopped.
     fn run(&self, workers: usize, runtime: &Handle) {
         self.thread.get_or_init(thread::current);
+
         let are_parked = || self.parked.load(Ordering::SeqCst) == workers;
         let is_stopped = || self.is_stopped.load(Ordering::SeqCst);
         while !is_stopped() {
@@ -113,8 +117,10 @@ impl Watchdog {
                 thread::park();
             }
             self.is_idle.store(false, Ordering::SeqCst);
+
             let before = self.wakes.load(Ordering::Relaxed);
             thread::sleep(STALL_THRESHOLD);
+
             if !are_parked() && self.wakes.load(Ordering::Relaxed) == before {
                 // Spawning any task wakes a worker, which polls the sockets once it runs out of work.
                 runtime.spawn(async {});

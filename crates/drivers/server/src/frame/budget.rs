@@ -105,14 +105,17 @@ impl Budget {
     pub async fn wait(&self, class: SizeClass) {
         let account = self.account(class);
         account.waiting.fetch_add(1, Ordering::SeqCst);
+
         let _guard = WaiterGuard(account);
         let released = account.released.notified();
         tokio::pin!(released);
         released.as_mut().enable();
         self.pressure.notify_one();
+
         if self.is_available(class) || (class == SizeClass::Large && !self.overdraft_taken.load(Ordering::SeqCst)) {
             return;
         }
+
         released.await;
     }
 
@@ -183,9 +186,11 @@ impl Charge {
             self.budget.account(self.class).wake_one();
             return true;
         }
+
         if self.class == SizeClass::Large && !self.has_overdraft {
             self.has_overdraft = !self.budget.overdraft_taken.swap(true, Ordering::AcqRel);
         }
+
         self.has_overdraft
     }
 

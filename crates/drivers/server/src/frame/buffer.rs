@@ -76,12 +76,14 @@ impl Buffer {
         {
             self.move_to_pages(total);
         }
+
         match self {
             Self::Heap(bytes) => {
                 let have = bytes.len();
                 if bytes.capacity() < capacity || bytes.capacity() == have {
                     bytes.reserve(capacity.max(have + 1) - have);
                 }
+
                 let free = bytes.capacity().min(upper).saturating_sub(have);
                 read(&mut bytes.limit(free))
             }

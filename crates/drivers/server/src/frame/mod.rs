@@ -174,6 +174,7 @@ impl FrameReader {
                 if total as u64 > SMALL_REQUEST_BYTES && self.budget.is_busy() {
                     self.buffer.move_to_pages(total);
                 }
+
                 let trusted = self.expected.max(MIN_READ).max(have.saturating_mul(2));
                 let upper = if total > EXACT_READ_THRESHOLD { total.min(limit) } else { limit };
                 self.buffer.fill(trusted.min(total), total, upper, read)

@@ -37,6 +37,7 @@ pub fn check_restored(config: &NodeConfig) -> Result<(), StartError> {
     if restore_marker(config).exists() {
         return Err(StartError("the data directory has an unfinished restore; run ottla restore again".into()));
     }
+
     let marker = access_marker(config);
     if config.security.authorizer.is_none() && marker.exists() {
         return Err(StartError(format!(
@@ -45,6 +46,7 @@ pub fn check_restored(config: &NodeConfig) -> Result<(), StartError> {
             marker.display()
         )));
     }
+
     Ok(())
 }
 
@@ -62,9 +64,11 @@ pub(crate) fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>)
         journal: JournalConfig::default(),
         reserve_bytes: RESERVE_BYTES,
     };
+
     let disk: Arc<dyn Disk> = Arc::new(RetryingDisk::new(Arc::clone(descriptors)));
     if let Some(metadata) = inspect_takeover(disk.as_ref(), &setup)? {
         check_takeover(config, &metadata).map_err(StartError)?;
     }
+
     LogManager::start_with_open_files(disk, Arc::clone(&descriptors.open_files), setup, &mut random::id)
 }

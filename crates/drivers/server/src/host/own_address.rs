@@ -16,21 +16,26 @@ const DEFAULT_ROUTE_PROBE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new
 pub async fn own_names(config: &NodeConfig) -> BTreeSet<String> {
     let mut names = BTreeSet::from(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
     names.extend(host_name().ok());
+
     let controllers: Vec<_> = config.quorum.endpoints().cloned().collect();
     let routable = [own_address(&controllers).await.ok().flatten(), route_to(DEFAULT_ROUTE_PROBE)];
     names.extend(routable.into_iter().flatten().map(|ip| ip.to_string()));
+
     for (host, _) in config.listeners.iter().filter_map(|listener| listener.advertised.as_ref()) {
         names.extend(if host.is_empty() { canonical_host_name().await.ok() } else { Some(host.clone()) });
     }
+
     let http = config.http_listener.iter().chain(&config.registry.listener).map(|(host, _)| host);
     let mut bound: BTreeSet<String> = config.listeners.iter().map(|it| &it.host).chain(http).cloned().collect();
     bound.retain(|host| !host.is_empty() && !host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()));
+
     for host in bound {
         // Include the host's IP addresses too, because the ready file and the banner show those instead of its name.
         let addresses = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
         names.extend(addresses.map(|address| address.ip().to_string()));
         names.insert(host);
     }
+
     names
 }
 
@@ -52,6 +57,7 @@ pub(crate) async fn own_address(peers: &[Endpoint]) -> io::Result<Option<IpAddr>
             Err(error) => unresolved = Some(io::Error::other(format!("cannot resolve {}: {error}", peer.host))),
         }
     }
+
     match (route_to(DEFAULT_ROUTE_PROBE), unresolved) {
         (None, Some(error)) => Err(error),
         (own, _) => Ok(own),
@@ -77,6 +83,7 @@ pub(crate) async fn canonical_host_name() -> io::Result<String> {
                 "Cannot resolve this machine's host name; if clients cannot resolve it either, set advertised.listeners"
             );
         }
+
         Ok(canonical.unwrap_or(name))
     };
     tokio::task::spawn_blocking(lookup).await?

@@ -57,6 +57,7 @@ fn cgroup_limit_bytes(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
             }
             _ => continue,
         };
+
         for ancestor in Path::new(cgroup.trim_start_matches('/')).ancestors() {
             // Without a limit, the file is missing or contains `max`.
             if let Some(text) = read(&Path::new(mount).join(ancestor).join(file))
@@ -66,6 +67,7 @@ fn cgroup_limit_bytes(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
             }
         }
     }
+
     limits.into_iter().min()
 }
 

@@ -68,6 +68,7 @@ impl Addresses {
             .iter()
             .map(|listener| (listener.name.to_string(), json!(on_this_machine(&listener.addresses))))
             .collect();
+
         let protocols: serde_json::Map<String, Value> = self
             .listeners
             .iter()

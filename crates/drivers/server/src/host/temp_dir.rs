@@ -29,6 +29,7 @@ impl TempDir {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
+
         for attempt in 0..1000 {
             let path = base.join(format!("ottla-{}-{attempt}", std::process::id()));
             match fs::DirBuilder::new().mode(0o700).create(&path) {
@@ -40,6 +41,7 @@ impl TempDir {
                 }
             }
         }
+
         Err(io::Error::other(format!("too many directories named ottla-* in {}", base.display())))
     }
 }

@@ -59,6 +59,7 @@ pub(super) async fn check(Extension(peer): Extension<Arc<Peer>>, mut request: Re
     if is_open {
         return next.run(request).await;
     }
+
     let client = match Arc::clone(&peer).authenticate(request.headers()).await {
         Ok(client) => client,
         Err(rejection) => {
@@ -69,6 +70,7 @@ pub(super) async fn check(Extension(peer): Extension<Arc<Peer>>, mut request: Re
             return response;
         }
     };
+
     let denial = match rule {
         Rule::Probe | Rule::Filtered => None,
         Rule::Explorer => client
@@ -77,9 +79,11 @@ pub(super) async fn check(Extension(peer): Extension<Arc<Peer>>, mut request: Re
         Rule::Metrics | Rule::Cluster => (!client.authorize(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME))
             .then_some("This request needs DESCRIBE on the cluster\n"),
     };
+
     if let Some(message) = denial {
         return (StatusCode::FORBIDDEN, message).into_response();
     }
+
     request.extensions_mut().insert(client);
     next.run(request).await
 }

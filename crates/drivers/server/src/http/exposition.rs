@@ -24,12 +24,14 @@ impl Format {
         for range in accept.flat_map(|value| value.split(',')) {
             let mut parts = range.split(';').map(str::trim);
             let media_type = parts.next().unwrap_or_default().to_ascii_lowercase();
+
             let parameter = |name: &str| {
                 let mut named = parts.clone().filter_map(|part| part.split_once('='));
                 named
                     .find(|(key, _)| key.trim().eq_ignore_ascii_case(name))
                     .map(|(_, value)| value.trim().trim_matches('"'))
             };
+
             let quality: f32 = parameter("q").map_or(1.0, |q| q.parse().unwrap_or(0.0));
             match media_type.as_str() {
                 "application/openmetrics-text"
@@ -41,6 +43,7 @@ impl Format {
                 _ => {}
             }
         }
+
         if open_metrics > 0.0 && open_metrics >= text { Self::OpenMetrics } else { Self::Prometheus }
     }
 
@@ -70,6 +73,7 @@ pub(super) fn to_prometheus_text(open_metrics: &str) -> String {
             text.extend([line, "\n"]);
         }
     }
+
     text
 }
 

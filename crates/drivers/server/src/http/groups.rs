@@ -49,6 +49,7 @@ pub(super) async fn describe(
             error(StatusCode::SERVICE_UNAVAILABLE, &format!("the coordinator of group '{id}' is unavailable; retry"))
         };
     };
+
     let report = http_state.driver.group(&id);
     let mut value = summary(lag, report.as_ref());
     value["partitions"] = lag.partitions.iter().map(partition).collect();

@@ -67,6 +67,7 @@ impl HttpState {
         let driver = Arc::clone(&node.driver);
         let lag = Arc::clone(&node.lag);
         let hides_reasons = security.http.as_ref().is_some_and(|port| port.is_node_secured());
+
         let metrics = Exporter::new(Sources {
             config: node.config.clone(),
             started_at: SystemTime::now(),
@@ -78,6 +79,7 @@ impl HttpState {
             registry,
             security,
         });
+
         let readiness = Arc::new(Readiness::new(node.config.node_id));
         Self { driver, lag, metrics, readiness, max_connections, hides_reasons }
     }
@@ -133,6 +135,7 @@ async fn readyz(State(http_state): State<HttpState>) -> Response {
     {
         return (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")).into_response();
     }
+
     let status = if state == NodeState::Ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, describe(&state, &http_state) + "\n").into_response()
 }

@@ -36,6 +36,7 @@ impl Readiness {
             self.0.lock().reset();
             return Err("fenced or shutting down");
         }
+
         for problem in driver.problems(MAX_NODE_PROBLEMS) {
             if problem == NodeProblem::NoController {
                 return Err("no active controller");
@@ -45,6 +46,7 @@ impl Readiness {
                 return Err("a disk hangs");
             }
         }
+
         loop {
             let status = driver.with_image(|image| self.0.lock().advance(image));
             match status {

@@ -55,11 +55,13 @@ pub(crate) async fn bind(what: &str, host: &str, port: u16, backlog: u32) -> Res
             Ok(Err(error)) => (error, false),
             Err(error) => (error, true),
         };
+
         let address = ottla_engine::config::host_with_port(host, port);
         let error = ListenError { what: what.to_owned(), address, error };
         if !(is_name && is_dns_error) {
             return Err(error);
         }
+
         retry.back_off(format!("{error}. Check that {host} resolves to this machine")).await;
     }
 }
@@ -112,6 +114,7 @@ fn try_bind_all(addresses: &[SocketAddr], mut port: u16, backlog: u32) -> io::Re
             Err(error) => return Err(error),
         }
     }
+
     if bound.sockets.is_empty() { Err(unavailable) } else { Ok(bound) }
 }
 
@@ -134,10 +137,12 @@ fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
 fn bound_socket(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv6() { TcpSocket::new_v6()? } else { TcpSocket::new_v4()? };
     socket.set_reuseaddr(true)?;
+
     if address.is_ipv6() {
         // IPv4 is bound by a separate socket.
         rustix::net::sockopt::set_ipv6_v6only(&socket, true)?;
     }
+
     socket.bind(address)?;
     Ok(socket)
 }

@@ -39,21 +39,25 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
         let name: Arc<str> = Arc::from(listener.name.as_str());
         let ports = bind::bind(&name, &listener.host, listener.port, backlog).await?;
         listener.port = ports.port();
+
         // Replace an advertised port of 0 with the ephemeral port that was bound.
         if let Some((_, advertised_port @ 0)) = &mut listener.advertised {
             *advertised_port = listener.port;
         }
+
         if let Some((host, _)) = listener.advertised.as_mut().filter(|(host, _)| host.is_empty()) {
             let address = "this machine's host name".to_owned();
             *host =
                 canonical_host_name().await.map_err(|error| ListenError { what: name.to_string(), address, error })?;
         }
+
         let (listener_type, sockets) = if listener.is_controller {
             (ListenerType::Controller, &mut bound.controllers)
         } else {
             (ListenerType::Broker, &mut bound.brokers)
         };
         sockets.extend(ports.sockets.into_iter().map(|socket| (Arc::clone(&name), socket)));
+
         bound.addresses.push(BoundListener {
             name,
             listener_type,
@@ -62,15 +66,18 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
             advertised: None,
         });
     }
+
     if !config.is_controller || !bound.controllers.is_empty() {
         advertise(config).await;
     }
     if config.is_controller {
         remove_self_from_bootstrap(config, &bound.addresses).await;
     }
+
     for (listener, address) in config.listeners.iter().zip(&mut bound.addresses) {
         address.advertised.clone_from(&listener.advertised);
     }
+
     Ok(bound)
 }
 
@@ -89,6 +96,7 @@ async fn advertise(config: &mut NodeConfig) {
             listener.advertised.get_or_insert_with(|| (own.host.clone(), own.port));
         }
     }
+
     let needs_address = config.listeners.iter().any(|it| it.advertised.is_none() && it.is_wildcard());
     let own = if needs_address { wait_for_own_address(config).await } else { None };
     for listener in config.listeners.iter_mut().filter(|listener| listener.advertised.is_none()) {
@@ -123,6 +131,7 @@ async fn wait_for_own_address(config: &NodeConfig) -> Option<IpAddr> {
 async fn remove_self_from_bootstrap(config: &mut NodeConfig, listeners: &[BoundListener]) {
     let controllers = listeners.iter().filter(|it| it.listener_type == ListenerType::Controller);
     let bound: Vec<IpAddr> = controllers.flat_map(|it| &it.addresses).map(SocketAddr::ip).collect();
+
     let own: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(|it| it.endpoint()).collect();
     let mut retry = Retry::default();
     loop {
@@ -136,14 +145,18 @@ async fn remove_self_from_bootstrap(config: &mut NodeConfig, listeners: &[BoundL
             } else {
                 Ok(false)
             };
+
             match is_own {
                 Ok(true) => continue,
                 Ok(false) => {}
                 Err(error) => unresolved.push(format!("cannot resolve {}: {error}", endpoint.host)),
             }
+
             others.push(endpoint);
         }
+
         config.quorum.bootstrap = others;
+
         // A name that does not resolve yet might be this node's own. If all of the remaining names are unresolved, a
         // new controller cannot decide between creating a cluster and joining one. A controller whose log directories
         // already belong to a cluster does not need to decide.
@@ -153,6 +166,7 @@ async fn remove_self_from_bootstrap(config: &mut NodeConfig, listeners: &[BoundL
         if !is_undecided {
             return;
         }
+
         retry.back_off(format!("{}. Check controller.quorum.bootstrap.servers", unresolved.join("; "))).await;
     }
 }

@@ -150,6 +150,7 @@ impl BoundNode {
         let security = Security::start(&mut config, clock)?;
         let bound = listeners::bind(&mut config).await?;
         security.check_own_connections(&config);
+
         let http = match &mut config.http_listener {
             Some((host, port)) => {
                 let bound = bind::bind("HTTP", host, *port, HTTP_BACKLOG).await?;
@@ -158,6 +159,7 @@ impl BoundNode {
             }
             None => None,
         };
+
         let registry = bind_registry(&mut config.registry).await?;
         Ok(Self { config, clock, security, bound, http, registry })
     }
@@ -255,6 +257,7 @@ impl BoundNode {
                 registry: Arc::clone(&registry),
                 security: Arc::clone(&security),
             };
+
             let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, Arc::clone(&registry), security);
             http::serve(bound.sockets, port, pages, routes(view), allowed_hosts);
         }
@@ -389,12 +392,14 @@ impl Services {
     async fn shutdown(self, input: Input) -> Result<(), NodeError> {
         let mut state = self.driver.state();
         self.driver.step([input]);
+
         let has_ended = |state: &NodeState| !matches!(state, NodeState::Starting | NodeState::Ready);
         let ended =
             tokio::time::timeout(self.stop_timeout, async { state.wait_for(has_ended).await.map(|it| it.clone()) })
                 .await;
         let ended = ended.map_err(|_| NodeError::StopTimedOut(self.stop_timeout))?.map_err(|_| driver_gone())?;
         tokio::join!(self.net.shutdown(CONNECTION_DRAIN_TIMEOUT), self.event_tasks.stop());
+
         match ended {
             NodeState::Stopped(broker_epoch) => close_storage(self.driver.storage(), broker_epoch).await,
             NodeState::Failed(reason) => Err(NodeError::Failed(reason)),
@@ -445,6 +450,7 @@ async fn cluster_to_join(config: &NodeConfig, connectors: &Connectors) -> Result
     if config.is_controller && config.quorum.voters.len() > 1 {
         return Err(NodeError::NoClusterId(proposed_id(config)));
     }
+
     let controllers: Vec<Endpoint> = if config.is_controller {
         config.quorum.bootstrap.clone()
     } else {
@@ -453,6 +459,7 @@ async fn cluster_to_join(config: &NodeConfig, connectors: &Connectors) -> Result
     if controllers.is_empty() {
         return Ok(String::new());
     }
+
     // Use only the controller connector, because these endpoints are known to be controller listeners.
     let connectors = Connectors { brokers: connectors.controllers.clone(), ..connectors.clone() };
     Ok(find_cluster(&connectors, &controllers, NO_CONTROLLER_ADVICE).await?.id)
@@ -463,6 +470,7 @@ fn proposed_id(config: &NodeConfig) -> Uuid {
     let mut voters: Vec<String> =
         config.quorum.voters.iter().map(|(id, endpoint)| format!("{id}@{endpoint}")).collect();
     voters.sort();
+
     let half = |salt: u8| {
         let mut hasher = std::hash::DefaultHasher::new();
         (salt, &voters).hash(&mut hasher);
@@ -485,6 +493,7 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {
     let send_buffer_bytes =
         if is_configured(config, "socket.send.buffer.bytes") { config.socket_send_buffer_bytes } else { None };
+
     let receive_buffer_bytes =
         if is_configured(config, "socket.receive.buffer.bytes") { config.socket_receive_buffer_bytes } else { None };
     Limits {

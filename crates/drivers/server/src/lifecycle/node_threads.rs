@@ -45,6 +45,7 @@ impl NodeThreads {
             self.stop_within(STOP_TIMEOUT);
             drop(done);
         });
+
         let _ = is_done.await;
     }
 
@@ -65,6 +66,7 @@ impl Drop for NodeThreads {
             // Tokio does not let an asynchronous caller wait for a runtime on its own thread.
             thread::scope(|scope| drop(thread::Builder::new().spawn_scoped(scope, || self.stop_within(DROP_TIMEOUT))));
         }
+
         // The runtime is left only if that thread could not be spawned.
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();

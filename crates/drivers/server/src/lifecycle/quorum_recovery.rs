@@ -121,6 +121,7 @@ impl Recovery {
             self.files.write_snapshot(&disk, id.end_offset, id.epoch, &plan.snapshot)?;
             self.files.write_quorum_state(&disk, &plan.quorum_state)
         };
+
         write().map_err(|error| {
             let log_dir = &self.config.metadata_log_dir;
             RecoveryError::Files(format!("cannot write to {log_dir}: {error}. Fix that, and run the command again"))

@@ -40,20 +40,24 @@ pub async fn write_node(
     on_restored: impl FnMut(&Topic, &PartitionPlan, &RestoredLog),
 ) -> Result<String, RestoreError> {
     claim_log_dirs(config)?;
+
     // The directories must not be formatted with an id that the operator then has to change.
     if log_dir_owner(config)?.is_none()
         && list_backups(config).await?.iter().any(|it| it.cluster_id() == config.cluster_id)
     {
         return Err(Restore::taken_id_error(&config.cluster_id));
     }
+
     record_source(config, restore.backup.cluster_id())?;
     let logs = Arc::new(open_log_dirs(config, &Descriptors::from_process_limit(1)?)?);
     let Remote { storage, .. } = Remote::start(config, open_store(config)?, Arc::clone(&logs), cores())?;
     let host = Host { logs, storage, now: wall() };
     restore.run(&host, options, on_restored).await?;
+
     if restore.source.is_secured() {
         fs::write(access_marker(config), "While this file exists, the node starts only with an authorizer.\n")?;
     }
+
     fs::rename(restore_marker(config), restored_marker(config))?;
     File::open(&config.metadata_log_dir)?.sync_all()?;
     Ok(host.logs.cluster_id().to_owned())
@@ -89,12 +93,14 @@ pub async fn prepare_node(
     if config.cluster_id.is_empty() || config.quorum.voters.is_empty() {
         return refuse("--init needs controller.quorum.voters, and the new cluster's id in ottla.cluster.id");
     }
+
     if restore_marker(config).exists() {
         return Ok(None);
     }
     if log_dir_owner(config)?.is_some() && restored_source(config)?.as_deref() == Some(source) {
         return Ok(Some("the data directory belongs to the restored cluster"));
     }
+
     check_unused(config)?;
     let mut reason = "this node copies its data from the voter with the lowest id";
     if first_voter(config) == config.node_id {
@@ -103,8 +109,10 @@ pub async fn prepare_node(
         if config.cluster_id == source || !own.is_cluster_running(sleep).await? {
             return Err(Restore::taken_id_error(&config.cluster_id));
         }
+
         reason = "the restored cluster is running, and this node copies its data from there";
     }
+
     fs::create_dir_all(&config.metadata_log_dir)?;
     write_marker(&restored_marker(config), source)?;
     Ok(Some(reason))
@@ -132,12 +140,14 @@ fn check_first_node(config: &NodeConfig) -> Result<(), RestoreError> {
             "restore only node {first}, the voter with the lowest id. The other nodes start empty, and copy from it"
         ));
     }
+
     if !config.is_broker || !config.is_controller || config.quorum.bootstrap.len() > 1 {
         return refuse(
             "the restored node must be a broker and the first controller; remove process.roles and \
              controller.quorum.bootstrap.servers. The other nodes join it with --join",
         );
     }
+
     Ok(())
 }
 

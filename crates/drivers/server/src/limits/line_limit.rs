@@ -33,12 +33,14 @@ impl LineLimit {
         let line = self.hash.hash_one(line);
         let now_micros = now.as_micros();
         let mut bucket = self.bucket;
+
         let is_recent = |at_micros: u64| now_micros.saturating_sub(at_micros) < REPEAT_MICROS;
         let is_repeat = self.logged_at_micros.get(&line).is_some_and(|at| is_recent(*at));
         if is_repeat || bucket.take(1.0, self.lines_per_second, self.burst_seconds, now_micros) < 0.0 {
             self.suppressed += 1;
             return None;
         }
+
         self.bucket = bucket;
         self.logged_at_micros.retain(|_, at| is_recent(*at));
         self.logged_at_micros.insert(line, now_micros);

@@ -55,6 +55,7 @@ impl AcceptRate {
         let own_rate = limits.listeners.get(&**listener).and_then(|it| it.max_creation_rate);
         let node_rate = if is_shared { limits.node.max_creation_rate } else { None };
         let rates = [(Some(Arc::clone(listener)), own_rate), (None, node_rate)];
+
         let delay_ms = |(key, rate): (_, Option<u32>)| {
             let per_second = rate?.max(1).into();
             let tokens =
@@ -82,10 +83,12 @@ pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener:
                  max.connections, the memory or the open file limit (ulimit -n)"
             );
         }
+
         if net.connections.is_full(listener_type) {
             closed.await;
             continue;
         }
+
         let (stream, address) = match socket.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
@@ -96,18 +99,22 @@ pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener:
                 continue;
             }
         };
+
         let settings = net.security.settings();
         if let Err(AcceptError::Stopping) = spawn_connection(&net, &settings, listener_type, &listener, stream, address)
         {
             return;
         }
+
         let limits = &settings.config.connection_limits;
         if let delay_ms @ 1.. = net.accept_rate.count(limits, listener_type, &listener, net.clock.mono()) {
             net.admission.quotas.throttled_connections.fetch_add(1, Ordering::Relaxed);
             tokio::time::sleep(Duration::from_millis(delay_ms.into())).await;
         }
+
         // A displaced connection frees its descriptor only when its task runs.
         accepted += 1;
+
         if accepted.is_multiple_of(accept_batch(net.limits.node_descriptors)) {
             tokio::task::yield_now().await;
         }
@@ -134,6 +141,7 @@ fn spawn_connection(
         // The client has already closed the connection.
         return Ok(());
     };
+
     let name: Arc<str> = Arc::from(address.to_string());
     let origin = |connection| Origin {
         connection,
@@ -143,6 +151,7 @@ fn spawn_connection(
         address: address.ip(),
         principal: Principal::anonymous(),
     };
+
     let ip = address.ip().to_canonical();
     let limits = &settings.config.connection_limits;
     let max_per_ip = settings.max_per_ip.get(&ip).copied().unwrap_or(limits.max_per_ip);
@@ -155,6 +164,7 @@ fn spawn_connection(
             return Err(error);
         }
     };
+
     let net = Arc::clone(net);
     tokio::spawn(async move {
         // Boxed, so that an established connection does not keep the memory for a handshake.
@@ -162,6 +172,7 @@ fn spawn_connection(
             connection.serve().await;
         }
     });
+
     Ok(())
 }
 
@@ -176,6 +187,7 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
         drop(tokio::time::timeout(delay, peer.finished()).await);
         return None;
     }
+
     let deadline = net.clock.mono().plus_ms(net.limits.authentication_timeout_ms.into());
     let security = net.security.listener(&peer.origin.listener);
     let (transport, principal) = if let Some(tls) = security.tls() {
@@ -183,6 +195,7 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
             handshake = tokio::time::timeout_at(net.clock.instant(deadline), tls.accept(socket, address)) => handshake,
             () = peer.finished() => return None,
         };
+
         let Ok(accepted) = handshake else {
             net.security.audit().authentication_abandoned(
                 security.name(),
@@ -190,24 +203,29 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
                 None,
                 "the TLS handshake timed out",
             );
+
             return None;
         };
+
         let (stream, principal) = accepted.ok()?;
         if let Some(chain) = stream.get_ref().1.peer_certificates() {
             peer.login.certificates.get_or_init(|| chain.to_vec());
         }
+
         (Transport::tls(stream), principal)
     } else {
         let (transport, write_half) = Transport::plaintext(socket);
         peer.outbox.open(write_half);
         (transport, Principal::anonymous())
     };
+
     let mut connection = Box::new(Connection::new(net, transport, registration));
     if security.sasl().is_some() {
         connection.require_authentication(deadline);
     } else {
         connection.set_principal(principal);
     }
+
     Some(connection)
 }
 
@@ -217,6 +235,7 @@ fn prepare(net: &Net, stream: &TcpStream) -> io::Result<SocketAddr> {
     if let Some(bytes) = net.limits.send_buffer_bytes {
         rustix::net::sockopt::set_socket_send_buffer_size(stream, bytes as usize)?;
     }
+
     if let Some(bytes) = net.limits.receive_buffer_bytes {
         rustix::net::sockopt::set_socket_recv_buffer_size(stream, bytes as usize)?;
     }

@@ -44,6 +44,7 @@ impl Clients {
         if max_bytes == 0 {
             return None;
         }
+
         Some(Arc::new(Self {
             tracker: Mutex::new(Tracker::new(max_bytes.try_into().unwrap_or(usize::MAX))),
             rejection_lines: Mutex::new(LineLimit::new(1.0, 20.0)),
@@ -76,6 +77,7 @@ impl Clients {
         let now = self.clock.now();
         let epoch_ms = now.wall.get() - millis(now.mono);
         let mut report = self.tracker.lock().empty_report(millis(now.mono), epoch_ms);
+
         let mut before = u64::MAX;
         loop {
             let Some((number, client)) = self.tracker.lock().client_before(before) else { return report };
@@ -92,6 +94,7 @@ impl TrackedRequest {
             Response::Silent => Outcome::Silent,
             Response::Close(disconnect) => disconnect.unsent.as_ref().map_or(Outcome::Closed, Outcome::Response),
         };
+
         let Origin { connection, principal, address, .. } = &*self.origin;
         let sender = Sender { connection: connection.0, user: principal.as_str(), address: *address };
         let rejection =
@@ -107,6 +110,7 @@ impl TrackedRequest {
         let line = (summary.client_id(), origin.principal.as_str(), &topic, error.code());
         let Some(suppressed) = clients.rejection_lines.lock().admit(line, now) else { return };
         let Some(driver) = clients.driver.upgrade() else { return };
+
         // Resolving a topic id takes the core lock, which a thread that delivers responses must not wait for.
         let log = async move {
             let topic = topic_name(&driver, &topic);

@@ -37,6 +37,7 @@ pub(super) enum CloseReason {
 impl From<io::Error> for CloseReason {
     fn from(error: io::Error) -> Self {
         use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, HostUnreachable, NotConnected, TimedOut};
+
         let is_disconnect = matches!(
             error.kind(),
             BrokenPipe | ConnectionAborted | ConnectionReset | HostUnreachable | NotConnected | TimedOut

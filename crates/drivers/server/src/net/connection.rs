@@ -70,6 +70,7 @@ impl Connection {
     pub(super) fn new(net: Arc<Net>, transport: Transport, registration: Registration) -> Self {
         let mut reader = FrameReader::new(Arc::clone(&net.budget), net.limits.max_frame_bytes);
         reader.set_skips_records(net.limits.is_frame_limit_derived);
+
         let writer = Writer::new(Arc::clone(&net.budget));
         let last_progress = net.clock.mono();
         Self {
@@ -96,11 +97,14 @@ impl Connection {
         if let Some(clients) = &self.net.clients {
             clients.open(self.origin.connection);
         }
+
         let reason = self.run().await;
         self.forget_positions();
+
         if let Some(clients) = &self.net.clients {
             clients.close(self.origin.connection);
         }
+
         let now = self.net.clock.mono();
         match &reason {
             CloseReason::Disconnected | CloseReason::Finished => {
@@ -113,6 +117,7 @@ impl Connection {
                 self.net.closed_connections.record(now, &self.registration.peer.origin.peer, &reason.to_string());
             }
         }
+
         let in_flight = self.registration.peer.outbox.clear();
         self.net.driver.disconnected(in_flight);
         self.net.driver.step([Input::ConnectionClosed(self.registration.peer.origin.connection)]);
@@ -127,6 +132,7 @@ impl Connection {
             if let Some(started) = started {
                 self.registration.peer.throttle.add_busy_time(started.elapsed());
             }
+
             let has_waited = match round {
                 Ok(true) => false,
                 Ok(false) => match track_pending(self.wait(&mut idle)).await {
@@ -135,11 +141,13 @@ impl Connection {
                 },
                 Err(reason) => return reason,
             };
+
             rounds += 1;
             let is_budget_spent = rounds >= ROUNDS_PER_YIELD || self.read_since_yield >= MAX_READ;
             if is_budget_spent && !has_waited {
                 tokio::task::yield_now().await;
             }
+
             if is_budget_spent || has_waited {
                 rounds = 0;
                 self.read_since_yield = 0;
@@ -156,10 +164,13 @@ impl Connection {
             }
             self.drain(CloseReason::Finished);
         }
+
         self.check_authentication_deadline()?;
         self.muted_until = self.registration.peer.throttle.muted_until(|| self.net.clock.mono());
+
         let has_more = self.read()?;
         self.submit_frames();
+
         let has_sent = self.send_responses()?;
         self.close_if_drained()?;
         Ok(has_more || has_sent)
@@ -168,6 +179,7 @@ impl Connection {
     /// Submits complete frames to the core, stopping at the first one that must be deferred.
     fn submit_frames(&mut self) {
         let mut batch = Vec::new();
+
         // There is at most one task, because later requests are not pipelined behind its request.
         let mut task = None;
         while self.draining.is_none() {
@@ -184,13 +196,16 @@ impl Connection {
                     break;
                 }
             };
+
             // The previous frame may have exceeded a quota.
             self.muted_until =
                 self.muted_until.or_else(|| self.registration.peer.throttle.muted_until(|| self.net.clock.mono()));
+
             if !self.may_submit(&frame) {
                 self.deferred = Some(frame);
                 break;
             }
+
             match request::decode(&self.net, &self.registration.peer, &self.origin, frame, None) {
                 Ok(Incoming::Request(request, responder)) => batch.push((request, responder)),
                 Ok(Incoming::Task(future)) => task = Some(future),
@@ -202,6 +217,7 @@ impl Connection {
                 Err(reason) => self.drain(CloseReason::Rejected(reason)),
             }
         }
+
         if !batch.is_empty() && self.registration.peer.throttle.is_timed() {
             // Skip coalescing, because the time spent in a coalesced step would not count towards this connection's
             // request quota.
@@ -209,6 +225,7 @@ impl Connection {
         } else if !batch.is_empty() {
             self.net.driver.submit_coalesced(self.registration.peer.origin.connection, batch);
         }
+
         if let Some(task) = task {
             tokio::spawn(task);
         }
@@ -237,10 +254,12 @@ impl Connection {
                 Outcome::Response(Response::Silent | Response::Body(_)) => {}
             }
         }
+
         let has_deferred = self.deferred.is_some();
         if self.writer.is_empty() {
             return Ok(has_responses && has_deferred);
         }
+
         let before = self.writer.sent_bytes();
         let status = self.writer.write(&mut self.transport)?;
         let has_sent = self.writer.sent_bytes() > before || status == WriteStatus::All;
@@ -263,11 +282,13 @@ impl Connection {
         // Take the permit out of `self`, so that it is released even if nothing is read. Otherwise this connection
         // would block the large reads of others while it waits for something else.
         let permit = self.read_permit.take();
+
         // Submit a complete frame before reading more, so that later requests wait in the socket buffer instead of in
         // memory.
         if self.reader.has_frame() || !self.may_read() || (permit.is_none() && self.reader.is_large()) {
             return Ok(false);
         }
+
         let Self { reader, transport, .. } = self;
         let (bytes, capacity) = reader.fill(|buffer| {
             let capacity = buffer.remaining_mut();
@@ -276,6 +297,7 @@ impl Connection {
                 result => result.map(|bytes| (Some(bytes), capacity)),
             }
         })?;
+
         match bytes {
             Some(0) => self.drain(CloseReason::Disconnected),
             Some(bytes) => {
@@ -285,6 +307,7 @@ impl Connection {
             }
             None => self.reader.release_if_unused(),
         }
+
         Ok(bytes == Some(capacity))
     }
 

@@ -76,6 +76,7 @@ impl Injector {
         if is_exempt(request) || self.faults.positions().is_none() {
             return None;
         }
+
         // Look the names up first, because a response needs the positions and must not wait for the core lock.
         let look_up = |name: &String| (name.clone(), topic_id(driver, name));
         if let RequestBody::Fetch(fetch) = &request.body {
@@ -84,6 +85,7 @@ impl Injector {
             let offsets = self.faults.positions()?.on_request(self.node, request, &|name| *ids.get(name)?);
             return offsets.map(Tracked::Fetch);
         }
+
         let RequestBody::OffsetFetch(fetch) = &request.body else { return None };
         let (group, names) = match &fetch.groups[..] {
             [] => (&fetch.group_id, Vec::from_iter(fetch.topics.iter().flatten().map(|it| &it.name))),
@@ -196,6 +198,7 @@ impl Responder for FaultyResponder {
                 }));
             }
         }
+
         responder.respond(response, false);
     }
 }

@@ -59,6 +59,7 @@ fn abort_holders(mut peers: Vec<Arc<Peer>>, limit_bytes: u64, request_bytes: u64
         if total_bytes <= share_bytes || !starved.iter().any(is_other) {
             continue;
         }
+
         held.sort_unstable_by_key(|(bytes, _)| Reverse(*bytes));
         for (bytes, peer) in held {
             if total_bytes > share_bytes {

@@ -194,6 +194,7 @@ impl Net {
             deleted_users: AtomicU64::new(0),
             traffic_history: Arc::default(),
         });
+
         net.driver.set_security_sink(Arc::<Self>::downgrade(&net));
         tokio::spawn(memory_pressure::relieve(Arc::clone(&net)));
         net
@@ -214,12 +215,15 @@ impl Net {
                 let closed = self.connections.closed.notified();
                 tokio::pin!(closed);
                 closed.as_mut().enable();
+
                 if self.connections.open() == 0 {
                     return;
                 }
+
                 closed.await;
             }
         };
+
         self.connections.finish_all();
         if tokio::time::timeout(timeout, all_closed).await.is_err() {
             tracing::warn!(

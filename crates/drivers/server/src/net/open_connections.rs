@@ -164,14 +164,18 @@ impl OpenConnections {
         let id = peer.origin.connection.0;
         let listener = &peer.origin.listener;
         let state = &mut *guard;
+
         // An expensive request is decoded on another thread, so its connection may already be gone.
         if peer.must_abort().is_some() || !state.peers.contains_key(&id) {
             return false;
         }
+
         state.over_budget += u64::from(!is_node && state.admitted.count >= self.max_by_memory());
+
         let listener_max = limits.listeners.get(&**listener).map_or(u32::MAX, |it| it.max_connections);
         let of_listener = state.by_listener.entry(Arc::clone(listener)).or_default();
         let listener_max = of_listener.with_room_for_operator(listener_max);
+
         let node_max = state.admitted.with_room_for_operator(limits.node.max_connections).min(self.max_by_resources());
         let limits = [(&*of_listener, listener_max), (&state.admitted, node_max)];
         if let Some((full, _)) = limits.iter().find(|(admitted, max)| admitted.count >= *max) {
@@ -187,15 +191,18 @@ impl OpenConnections {
                 None => return false,
             }
         }
+
         state.unidentified.remove(id);
         peer.is_node.store(is_node, Ordering::Relaxed);
         peer.is_admitted.store(true, Ordering::Relaxed);
+
         for admitted in [&mut state.admitted, state.by_listener.entry(Arc::clone(listener)).or_default()] {
             admitted.count += 1;
             if !is_node {
                 admitted.clients.insert(id, owner.clone());
             }
         }
+
         self.record_memory(state);
         true
     }
@@ -282,6 +289,7 @@ impl State {
     fn release(&mut self, peer: &Peer) {
         let id = peer.origin.connection.0;
         self.unidentified.remove(id);
+
         if peer.is_admitted.swap(false, Ordering::Relaxed) {
             for admitted in [&mut self.admitted].into_iter().chain(self.by_listener.get_mut(&peer.origin.listener)) {
                 admitted.count -= 1;
@@ -305,12 +313,14 @@ impl Drop for Registration {
         state.peers.remove(&self.peer.origin.connection.0);
         state.release(&self.peer);
         self.connections.record_memory(&state);
+
         if let Some(count) = state.per_ip.get_mut(&self.ip) {
             *count -= 1;
             if *count == 0 {
                 state.per_ip.remove(&self.ip);
             }
         }
+
         drop(state);
         self.connections.closed.notify_waiters();
     }

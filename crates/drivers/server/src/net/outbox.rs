@@ -92,6 +92,7 @@ impl Outbox {
         if mem::take(&mut state.is_notified) || state.pipeline.due().next().is_some() {
             return Poll::Ready(());
         }
+
         state.waker = Some(cx.waker().clone());
         state.may_send = may_send;
         Poll::Pending
@@ -156,6 +157,7 @@ impl State {
             return false;
         }
         let Some(socket) = self.socket.as_ref() else { return false };
+
         let mut bytes = BytesMut::new();
         let mut count = 0;
         for (head, outcome) in self.pipeline.due() {
@@ -172,19 +174,24 @@ impl State {
                 }
                 Outcome::Response(Response::Body(_) | Response::Close(_)) | Outcome::Frame(_) => return false,
             }
+
             count += 1;
         }
+
         // On an error, defer to the connection's task, which will hit the same error and handle it.
         let sent = if bytes.is_empty() { Ok(0) } else { socket.try_write(&bytes) };
         let Ok(sent) = sent else { return false };
         bytes.advance(sent);
+
         // After a partial write, keep the last response's slot and store all of the unsent bytes in it.
         let is_done = bytes.is_empty();
         (u32::from(!is_done)..count).for_each(|_| drop(self.pipeline.pop()));
+
         if !is_done && let Some((_, last)) = self.pipeline.due().next() {
             *last =
                 Outcome::Frame(EncodedFrame { size_bytes: bytes.len(), chunks: vec![Chunk::Memory(bytes.freeze())] });
         }
+
         is_done
     }
 }

@@ -72,6 +72,7 @@ pub(super) fn decode(
         }
         Decoded::Expensive => return Ok(Incoming::Expensive(Frame { is_expensive: true, ..frame })),
     };
+
     let request = &received.request;
     let extra_bytes = received.extra_bytes;
     if extra_bytes > 0 && peer.record_extra_bytes() {
@@ -81,29 +82,35 @@ pub(super) fn decode(
         let version = request.version;
         tracing::debug!(peer, client_id, api, version, extra_bytes, "ignoring trailing bytes after a request body");
     }
+
     if !peer.is_admitted.load(Ordering::Relaxed) && !admit(net, peer, request) {
         return Err("the connection limit is reached, and the remaining connections are reserved for nodes".to_owned());
     }
+
     let timer = net.request_stats.begin(request, peer.listener_type, net.clock.mono());
     let is_client = !is_from_node(net, peer, request);
     let tracked = if is_client { net.clients.as_ref().map(|clients| clients.begin(request)) } else { None };
     let change = AdminChange::of(request, &peer.last_commit, || net.clock.mono());
     let change = change.map(|change| (change, Arc::clone(&net.events)));
+
     let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
     let position = injector.and_then(|it| Some((it, it.track(&net.driver, &mut received.request)?)));
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
     if let (Some((injector, position)), Some((_, fault))) = (&position, &fault) {
         injector.track_fault(position, fault);
     }
+
     received.has_quotas = !injector.is_some_and(|it| it.is_from_test_mode(&received.request));
     if let Some(size_bytes) = frame.oversized_bytes {
         received.reject_as_oversized(size_bytes, net.limits.max_frame_bytes);
     }
+
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
     let is_split = matches!(split, Split::Parts(_));
     if fault.is_some() {
         head.pipelined_api = None;
     }
+
     // A request that fits in one step no longer needs its permit.
     let permit = if is_split {
         permit
@@ -111,6 +118,7 @@ pub(super) fn decode(
         drop(permit);
         None
     };
+
     let number = peer.outbox.push(head, (frame.charge, permit));
     let large = (!matches!(split, Split::Whole(_))).then_some(head);
     let responder = Box::new(OutboxResponder {
@@ -123,6 +131,7 @@ pub(super) fn decode(
         clock: net.clock,
         large,
     });
+
     let (start, mut responder) = match fault {
         Some((injector, fault)) => injector.inject(fault, peer, responder),
         None => (Start::Now, responder as Box<dyn Responder>),
@@ -130,6 +139,7 @@ pub(super) fn decode(
     if let Some((injector, position)) = position {
         responder = injector.finish_tracked(position, responder);
     }
+
     Ok(match start {
         Start::Now => prepare(net, peer, number, split, responder),
         Start::After(faults, wait) => {
@@ -204,6 +214,7 @@ fn admit(net: &Net, peer: &Peer, request: &Request) -> bool {
     if request.body.api_key() == ApiKey::ApiVersions {
         return true;
     }
+
     let settings = net.security.settings();
     let Origin { principal, address, listener, .. } = &*request.origin;
     let is_for_nodes = peer.listener_type == ListenerType::Controller
@@ -217,6 +228,7 @@ fn is_from_node(net: &Net, peer: &Peer, request: &Request) -> bool {
     if peer.listener_type == ListenerType::Controller {
         return true;
     }
+
     let claims_to_be = is_node_request(request) || request.client_id.as_deref().is_some_and(is_node_client_id);
     // ApiVersions precedes authentication.
     claims_to_be
@@ -255,14 +267,17 @@ impl Responder for OutboxResponder {
         let now = self.clock.mono();
         let throttle_time_ms = self.meter.map_or(0, |meter| meter.finish(&self.peer.throttle, &mut response, now));
         self.timer.finish(&response, now);
+
         if let Some(tracked) = self.tracked {
             tracked.finish(&response, throttle_time_ms, now);
         }
+
         if let Some((change, history)) = self.change {
             for event in change.finish(&response, &self.peer.last_commit) {
                 history.add(event, self.clock.now());
             }
         }
+
         let outcome = match self.large {
             Some(head) => head.encode(response),
             None => Outcome::Response(response),
@@ -276,6 +291,7 @@ impl Responder for OutboxResponder {
         if !self.peer.outbox.is_pending(self.number) {
             return;
         }
+
         let started = Instant::now();
         let response = response.run();
         if self.peer.throttle.is_timed() {

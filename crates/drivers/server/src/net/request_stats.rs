@@ -82,6 +82,7 @@ impl RequestStats {
             ApiKey::Fetch if is_inter_broker_request(request) => FOLLOWER_FETCH,
             api => index_of(api),
         };
+
         let is_logged = tracing::enabled!(target: REQUEST, tracing::Level::DEBUG);
         let logged = is_logged.then(|| Box::new((Caller::from_request(request), request.version)));
         RequestTimer { stats: Arc::clone(self), index, started: now, logged }
@@ -115,13 +116,17 @@ impl RequestTimer {
     pub(super) fn finish(self, response: &Response, now: Mono) {
         let api = &self.stats.apis[self.index];
         api.count.fetch_add(1, Ordering::Relaxed);
+
         let duration = Duration::from_micros(now.as_micros().saturating_sub(self.started.as_micros()));
         api.duration.observe(duration);
+
         if let Some((caller, version)) = self.logged.as_deref() {
             log_request(caller, *version, duration, response);
         }
+
         let Response::Body(body) = response else { return };
         body.for_each_error(|code| api.count_error(code));
+
         if let (ResponseBody::Fetch(fetch), FOLLOWER_FETCH) = (&**body, self.index) {
             let partitions = fetch.responses.iter().flat_map(|topic| &topic.partitions);
             let bytes: usize = partitions.filter_map(|it| it.records.as_ref()).map(|it| it.size_bytes()).sum();
@@ -137,8 +142,10 @@ fn log_request(caller: &Caller, version: i16, duration: Duration, response: &Res
     if let Response::Body(body) = response {
         body.for_each_error(|code| errors.push(ErrorCode::from_wire(code).name()));
     }
+
     errors.sort_unstable();
     errors.dedup();
+
     let errors = (!errors.is_empty()).then(|| errors.join(","));
     let Caller { request, api, client_id, peer, principal, .. } = caller;
     tracing::debug!(

@@ -56,6 +56,7 @@ pub(super) async fn serve(net: Arc<Net>, mut request: Box<SplitRequest>) {
                 serve_slice(&net, request, response)
             })
         };
+
         (request, response) = match served.await {
             Ok(Slice::Expired(rest)) => (rest, None),
             Ok(Slice::Pending(rest, receiver)) => match receiver.await {
@@ -83,6 +84,7 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
     if let Some(response) = response {
         request.parts.add_response(response);
     }
+
     let started = Instant::now();
     while request.peer.outbox.is_pending(request.number) {
         if started.elapsed() > TIME_SLICE {
@@ -92,20 +94,24 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
             request.responder.respond(request.parts.into_response(), false);
             return Slice::Done;
         };
+
         let (sender, mut receiver) = oneshot::channel();
         let responder: Box<dyn Responder> = Box::new(PartResponder(sender));
         let submitted = Instant::now();
         net.driver.submit([(part, responder)]);
+
         let busy = submitted.elapsed();
         if request.peer.throttle.is_timed() {
             request.peer.throttle.add_busy_time(busy);
         }
         std::thread::sleep(busy.min(TIME_SLICE));
+
         match receiver.try_recv() {
             Ok(response) => request.parts.add_response(response),
             Err(oneshot::error::TryRecvError::Empty) => return Slice::Pending(request, receiver),
             Err(oneshot::error::TryRecvError::Closed) => return Slice::Done,
         }
     }
+
     Slice::Done
 }

@@ -24,22 +24,27 @@ impl TrafficHistory {
             let total = counters.traffic.total();
             (Instant::now(), [total.records_in, total.bytes_in, total.bytes_out])
         };
+
         let mut previous = read();
         loop {
             let now_ms = wall().get();
             // Skip a multiple that is near, because the timer may have fired just before it.
             let time_ms = (now_ms + INTERVAL_MS * 3 / 2) / INTERVAL_MS * INTERVAL_MS;
             tokio::time::sleep(Duration::from_millis(time_ms.abs_diff(now_ms))).await;
+
             let (before_at, before) = std::mem::replace(&mut previous, read());
             let seconds = (previous.0 - before_at).as_secs_f64();
             let [records, bytes, fetched] =
                 [0, 1, 2].map(|index| previous.1[index].saturating_sub(before[index]) as f64 / seconds);
             let mut samples = self.0.lock();
+
             // The clock may have been set back.
             samples.retain(|sample| sample.time_ms < time_ms);
+
             if samples.len() == SAMPLES_MAX {
                 samples.pop_front();
             }
+
             samples.push_back(ThroughputSample {
                 time_ms,
                 records_per_second: Some(records),

@@ -95,6 +95,7 @@ impl Transport {
         if write && let Poll::Ready(result) = socket.poll_write_ready(cx) {
             return Poll::Ready(result);
         }
+
         match &self.tls {
             _ if !read => Poll::Pending,
             Some(tls) if !tls.received.is_empty() || !tls.session.wants_read() => Poll::Ready(Ok(())),
@@ -115,9 +116,11 @@ impl Tls {
             let read = read_socket(socket, &mut self.received);
             is_closed = read.inspect_err(|_| self.received = BytesMut::new())? == 0 || self.decrypt_into(buffer)?;
         }
+
         if self.received.is_empty() {
             self.received = BytesMut::new();
         }
+
         match capacity - buffer.remaining_mut() {
             0 if !is_closed => Err(io::ErrorKind::WouldBlock.into()),
             bytes => Ok(bytes),
@@ -144,6 +147,7 @@ impl Tls {
                 }
             }
         }
+
         Ok(false)
     }
 

@@ -92,6 +92,7 @@ impl Writer {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -120,10 +121,12 @@ impl Writer {
             if written >= MAX_WRITE {
                 return Ok(WriteStatus::LimitReached);
             }
+
             let result = match part {
                 Part::Memory(_) => self.send_memory(transport),
                 Part::File { file, position, end } => send_file(transport, &**file, *position, *end),
             };
+
             match result {
                 Ok(sent) => {
                     written += sent;
@@ -135,10 +138,12 @@ impl Writer {
                 Err(error) => return Err(error),
             }
         }
+
         self.needs_flush = match transport.flush() {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => true,
             result => result.map(|()| false)?,
         };
+
         Ok(if self.needs_flush { WriteStatus::Blocked } else { WriteStatus::All })
     }
 
@@ -174,10 +179,12 @@ impl Writer {
                     position == end
                 }
             };
+
             if is_done {
                 self.parts.pop_front();
             }
         }
+
         if self.parts.is_empty() && self.parts.capacity() > MAX_IO_SLICES {
             self.parts = VecDeque::new();
         }
@@ -190,9 +197,11 @@ impl Writer {
         let mut buffer = vec![0; usize::try_from(len).unwrap_or_default()];
         file.read_exact_at(*position, &mut buffer)?;
         *position += len;
+
         if position == end {
             self.parts.pop_front();
         }
+
         self.charge.add(len);
         self.parts.push_front(Part::Memory(Bytes::from(buffer)));
         Ok(())
@@ -209,6 +218,7 @@ fn send_file(transport: &Transport, file: &dyn DiskFile, position: u64, end: u64
     let end = end.min(position + SENDFILE_BYTES);
     let descriptor = transport.can_send_files().then(|| file.descriptor(position..end)).flatten();
     let descriptor = descriptor.ok_or(io::ErrorKind::Unsupported)?;
+
     let len = usize::try_from(end - position).unwrap_or(usize::MAX);
     match transport.send_file(descriptor, position, len) {
         Ok(0) => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "a segment file is shorter than its index says")),

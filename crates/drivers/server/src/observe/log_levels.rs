@@ -72,11 +72,14 @@ impl FromStr for LogLevels {
             let (name, level) = directive.rsplit_once('=').unwrap_or((Logger::ROOT, directive));
             levels.insert(parse_target(name)?.to_owned(), parse_level(level)?);
         }
+
         let configured = levels.keys().cloned().collect();
+
         // That library logs each retry, whereas the node reports the failures that last.
         if levels[Logger::ROOT] == LogLevel::Info {
             levels.entry("object_store".to_owned()).or_insert(LogLevel::Warn);
         }
+
         Ok(Self(Arc::new(Shared { levels: RwLock::new(levels), configured, changing: Mutex::new(()) })))
     }
 }
@@ -86,6 +89,7 @@ impl Loggers for LogLevels {
         let targets = LOGGERS.iter().map(|(target, _)| *target).chain(self.0.configured.iter().map(String::as_str));
         let aliases = LOGGERS.iter().flat_map(|(target, names)| names.iter().map(|name| (*name, *target)));
         let names: BTreeSet<_> = targets.map(|target| (target, target)).chain(aliases).collect();
+
         let logger = |(name, target): (&str, &str)| Logger {
             name: name.into(),
             target: target.into(),
@@ -101,10 +105,12 @@ impl Loggers for LogLevels {
                 Some(level) => self.0.levels.write().insert(logger.to_owned(), level),
                 None => self.0.levels.write().remove(logger),
             };
+
             let log_level = self.level(logger).name();
             let is_inherited = level.is_none();
             tracing::warn!(target: CHANGE_TARGET, logger, log_level, is_inherited, cause, "log level changed");
         }
+
         tracing::callsite::rebuild_interest_cache();
     }
 }

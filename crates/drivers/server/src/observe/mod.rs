@@ -136,6 +136,7 @@ impl Counters {
             EventKind::Transaction { change, .. } => self.count_transaction(change),
             _ => {}
         }
+
         if event.kind.level() == Level::Alarm {
             add(&self.alarms, 1);
         }
@@ -167,6 +168,7 @@ fn add(counter: &AtomicU64, amount: u64) {
 fn log_event(event: &Event) {
     let seq = event.seq;
     let kind = &event.kind;
+
     // `tracing` needs the target and the level as constants.
     macro_rules! log_to {
         ($target:expr) => {
@@ -178,6 +180,7 @@ fn log_event(event: &Event) {
             }
         };
     }
+
     match Component::of(kind) {
         Component::Controller => log_to!(targets::CONTROLLER),
         Component::Partition => log_to!(targets::PARTITION),

@@ -45,6 +45,7 @@ impl TrafficCounters {
     pub(super) fn add(&self, topic: &Arc<str>, count: impl Fn(&mut Traffic)) {
         let mut state = self.0.lock();
         count(&mut state.total);
+
         match state.by_topic.get_mut(topic) {
             Some(traffic) => count(traffic),
             None => count(state.by_topic.entry(Arc::clone(topic)).or_default()),

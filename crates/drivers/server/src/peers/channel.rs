@@ -76,6 +76,7 @@ impl Channel {
                     continue;
                 }
             };
+
             let response = tokio::select! {
                 response = self.execute(&call.body, call.deadline) => response,
                 never = queue.expire_queued() => match never {},
@@ -102,6 +103,7 @@ impl Channel {
             Some(connection) => connection,
             None => self.open().await?,
         };
+
         let response = connection.send_request(body).await;
         match &response {
             Ok(_) => self.backoff.reset(),
@@ -111,12 +113,14 @@ impl Channel {
                 return response;
             }
         }
+
         self.connection = Some(connection);
         response
     }
 
     async fn open(&mut self) -> Result<Connection, PeerError> {
         self.backoff.wait().await;
+
         let connector = self.connectors.borrow().for_link(self.link).clone();
         let open = Connection::open(&connector, &self.to, Arc::clone(&self.client_id));
         let opened = timeout(CONNECTION_SETUP_TIMEOUT, open).await.unwrap_or(Err(PeerError::TimedOut));

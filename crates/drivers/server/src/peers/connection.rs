@@ -94,6 +94,7 @@ impl Connection {
     pub async fn open(connector: &Connector, to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
         let address = Address { host: to.host.clone(), port: to.port };
         let stream = Box::pin(connector.connect(&address)).await.map_err(PeerError::Unreachable)?;
+
         // No memory budget is needed: only one response is read at a time, and its size is limited.
         let reader = FrameReader::new(Budget::new(u64::MAX), MAX_RESPONSE_BYTES);
         let mut connection = Self { stream, reader, client_id, correlation_id: 0, versions: PeerVersions::default() };
@@ -166,6 +167,7 @@ impl Connection {
             version = fallback;
             response = self.exchange(version, &request).await?;
         }
+
         let ResponseBody::ApiVersions(response) = self.decode(ApiKey::ApiVersions, version, response)? else {
             return Err(PeerError::UnexpectedResponse);
         };
@@ -175,21 +177,25 @@ impl Connection {
     /// Sends a request, and reads the next frame.
     async fn exchange(&mut self, version: i16, body: &RequestBody) -> Result<Bytes, PeerError> {
         self.correlation_id = self.correlation_id.wrapping_add(1);
+
         let header = RequestHeader {
             api_key: body.api_key(),
             version,
             correlation_id: self.correlation_id,
             client_id: Some(self.client_id.to_string()),
         };
+
         let frame = encode_request(&header, body)?;
         self.stream.write_all(&frame.to_bytes()).await?;
         self.stream.flush().await?;
+
         let Self { stream, reader, .. } = self;
         let unexpected = |error| if error == FrameError::Tls { PeerError::RequiresTls } else { PeerError::NotKafka };
         loop {
             if let Some(frame) = reader.next_frame().map_err(unexpected)? {
                 return if reader.is_between_frames() { Ok(frame.bytes) } else { Err(PeerError::UnexpectedResponse) };
             }
+
             match poll_fn(|cx| reader.fill(|mut buffer| pin!(stream.read_buf(&mut buffer)).poll(cx))).await? {
                 0 => return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
                 bytes => reader.commit(bytes),

@@ -28,6 +28,7 @@ impl Connectors {
                 message: error.message,
             })
         };
+
         let brokers = match connector("brokers", config.inter_broker_client_properties()) {
             // Only warn on a controller-only node. Kafka's controllers never connect to brokers, so their
             // configurations often lack inter-broker credentials.
@@ -37,6 +38,7 @@ impl Connectors {
             }
             result => result?,
         };
+
         let is_standalone =
             config.quorum.endpoints().next().is_none() && !config.listeners.iter().any(|it| it.is_controller);
         let controllers = if is_standalone {

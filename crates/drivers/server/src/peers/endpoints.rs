@@ -30,6 +30,7 @@ impl Endpoints {
             .find(|it| it.name.eq_ignore_ascii_case(&listener))
             .or_else(|| addresses.for_clients().find(|it| it.protocol == connectors.borrow().brokers.protocol()))
             .or_else(|| addresses.for_clients().chain(addresses.for_controllers()).next());
+
         let own = bound.and_then(|bound| {
             let (host, port) = if bound.protocol.uses_tls() {
                 config.listeners.iter().find(|it| *it.name == *bound.name)?.endpoint()
@@ -39,6 +40,7 @@ impl Endpoints {
             };
             Some(Endpoint { host, port })
         });
+
         let is_own_controller = addresses.for_clients().next().is_none();
         Self { node_id: config.node_id, own, listener, is_own_controller, connectors }
     }

@@ -81,6 +81,7 @@ impl Peers {
     ) -> Arc<Queue> {
         let Call { id, to, timeout_ms, body } = call;
         let deadline = Instant::now() + Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0));
+
         let mut queues = self.queues.lock();
         let queue = queues.entry((to, id.link)).or_insert_with_key(|(to, link)| {
             let queue = Arc::<Queue>::default();

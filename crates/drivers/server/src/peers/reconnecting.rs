@@ -45,6 +45,7 @@ impl Reconnecting {
                     (to.clone(), opened.await.unwrap_or(Err(PeerError::TimedOut))?)
                 }
             };
+
             let response = connection.send_versioned(request).await?;
             self.open = Some((endpoint, connection));
             Ok(response)

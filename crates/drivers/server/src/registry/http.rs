@@ -56,6 +56,7 @@ pub(crate) fn serve(
         allowed_hosts,
         large_bodies: FairSemaphore::new(MAX_LARGE_BODIES, MAX_LARGE_BODIES / 2),
     });
+
     let limits = ConnectionLimits { max_connections, idle_timeout: IDLE_TIMEOUT };
     let mut router = Router::new().fallback(handle).with_state(port);
     if let Some(faults) = faults {
@@ -70,13 +71,16 @@ async fn handle(State(port): State<Arc<Port>>, request: AxumRequest) -> AxumResp
     let status = StatusCode::from_u16(response.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let counters = &port.registry.counters;
     counters.requests.fetch_add(1, Ordering::Relaxed);
+
     if status.is_server_error() {
         counters.server_errors.fetch_add(1, Ordering::Relaxed);
     }
+
     let mut response = (status, [(header::CONTENT_TYPE, response.content_type)], response.body).into_response();
     if status == StatusCode::UNAUTHORIZED {
         port.security.add_challenges(response.headers_mut());
     }
+
     response
 }
 
@@ -84,6 +88,7 @@ impl Port {
     async fn respond(&self, mut parts: Parts, body: Body) -> Result<Response, Response> {
         self.allowed_hosts.check_for_services(&parts.headers).map_err(|advice| Response::error(403, advice))?;
         check_origin(&parts)?;
+
         // Authenticate first, so that an unauthenticated client cannot make the node read or parse a body.
         let peer = parts.extensions.remove::<Arc<Peer>>().expect("serve_router adds the peer to every request");
         let client = peer.authenticate(&parts.headers).await;
@@ -92,6 +97,7 @@ impl Port {
         if !body.is_end_stream() {
             return Box::pin(self.respond_with_body(parts, body, client)).await;
         }
+
         let request = parse(&parts, &[])?;
         match self.registry.replica.respond_immediately(&request, access(&client)) {
             Some(response) => Ok(response),
@@ -116,6 +122,7 @@ impl Port {
     ) -> Result<(Vec<u8>, Option<FairPermit>), Response> {
         let mut chunks = body.into_data_stream();
         let mut bytes = Vec::new();
+
         let mut permit = None;
         let timed_out = |_| Response::error(408, "The request body did not arrive in time");
         while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(timed_out)? {
@@ -125,12 +132,15 @@ impl Port {
             if size_bytes > MAX_BODY_BYTES {
                 return Err(too_large());
             }
+
             if size_bytes > SMALL_BODY_BYTES && permit.is_none() {
                 let acquired = timeout_at(deadline, self.large_bodies.acquire(Some(owner))).await;
                 permit = Some(acquired.map_err(|_| overloaded())?);
             }
+
             bytes.extend_from_slice(&chunk);
         }
+
         Ok((bytes, permit))
     }
 }
@@ -149,6 +159,7 @@ impl Registry {
         if body.len() > MAX_BODY_BYTES {
             return Err(too_large());
         }
+
         let owner = client.as_ref().map_or(Owner::at(OWN_ADDRESS), Client::owner);
         let request = self.on_thread(&owner, deadline, move || parse(&parts, &body)).await??;
         match self.replica.respond_immediately(&request, client.as_ref().and_then(access)) {

@@ -81,11 +81,13 @@ impl Registry {
         let (replica, next_id, counters) = Default::default();
         let threads = (cores / 2).max(2);
         let threads = FairSemaphore::new(threads, threads / 2);
+
         let settings = NodeSettings::new(config.cluster_id.clone(), &config.registry.compatibility_level);
         let settings = Arc::new(settings.expect("the property accepts only the names of levels"));
         let budget = Arc::new(SchemaBudget::new(Arc::clone(driver.storage().memory_pool())));
         let registry = Arc::new(Self { replica, settings, budget, messages, next_id, clock, threads, counters });
         driver.set_schema_validator(Arc::<Self>::downgrade(&registry));
+
         let task = Task::new(Arc::clone(&registry), Arc::clone(driver), config.clone(), endpoints);
         tokio::spawn(Box::new(task).run(received, clock).in_current_span());
         registry
@@ -109,6 +111,7 @@ impl Registry {
         let deadline = self.clock.mono().plus_ms(remaining_ms.try_into().unwrap_or(i64::MAX));
         let settings = Arc::clone(&self.settings);
         let budget = Arc::clone(&self.budget);
+
         let principal = client.as_ref().map_or_else(Principal::anonymous, |it| it.principal().clone());
         let address = client.as_ref().map_or(OWN_ADDRESS, Client::address);
         let handler = Arc::new(move |state: &State| {
@@ -116,9 +119,11 @@ impl Registry {
             let sender = budget::Sender { principal: &principal, address, client_id: None };
             budget.admit(&request, decision, state.counts(), sender)
         });
+
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let (responder, response) = oneshot::channel();
         self.send(Message::Handle(id, handler, deadline, responder));
+
         let mut pending = CancelOnDrop(Some((self, id)));
         let response = response.await;
         pending.0 = None;

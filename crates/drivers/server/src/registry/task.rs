@@ -66,12 +66,14 @@ impl Task {
                 Some(message) = messages.recv() => self.receive(message),
                 () = sleep_until(deadline.unwrap_or_else(Instant::now)), if deadline.is_some() => {}
             }
+
             std::iter::from_fn(|| messages.try_recv().ok()).take(MESSAGES_PER_POLL).for_each(|it| self.receive(it));
             self.driver.with_image(|image| {
                 if self.metadata.0 != Some(image.end_offset) {
                     self.metadata = (Some(image.end_offset), Metadata::of(image, &self.config));
                 }
             });
+
             for effect in self.service.poll(clock.now(), &self.metadata.1) {
                 self.execute(effect);
             }
@@ -129,6 +131,7 @@ impl Task {
             Some(id) => self.driver.with_image(|image| self.endpoints.for_broker(id, image.brokers.get(&id)?)),
             None => self.endpoints.own(),
         };
+
         let connection = self.connections.remove(&component);
         let mut connection = connection.unwrap_or_else(|| Reconnecting::new(REGISTRY_CLIENT_ID, &self.endpoints));
         let registry = Arc::clone(&self.registry);

@@ -74,11 +74,13 @@ impl Audit {
     pub(super) fn action_denied(&self, api: &str, action: &Action<'_>, rule: &str) {
         self.denials.fetch_add(1, Ordering::Relaxed);
         self.recent_denials.lock().record(api, action, rule, wall().get());
+
         let Action { host, operation, resource_type, .. } = *action;
         let principal = truncated(action.principal.as_str());
         let resource = truncated(action.resource_name);
         let line = (principal, host, api, operation, resource_type, resource);
         let Some(suppressed) = self.denial_lines.lock().admit(line, self.clock.mono()) else { return };
+
         let rule = truncated(rule);
         tracing::warn!(
             target: AUDIT, principal, %host, api, %operation, %resource_type, resource, rule, suppressed,

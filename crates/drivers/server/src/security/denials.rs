@@ -60,6 +60,7 @@ impl RecentDenials {
         let is_same =
             |it: &RecentDenial| (it.host, it.operation, it.resource_type, &*it.resource_name, &*it.principal) == key;
         let previous = self.0.iter().position(is_same).and_then(|index| self.0.remove(index));
+
         self.0.truncate(MAX_DENIALS - 1);
         self.0.push_front(RecentDenial {
             principal: principal.to_owned(),

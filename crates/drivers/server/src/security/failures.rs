@@ -58,6 +58,7 @@ impl Failures {
         let Some(account) = accounts.get_mut(&key) else { return };
         account.bucket.take(-1.0, FAILURES_PER_SECOND, BURST_SECONDS, now.as_micros());
         account.refunds.send_replace(());
+
         if account.bucket.is_full(now.as_micros()) {
             accounts.remove(&key);
         }
@@ -75,10 +76,12 @@ impl Failures {
                 accounts.clear();
             }
         }
+
         let account = accounts.entry(key).or_default();
         if let Some(delay) = delay(account.bucket, now) {
             return Err((delay, account.refunds.subscribe()));
         }
+
         account.bucket.take(1.0, FAILURES_PER_SECOND, BURST_SECONDS, now.as_micros());
         Ok(())
     }

@@ -174,14 +174,17 @@ impl Peer {
         {
             return Err(Rejection::NotReady);
         }
+
         if listener.spec.requires_certificate() && self.certified == Principal::anonymous() {
             port.shared.audit.authentication_failed(listener.name(), self.address, None, "no client certificate");
             return Err(Rejection::NoCertificate);
         }
+
         let principal = match &listener.logins {
             Some(logins) => Box::pin(self.log_in(logins, headers)).await?,
             None => self.certified.clone(),
         };
+
         self.has_authenticated.store(true, Ordering::Relaxed);
         self.admissions.on_admitted(Owner::of(&principal, self.address));
         Ok(Client { principal, peer: self, metadata: None }.with_current_acls())
@@ -195,17 +198,20 @@ impl Peer {
         if let Some(principal) = self.reuse_login(&digest, now_ms) {
             return Ok(principal);
         }
+
         let is_enabled = |it: &Credentials| matches!(it, Credentials::Basic { .. }) || accepts_tokens(logins);
         let Some(credentials) = Credentials::parse(value).filter(is_enabled) else {
             let reason = "the Authorization header is malformed, or its scheme is not enabled";
             logins.shared.audit.authentication_failed(&logins.listener, self.address, None, reason);
             return Err(Rejection::NoLogin);
         };
+
         let identity = match logins.check(credentials, self.address).await.1 {
             Step::Success(_, identity) => identity,
             Step::Unverified(_) => return Err(Rejection::Unverified),
             Step::Challenge(_) | Step::Failure(_) => return Err(Rejection::NoLogin),
         };
+
         let valid_until_ms = identity.expires_at_ms.unwrap_or(i64::MAX).min(now_ms.saturating_add(LOGIN_REUSE_MS));
         *self.last_login.lock() = Some(Login { digest, principal: identity.principal.clone(), valid_until_ms });
         Ok(identity.principal)

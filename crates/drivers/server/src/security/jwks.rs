@@ -76,12 +76,14 @@ impl Fetcher {
                     if last_error.take().is_some() {
                         tracing::info!(listener, "Fetched the OAuth provider's keys");
                     }
+
                     backoff = MIN_INTERVAL;
                     Duration::from_millis(self.source.refresh_ms)
                 }
                 Err(error) => {
                     self.keys.send_modify(|_| {});
                     shared.jwks_failures.fetch_add(1, Ordering::Relaxed);
+
                     if last_error.as_ref() != Some(&error) {
                         tracing::warn!(
                             listener,
@@ -89,11 +91,13 @@ impl Fetcher {
                              until a retry succeeds: {error}"
                         );
                     }
+
                     last_error = Some(error);
                     backoff = MAX_BACKOFF.min(backoff * 2);
                     backoff
                 }
             };
+
             sleep(MIN_INTERVAL).await;
             let _ = timeout(wait.saturating_sub(MIN_INTERVAL), self.is_wanted.notified()).await;
         }

@@ -48,16 +48,19 @@ impl ListenerSecurity {
         let protocol = spec.protocol;
         let mut properties = spec.properties.clone();
         let failed = |key, message| SecurityError { what: format!("listener {name}"), key, message };
+
         if spec.is_http && spec.requires_certificate() {
             // Health probes have no client certificate, so make it optional in the handshake and enforce it per
             // request.
             properties.insert(CLIENT_AUTH.to_owned(), "requested".to_owned());
         }
+
         let tls = protocol.uses_tls().then(|| ListenerTls::new(name, protocol, &properties, shared));
         let tls = tls.transpose().map_err(|error| failed(error.key, error.message))?;
         if protocol != SecurityProtocol::Plaintext {
             shared.audit.add_listener(name);
         }
+
         let mut logins = None;
         if protocol.uses_sasl() {
             let config =
@@ -66,10 +69,12 @@ impl ListenerSecurity {
                 let known = previous.and_then(|it| it.logins.as_ref()?.jwks.clone()).filter(|it| it.source() == source);
                 known.unwrap_or_else(|| Arc::new(Jwks::start(name, source, shared)))
             });
+
             let listener = Arc::clone(name);
             let own_login = spec.own_login.clone().map(OwnLogin::new);
             logins = Some(Arc::new(Logins { listener, config, jwks, own_login, shared: Arc::clone(shared) }));
         }
+
         Ok(Self { spec, tls, logins })
     }
 

@@ -104,14 +104,17 @@ impl Logins {
         if needs_new_keys && let Some(jwks) = &self.jwks {
             jwks.refresh().await;
         }
+
         // Give up before the connection's own timeout, so that the audit log has the reason.
         let limit = self.shared.authentication_timeout() / 2;
         let unverified =
             |reason: &str| (None, Step::Unverified(AuthError { user: user.clone(), reason: reason.into() }));
         let admitted = timeout(limit, self.admit(&attempt, peer, user.as_deref(), needs_credentials)).await;
         let Ok((users, permit)) = admitted else { return unverified(UNVERIFIED) };
+
         let logins = Arc::clone(self);
         let name = user.clone();
+
         let snapshot = users.clone();
         let verify = move || logins.verify(attempt, &snapshot, peer, name.as_deref());
         let (attempt, mut step) = match permit {
@@ -124,6 +127,7 @@ impl Logins {
                 verified
             }
         };
+
         match &mut step {
             Step::Success(_, identity) if needs_credentials => self.limit_if_provisional(identity, &users),
             Step::Failure(_) => {
@@ -131,6 +135,7 @@ impl Logins {
             }
             Step::Success(..) | Step::Challenge(_) | Step::Unverified(_) => {}
         }
+
         (Some(attempt), step)
     }
 
@@ -140,6 +145,7 @@ impl Logins {
         if config.mechanism == Mechanism::OAuthBearer {
             return true;
         }
+
         let (mut client, mut message) = ClientSession::start(config, None);
         let users = self.shared.users();
         let mut server = ServerSession::new(config.mechanism);
@@ -172,10 +178,12 @@ impl Logins {
         if needs_credentials && self.own_login.as_ref().is_none_or(|own| Some(&*own.user) != user) {
             drop(has_users.subscribe().wait_for(|has_users| *has_users).await);
         }
+
         waiting.reason = Some(UNVERIFIED);
         if let Some(user) = user {
             failures.charge(peer, user, *clock).await;
         }
+
         // Inspect the attempt after the wait, because a parallel login may have cached the password meanwhile.
         let users = self.shared.users();
         let needs_hashing = self.with_environment(&users, |it| attempt.inspect(it)).needs_hashing;
@@ -210,12 +218,14 @@ impl Logins {
                 None
             }
         };
+
         if let Some(error) = failure {
             let reason = format!("{}: {}", attempt.method(), error.reason);
             audit.authentication_failed(&self.listener, peer, error.user.as_deref().or(user), &reason);
         } else if let Some(user) = user {
             failures.refund(peer, user, clock.mono());
         }
+
         (attempt, step)
     }
 

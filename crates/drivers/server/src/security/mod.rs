@@ -117,6 +117,7 @@ impl Security {
                 SecurityError { what: "the node".to_owned(), key: error.key, message: error.message }
             })?;
         }
+
         let shared = Arc::new(Shared::new(config.security.clone(), clock));
         let settings = Arc::new(DynamicSettings::load(config.clone(), &shared)?);
         let http = HttpPort::new(settings.current.subscribe(), |it| it.http.as_ref(), &shared);

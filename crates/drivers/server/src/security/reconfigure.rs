@@ -65,6 +65,7 @@ impl DynamicSettings {
             let names = Vec::from_iter(std::mem::take(&mut overrides).into_keys()).join(", ");
             tracing::warn!("Ignoring these dynamic configs, because {DYNAMIC_SECURITY} is false: {names}");
         }
+
         *self.committed.lock() = Some(Overrides(overrides));
         self.changed.notify_one();
     }
@@ -75,6 +76,7 @@ impl DynamicSettings {
         let _applying = self.applying.lock();
         let Some(committed) = self.committed.lock().clone() else { return Ok(false) };
         let config = overrides::apply(&self.base, &committed.0)?;
+
         let current = self.current();
         let is_changed = config.properties != current.config.properties;
         if is_changed {
@@ -82,9 +84,11 @@ impl DynamicSettings {
             self.connectors.send_replace(settings.connectors.clone());
             self.current.send_replace(Arc::new(settings));
         }
+
         if let Err(error) = overrides::save(&self.base, &committed.0) {
             tracing::warn!(%error, "Cannot cache the dynamic configs for the next start");
         }
+
         Ok(is_changed)
     }
 

@@ -32,6 +32,7 @@ impl Reloader {
         let interval = Duration::from_millis(self.shared.config.reload_interval_ms.into());
         loop {
             self.warn_about_expiry();
+
             let current = self.settings.current();
             let uses_tls =
                 current.ports().any(|it| it.tls().is_some()) || current.connectors.controllers.tls().is_some();
@@ -39,6 +40,7 @@ impl Reloader {
                 () = self.settings.changed.notified() => {}
                 () = tokio::time::sleep(interval), if uses_tls || self.settings.has_overrides() => {}
             }
+
             let reload = move || {
                 self.shared.span.clone().in_scope(|| self.reload());
                 self
@@ -54,6 +56,7 @@ impl Reloader {
         for (listener, tls) in current.ports().filter_map(|listener| Some((listener.name(), listener.tls()?))) {
             self.report(format!("the TLS files for listener {listener}"), tls.server.reload());
         }
+
         let connectors = [("brokers", &current.connectors.brokers), ("controllers", &current.connectors.controllers)];
         for (to, connector) in connectors {
             self.report(format!("the TLS files for connections to {to}"), connector.reload());

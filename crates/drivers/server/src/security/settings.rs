@@ -46,20 +46,24 @@ impl Settings {
             }
             _ => ListenerSecurity::new(spec, old.map(|it| &**it), shared).map(Arc::new),
         };
+
         let outgoing = |it: &NodeConfig| (it.inter_broker_client_properties(), it.controller_client_properties());
         let connectors = match previous.filter(|it| outgoing(&it.config) == outgoing(&config)) {
             Some(previous) => Ok(previous.connectors.clone()),
             None => Connectors::new(&config),
         };
+
         let mut listeners = Vec::new();
         for (index, listener) in config.listeners.iter().enumerate() {
             let spec = kafka_spec(&config, listener, connectors.as_ref().ok());
             listeners.push(load(spec, previous.map(|it| &it.listeners[index]))?);
         }
+
         let http = config.http_listener.as_ref().map(|_| {
             let spec = http_spec(&config, "HTTP", &config.security.http, &["http"]);
             load(spec, previous.and_then(|it| it.http.as_ref()))
         });
+
         let registry = config.registry.listener.as_ref().map(|_| {
             let spec = http_spec(&config, "REGISTRY", &config.security.registry, &["http", "registry"]);
             load(spec, previous.and_then(|it| it.registry.as_ref()))
@@ -118,9 +122,11 @@ impl Settings {
             if !self.accepts_own_login(index, listener) && old.accepts_own_login(index, listener) {
                 return failed("sasl.jaas.config", "nodes could not log in with their own user and password".into());
             }
+
             let Some((new_tls, old_tls)) = self.listeners[index].tls().zip(old.listeners[index].tls()) else {
                 continue;
             };
+
             let (keeps_subject, keeps_names) = new_tls.server.keeps_names_of(&old_tls.server);
             if !keeps_subject && !self.config.security.allows_dn_changes {
                 return failed("ssl.allow.dn.changes", "is false, but the new certificate has another subject".into());
@@ -128,6 +134,7 @@ impl Settings {
             if !keeps_names && !self.config.security.allows_san_changes {
                 return failed("ssl.allow.san.changes", "is false, but the new certificate lacks a host name".into());
             }
+
             let check = |(client, server): (&Self, &Self)| client.check_handshake(server, index, listener);
             if let Err(reason) = [(self, self), (self, old), (old, self)].into_iter().try_for_each(check)
                 && check((old, old)).is_ok()
@@ -136,6 +143,7 @@ impl Settings {
                 return failed("ssl.truststore", message);
             }
         }
+
         Ok(())
     }
 }
@@ -151,6 +159,7 @@ fn kafka_spec(config: &NodeConfig, listener: &Listener, connectors: Option<&Conn
         properties
             .insert(NODE_PRINCIPALS.to_owned(), config.properties.get("super.users").cloned().unwrap_or_default());
     }
+
     let own_login = match connectors.and_then(|it| it.controllers.sasl()).map(|sasl| &sasl.login) {
         Some(Login::Password { username, password }) if listener.is_controller => {
             Some((username.clone(), password.clone()))
@@ -182,5 +191,6 @@ fn resolve_hosts(config: &NodeConfig) -> Result<HashMap<IpAddr, u32>, SecurityEr
         })?;
         limits.extend(addresses.map(|address| (address.ip().to_canonical(), *limit)));
     }
+
     Ok(limits)
 }

@@ -53,10 +53,12 @@ impl ListenerTls {
             audit.authentication_failed(&self.listener, peer, None, &reason);
             reason
         };
+
         let owner = Owner::at(peer);
         let handshake = Box::pin(TlsAcceptor::from(self.server.config()).accept(socket));
         let stream = self.shared.turns.run_in_turns(&owner, handshake).await.map_err(|error| {
             let reason = format!("the TLS handshake failed: {}", ottla_tls::explain(&error));
+
             // Do not audit disconnects, because TCP health checks cause them constantly.
             let has_left = matches!(
                 error.kind(),
@@ -64,6 +66,7 @@ impl ListenerTls {
             );
             if has_left { reason } else { failed(reason) }
         })?;
+
         let name = self.server.principal_name(stream.get_ref().1).map_err(|error| failed(error.to_string()))?;
         let principal = name.map(|name| Principal::user(&name));
         if !self.precedes_sasl
@@ -71,6 +74,7 @@ impl ListenerTls {
         {
             audit.authenticated(&self.listener, peer, principal, "SSL");
         }
+
         Ok((stream, principal.unwrap_or_else(Principal::anonymous)))
     }
 }

@@ -74,6 +74,7 @@ fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
             }
         }};
     }
+
     Ok(match store.root.split_once("://") {
         // Objects are deleted one at a time, and not every compatible store has DeleteObjects.
         Some(("s3", _)) => cloud!(AmazonS3Builder::from_env().with_disable_bulk_delete(true)),
@@ -93,6 +94,7 @@ fn describe(error: &(dyn Error + 'static)) -> String {
             text = format!("{text}: {cause}");
         }
     }
+
     let Some((request, xml)) = text.split_once('<') else { return text };
     let element = |name| xml.split_once(&format!("<{name}>"))?.1.split(['<', '\n']).next();
     format!("{request}{}", ["Code", "Message"].into_iter().filter_map(element).collect::<Vec<_>>().join(": "))
@@ -126,6 +128,7 @@ impl Operation<'_> {
             }
             return Path::parse(long_names::to_path(self.2)).or_else(|error| self.fail(&error));
         }
+
         Path::parse(self.2).or_else(|error| self.fail(&error))
     }
 
@@ -177,6 +180,7 @@ impl ObjectBucket {
     async fn upload(&self, key: &str, mut content: BoxStream<'_, Outcome<Bytes>>) -> Outcome<()> {
         let write = Operation(self, "write", key);
         let path = write.path().await?;
+
         let mut head = Vec::new();
         let mut size_bytes = 0;
         while size_bytes <= PART_BYTES {
@@ -186,9 +190,11 @@ impl ObjectBucket {
             size_bytes += bytes.len();
             head.push(bytes);
         }
+
         let parts = write.request(self.objects.put_multipart(&path)).await?;
         let mut parts = WriteMultipart::new_with_chunk_size(parts, PART_BYTES);
         head.into_iter().for_each(|bytes| parts.put(bytes));
+
         let written = async {
             while let Some(bytes) = content.try_next().await? {
                 write.request(parts.wait_for_capacity(CONCURRENT_PARTS)).await?;
@@ -196,10 +202,12 @@ impl ObjectBucket {
             }
             Ok(())
         };
+
         if let Err(error) = written.await {
             let _ = write.request(parts.abort()).await;
             return Err(error);
         }
+
         write.request(parts.finish()).await.map(drop)
     }
 }
@@ -261,6 +269,7 @@ impl Bucket for ObjectBucket {
                     }
                 }
             }
+
             Ok(names)
         }
         .boxed()

@@ -17,8 +17,10 @@ pub(super) fn to_path(key: &str) -> String {
             names.push(format!("{start}{MARK}"));
             name = rest;
         }
+
         names.push(name.to_owned());
     }
+
     names.join("/")
 }
 
@@ -33,6 +35,7 @@ pub(super) fn to_key(path: &str) -> String {
             key.push('/');
         }
     }
+
     key.pop();
     key
 }

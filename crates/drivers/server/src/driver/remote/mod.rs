@@ -39,12 +39,14 @@ impl Remote {
         let own =
             Builder::new_multi_thread().worker_threads(threads).thread_name("ottla-remote").enable_all().build()?;
         let runtime = own.handle().clone();
+
         let (running, ended) = oneshot::channel::<()>();
         tokio::task::spawn_blocking(move || own.block_on(ended));
         tokio::spawn(async move {
             let _running = running;
             std::future::pending::<()>().await;
         });
+
         let config = RemoteConfig {
             key_prefix: store.key_prefix.clone(),
             cluster_id: logs.cluster_id().to_owned(),

@@ -106,14 +106,17 @@ impl Page {
     pub(super) fn labeled(&mut self, labels: &[&dyn Display], value: impl Into<Sample>) {
         let family = self.families.last_mut().expect("`begin` precedes the samples");
         debug_assert_eq!(labels.len(), family.labels.len(), "the labels of {}", family.name);
+
         if family.samples.len() >= self.max_series && family.is_limited() {
             family.omitted += 1;
             return;
         }
+
         for label in labels {
             write!(Escaping(&mut family.label_values), "{label}").expect("writing to a string cannot fail");
             family.label_values.push('\n');
         }
+
         family.samples.push(value.into());
     }
 
@@ -130,6 +133,7 @@ impl Page {
         let mut open_metrics = String::new();
         registry.register_collector(Box::new(self));
         text::encode(&mut open_metrics, &registry).expect("writing to a string cannot fail");
+
         match format {
             Format::OpenMetrics => open_metrics,
             Format::Prometheus => to_prometheus_text(&open_metrics),
@@ -145,12 +149,14 @@ impl Collector for Page {
                 MetricType::Gauge => FamilyType::Gauge,
                 MetricType::Histogram => FamilyType::Histogram,
             };
+
             let name = metric.name.trim_end_matches("_total");
             let mut family = encoder.encode_descriptor(name, metric.help, None, family_type)?;
             if let ([], [sample]) = (metric.labels, &metric.samples[..]) {
                 sample.encode(metric.kind, family)?;
                 continue;
             }
+
             let mut values = metric.label_values.split('\n');
             let mut labels = Vec::new();
             for sample in &metric.samples {
@@ -159,6 +165,7 @@ impl Collector for Page {
                 sample.encode(metric.kind, family.encode_family(&labels)?)?;
             }
         }
+
         Ok(())
     }
 }

@@ -89,8 +89,10 @@ impl Scrape {
         let log_dirs = node.driver.storage().describe_log_dirs();
         let log_sizes = log_dirs.iter().flat_map(|log_dir| &log_dir.logs).copied().collect();
         let topics = topics(&replicas, &log_sizes, &node.counters);
+
         replicas.retain(|replica| replica.is_online);
         replicas.sort_by(|a, b| a.name.cmp(&b.name));
+
         let monitored = node.driver.monitored_groups();
         Self {
             net: node.net.stats(),

@@ -17,46 +17,55 @@ const FLAG: Origin = Origin::Flag("--nodes");
 pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Result<Vec<NodeConfig>, Vec<String>> {
     let cluster_id = cluster_id(first).map_err(|error| vec![error.to_string()])?;
     check_size(first, count)?;
+
     let replicas = count.min(3).to_string();
     let voters: Vec<String> = (1..=count).map(|id| format!("{id}@localhost:0")).collect();
     let node = |index: u16| {
         let mut node_sources = sources.clone();
         let offset_port = |port: u16| if port == 0 { 0 } else { port.saturating_add(index) };
+
         let id = index + 1;
         let mut listeners = first.listeners.clone();
         if !listeners.iter().any(|listener| listener.is_controller) {
             // Only nodes in this process connect to the controller listener, so any free port works.
             listeners.push(controller_listener(0, &first.listeners, sources));
         }
+
         for listener in &mut listeners {
             listener.port = offset_port(listener.port);
             if let Some((_, port)) = &mut listener.advertised {
                 *port = offset_port(*port);
             }
         }
+
         let dir = |dir: &String| format!("{dir}/node{id}");
         let put = |node_sources: &mut Sources, key: &str, value: String| drop(node_sources.put(key, value, FLAG));
         put(&mut node_sources, "node.id", id.to_string());
         node_sources.take("broker.id");
         put(&mut node_sources, "process.roles", "broker,controller".to_owned());
+
         put(&mut node_sources, "controller.quorum.voters", voters.join(","));
         node_sources.take("controller.quorum.bootstrap.servers");
         put(&mut node_sources, "ottla.cluster.id", cluster_id.clone());
         put(&mut node_sources, "log.dirs", first.log_dirs.iter().map(dir).collect::<Vec<_>>().join(","));
         put(&mut node_sources, "metadata.log.dir", dir(&first.metadata_log_dir));
         put(&mut node_sources, "listeners", listeners.iter().map(ToString::to_string).collect::<Vec<_>>().join(","));
+
         let advertised: Vec<String> = listeners.iter().filter_map(advertised).collect();
         if !advertised.is_empty() {
             put(&mut node_sources, "advertised.listeners", advertised.join(","));
         }
+
         if let Some((host, port)) = &first.http_listener {
             put(&mut node_sources, "ottla.http.listener", host_with_port(host, offset_port(*port)));
         }
+
         if first.registry.is_listener_explicit
             && let Some((host, port)) = &first.registry.listener
         {
             put(&mut node_sources, "ottla.registry.listener", host_with_port(host, offset_port(*port)));
         }
+
         let defaults = [
             ("default.replication.factor", replicas.as_str()),
             // The nodes share a machine and start together, so a short timeout is enough.
@@ -67,8 +76,10 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
                 put(&mut node_sources, key, value.to_owned());
             }
         }
+
         let mut config = resolve(&node_sources)?.node;
         config.set_available_memory(config.memory.available_bytes / u64::from(count));
+
         if let Some((_, port)) = &mut config.registry.listener
             && index > 0
             && !first.registry.is_listener_explicit
@@ -76,6 +87,7 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
             // Pick a free port, because other programs use the ports after the default (Kafka Connect uses 8083).
             *port = 0;
         }
+
         Ok(config)
     };
     (0..count).map(node).collect()
@@ -90,6 +102,7 @@ fn check_size(first: &NodeConfig, count: u16) -> Result<(), Vec<String>> {
     if found == 0 || found == usize::from(count) {
         return Ok(());
     }
+
     let dir = dir.display();
     Err(vec![format!(
         "{dir} contains a cluster of {found} nodes; start it with --nodes {found}, or pass a different directory with \

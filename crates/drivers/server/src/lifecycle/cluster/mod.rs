@@ -59,6 +59,7 @@ impl Cluster {
         if let Some((key, _)) = properties.iter().find(|(key, _)| ASSIGNED.contains(key)) {
             return Err(NodeError::Settings(vec![format!("the cluster sets {key} for each node; remove it")]));
         }
+
         let data = TempDir::create()?;
         let log_dirs = data.path.display().to_string();
         let defaults = [
@@ -67,12 +68,15 @@ impl Cluster {
             ("ottla.http.listener", "127.0.0.1:0"),
             ("ottla.registry.listener", "127.0.0.1:0"),
         ];
+
         let mut sources = Sources::default();
         for (key, value) in defaults.iter().chain(properties) {
             sources.put(key, *value, Origin::Flag("Cluster::start"));
         }
+
         let first = resolve(&sources).map_err(NodeError::Settings)?;
         first.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+
         let configs = cluster_configs(&sources, &first.node, nodes).map_err(NodeError::Settings)?;
         let mut cluster = Box::pin(Self::launch(configs, Faults::default(), |_| Router::new())).await?;
         cluster.data = Some(data);
@@ -95,6 +99,7 @@ impl Cluster {
         for config in configs {
             prepared.push(PreparedNode::bind(config).await?);
         }
+
         let voters: Vec<_> = prepared.iter_mut().filter_map(|node| as_voter(node.config())).collect();
         let configs = prepared.iter_mut().map(PreparedNode::config).map(|config| {
             if config.quorum.voters.iter().any(|(_, endpoint)| endpoint.port == 0) {
@@ -102,6 +107,7 @@ impl Cluster {
             }
             (config.node_id.get(), config.clone())
         });
+
         let configs = configs.collect();
         let routes = Arc::new(routes);
         let mut cluster =
@@ -109,6 +115,7 @@ impl Cluster {
         for node in prepared {
             cluster.run(node).await?;
         }
+
         Ok(cluster)
     }
 
@@ -168,6 +175,7 @@ impl Cluster {
         if !cfg!(target_os = "linux") {
             return;
         }
+
         let kafka = node.listeners.iter().flat_map(|listener| &listener.addresses);
         for address in kafka.chain(&node.http).chain(&node.registry) {
             match bind::reserve(*address) {
@@ -189,6 +197,7 @@ impl Cluster {
             node.kill().await;
         }
         self.reserved.remove(&id);
+
         let node = PreparedNode::bind(config).instrument(tracing::error_span!("node", id)).await?;
         self.run(node).await
     }
@@ -214,9 +223,11 @@ impl Cluster {
                 }
             }
         }
+
         for id in Vec::from_iter(self.configs.keys().copied()) {
             self.restart(id).await?;
         }
+
         self.ready().await
     }
 

@@ -52,6 +52,7 @@ pub async fn try_describe_defaults(
             result.unwrap_or(Err(PeerError::TimedOut.into())).map_err(failure)
         });
     }
+
     let (described, failed): (Vec<_>, Vec<_>) = queries.join_all().await.into_iter().partition(Result::is_ok);
     match failed.into_iter().filter_map(Result::err).min_by_key(|error| error.is_retriable) {
         Some(error) if described.is_empty() => Err(error),

@@ -92,10 +92,12 @@ pub async fn try_find_cluster(
             Err(why) => why,
         };
         is_retriable |= why.is_retriable();
+
         if worst.is_none() || !why.is_retriable() {
             worst = Some((node, why));
         }
     }
+
     let (node, why) = worst.expect("the caller passes at least one node");
     Err(JoinError { node: node.to_string(), why, is_retriable })
 }
@@ -121,19 +123,23 @@ async fn query_any_listener(connectors: &Connectors, node: &Endpoint, limit: Dur
     if !brokers.is_usable() {
         return query_with_timeout(controllers, node, limit).await;
     }
+
     let first = match query_with_timeout(brokers, node, limit).await {
         Ok(cluster) => return Ok(cluster),
         Err(error) => error,
     };
+
     let is_plaintext = [brokers, controllers].iter().all(|it| it.protocol() == SecurityProtocol::Plaintext);
     let is_down = matches!(&first, QueryError::Peer(PeerError::Unreachable(error))
         if matches!(error.failure, ConnectionFailure::Resolve | ConnectionFailure::Connect));
+
     // Do not retry without TLS after a rejection. The peer may be an impostor, and the retry could reveal a password.
     let is_rejected = matches!(&first, QueryError::Peer(error) if error.is_rejection());
     let is_downgrade = is_rejected && brokers.tls().is_some() && controllers.tls().is_none();
     if is_plaintext || is_down || is_downgrade {
         return Err(first);
     }
+
     query_with_timeout(controllers, node, limit).await.map_err(|second| {
         if first.to_string() == second.to_string() { first } else { QueryError::Both(first.into(), second.into()) }
     })
@@ -146,6 +152,7 @@ async fn query_with_timeout(connector: &Connector, node: &Endpoint, limit: Durat
 async fn query_node(connector: &Connector, node: &Endpoint) -> Result<Cluster, QueryError> {
     let mut connection = Connection::open(connector, node, Arc::from("ottla")).await?;
     let is_remote = !connection.is_local().map_err(PeerError::Broken)?;
+
     let requests = discovery::cluster_requests(connection.versions());
     let mut responses = Vec::new();
     for request in &requests {
@@ -159,6 +166,7 @@ async fn query_node(connector: &Connector, node: &Endpoint) -> Result<Cluster, Q
             result => responses.push(result?),
         }
     }
+
     Ok(Cluster { is_remote, ..discovery::read_cluster(node, connection.versions(), &responses)? })
 }
 

@@ -44,12 +44,14 @@ impl RetryingDisk {
                 Err(error) if matches!(Errno::from_io_error(&error), Some(Errno::MFILE | Errno::NFILE)) => error,
                 result => return result,
             };
+
             self.descriptors.open_files.evict_all();
             if attempt == 0 {
                 self.descriptors.waits.fetch_add(1, Ordering::Relaxed);
             } else {
                 std::thread::sleep(BACKOFF);
             }
+
             attempt += 1;
             if attempt % ATTEMPTS_PER_WARNING == FIRST_WARNING_ATTEMPT {
                 tracing::warn!(

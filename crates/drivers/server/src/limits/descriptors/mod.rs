@@ -45,6 +45,7 @@ impl Shares {
         let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
         let http_connections = part(32).min(MAX_HTTP_CONNECTIONS);
         let node_connections = part(32);
+
         let registry_connections = http_connections;
         let reserve = part(4).min(MAX_RESERVE);
         let others =
@@ -71,6 +72,7 @@ impl Descriptors {
     pub(crate) fn from_process_limit(nodes: usize) -> io::Result<Arc<Self>> {
         let limit = getrlimit(Resource::Nofile).current.and_then(|limit| usize::try_from(limit).ok());
         let limit = limit.unwrap_or(usize::MAX);
+
         let needed = nodes.saturating_mul(MIN_TOTAL);
         if limit < needed {
             let message = format!("the open file limit is {limit}; raise it to at least {needed} with `ulimit -n`");

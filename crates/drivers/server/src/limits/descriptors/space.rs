@@ -30,14 +30,17 @@ impl SpaceProbe {
         if self.overdue.lock().contains(path) {
             return None;
         }
+
         let (sender, result) = mpsc::channel();
         let overdue = Arc::clone(&self.overdue);
+
         let measured = path.to_owned();
         let probe = move || {
             let _ = sender.send(measure(&measured));
             overdue.lock().remove(&measured);
         };
         thread::Builder::new().name("ottla-space".to_owned()).spawn(probe).ok()?;
+
         match result.recv_timeout(TIMEOUT) {
             Ok(space) => space,
             Err(RecvTimeoutError::Disconnected) => None,

@@ -50,6 +50,7 @@ impl<O: Clone + Eq + Hash> Holdings<O> {
         let mut items = self.items.remove(&owner).unwrap_or_default();
         rank(&items).map(|old| self.ranking.remove(&old));
         edit(&mut items);
+
         if let Some(new) = rank(&items) {
             self.ranking.insert(new);
             self.items.insert(owner, items);

@@ -59,10 +59,13 @@ impl FairSemaphore {
         loop {
             let permit = self.acquire(Some(owner)).await;
             tokio::task::yield_now().await;
+
             if let Poll::Ready(output) = poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx))).await {
                 return output;
             }
+
             drop(permit);
+
             // Wait until `future` wakes this task.
             let mut is_woken = false;
             poll_fn(|_| if mem::replace(&mut is_woken, true) { Poll::Ready(()) } else { Poll::Pending }).await;
@@ -75,6 +78,7 @@ impl FairSemaphore {
             if owners.len() == owners.capacity() {
                 owners.retain(|_, semaphore| semaphore.strong_count() > 0);
             }
+
             let semaphore = Arc::new(Semaphore::new(self.permits_per_owner));
             owners.insert(owner.clone(), Arc::downgrade(&semaphore));
             semaphore

@@ -52,6 +52,7 @@ impl Connection {
         let net = &self.net;
         let deadline = authentication.deadline();
         let deleted_users = net.deleted_users.load(Ordering::SeqCst);
+
         let listener = net.security.listener(&self.origin.listener);
         let config = listener.sasl().expect("only connections on a SASL listener authenticate");
         let Outcome { response, authenticated, failure } =
@@ -65,6 +66,7 @@ impl Connection {
                         let injected = inject_fault(net, peer.listener_type, exchange.client_id(), &step).await;
                         (session, injected.unwrap_or(step))
                     };
+
                     let verified = tokio::select! {
                         verified = verify => verified,
                         () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
@@ -73,10 +75,12 @@ impl Connection {
                     authentication.on_verified(exchange, verified, config, net.clock.now())
                 }
             };
+
         response.map(|response| self.writer.push(response)).transpose()?;
         if let Some(failure) = failure {
             self.drain(self.audit(failure));
         }
+
         if let Some((mechanism, principal)) = authenticated {
             self.registration.peer.login.mechanism.get_or_init(|| mechanism);
             if mechanism != Mechanism::OAuthBearer {
@@ -87,10 +91,12 @@ impl Connection {
                     self.registration.peer.finish();
                 }
             }
+
             self.reader.set_max_frame(self.net.limits.max_frame_bytes);
             self.reader.set_skips_records(self.net.limits.is_frame_limit_derived);
             self.set_principal(principal);
         }
+
         Ok(())
     }
 
@@ -100,6 +106,7 @@ impl Connection {
             let user = self.authentication.as_ref().and_then(|it| it.principal()).map(Principal::name);
             self.net.security.audit().authentication_failed(&self.origin.listener, self.origin.address, user, reason);
         }
+
         let (Failure::Violation(reason) | Failure::Rejected(reason)) = failure;
         CloseReason::Unauthenticated(reason)
     }
@@ -109,6 +116,7 @@ impl Connection {
 async fn inject_fault(net: &Net, listener_type: ListenerType, client_id: &str, step: &Step) -> Option<Step> {
     let injector = net.injector.as_ref()?;
     let Step::Success(_, identity) = step else { return None };
+
     let own_login = net.security.connectors().borrow().brokers.sasl().map(|sasl| sasl.login.clone());
     let is_node = matches!(own_login, Some(Login::Password { username, .. }) if username == identity.principal.name());
     if is_node || listener_type == ListenerType::Controller {

@@ -22,24 +22,29 @@ impl Connection {
         if std::mem::take(&mut self.has_progressed) {
             self.last_progress = self.net.clock.mono();
         }
+
         if self.deferred.as_ref().is_some_and(|frame| self.is_deferred_next() && self.is_for_authentication(frame))
             && let Some(frame) = self.deferred.take()
         {
             self.registration.peer.held_bytes.store(frame.charge.bytes(), Ordering::Relaxed);
             return Box::pin(self.authenticate(frame)).await;
         }
+
         let wants_to_write = !self.writer.is_empty();
         let wants_to_read = self.wants_requests() && !self.is_waiting_for_memory;
         self.update_stall(wants_to_write, wants_to_read);
+
         let deadline = match &self.draining {
             Some((_, deadline)) => Some(*deadline),
             None => self.authentication.as_ref().and_then(|it| it.deadline()).into_iter().chain(self.muted_until).min(),
         };
+
         let semaphore = self.expensive_semaphore();
         let is_expensive = semaphore.is_some();
         let transport = &self.transport;
         let peer = &self.registration.peer;
         let net = &self.net;
+
         // Other threads may send responses directly only if this task has no unsent bytes and nothing to do after a
         // response. A deferred frame must be submitted after a response, and a draining connection must be closed.
         let may_send = self.writer.is_empty() && self.deferred.is_none() && self.draining.is_none();
@@ -53,16 +58,20 @@ impl Connection {
             () = sleep_until(net, deadline), if deadline.is_some() => {}
             () = idle.as_mut() => self.check_idle(idle)?,
         }
+
         peer.stalled_since.set(None);
         peer.starved_since.set(None);
+
         if wants_to_read && self.reader.is_large() {
             self.read_permit = Arc::clone(&net.semaphores.large_read).acquire_owned().await.ok();
         }
+
         if let Some(permit) = permit
             && let Some(frame) = self.deferred.take()
         {
             self.submit_expensive(frame, permit).await?;
         }
+
         Ok(())
     }
 
@@ -96,6 +105,7 @@ impl Connection {
         let received_bytes = self.reader.received() as u64;
         let deferred_bytes = self.deferred.as_ref().map_or(0, |frame| frame.charge.bytes());
         peer.held_bytes.store(received_bytes + deferred_bytes + self.writer.held_bytes(), Ordering::Relaxed);
+
         let waits_for_client = wants_to_write || (wants_to_read && received_bytes > 0);
         peer.stalled_since.set(waits_for_client.then_some(self.last_progress));
         peer.starved_since.set(self.is_waiting_for_memory.then_some(self.last_progress));
@@ -110,6 +120,7 @@ impl Connection {
         if idle_for >= self.net.limits.max_idle && !is_awaiting_response {
             return Err(CloseReason::Idle);
         }
+
         let rest = self.net.limits.max_idle.saturating_sub(idle_for).max(Duration::from_secs(1));
         idle.as_mut().reset(tokio::time::Instant::now() + rest);
         Ok(())

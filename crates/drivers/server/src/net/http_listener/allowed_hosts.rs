@@ -85,11 +85,13 @@ impl AllowedHosts {
         }
         let Ok(authority) = Authority::try_from(host) else { return false };
         let host = authority.host();
+
         // The public DNS resolves neither IP addresses nor dotless names, such as Compose service names. An attacker
         // therefore cannot rebind them.
         if !host.contains('.') || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
             return true;
         }
+
         let host = normalize(host);
         self.patterns.iter().any(|pattern| match pattern.strip_prefix('.') {
             Some(domain) => host == domain || host.ends_with(pattern),

@@ -90,10 +90,12 @@ impl Connections {
             slot.task.iter().for_each(AbortHandle::abort);
             slot.waker.wake_by_ref();
         }
+
         let slot =
             Slot { stream: Some(stream), last_use: 0, task: None, waker: Waker::noop().clone(), is_upgraded: false };
         let slot = Arc::new(Mutex::new(slot));
         table.insert(Arc::clone(&slot), owner);
+
         Socket {
             handle: Handle { connections: Arc::clone(self), slot },
             idle: Box::pin(sleep(self.limits.idle_timeout)),
@@ -154,6 +156,7 @@ impl Socket {
             self.idle.as_mut().reset(Instant::now() + self.handle.connections.limits.idle_timeout);
             return result;
         }
+
         slot.waker.clone_from(cx.waker());
         if slot.is_upgraded {
             result
@@ -168,6 +171,7 @@ impl Drop for Socket {
         let mut table = self.handle.connections.table.lock();
         let mut slot = self.handle.slot.lock();
         table.remove(slot.last_use);
+
         // The task and its waker refer back to this slot.
         slot.stream = None;
         slot.task = None;

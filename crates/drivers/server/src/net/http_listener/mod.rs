@@ -49,6 +49,7 @@ pub(crate) fn serve_router(
         connections: Connections::new(limits),
         accept_batch: accept_batch(limits.max_connections),
     });
+
     for socket in sockets {
         tokio::spawn(Arc::clone(&server).accept(socket).in_current_span());
     }
@@ -73,11 +74,13 @@ impl Server {
             // Disable Nagle's algorithm, so that small responses are not delayed. A failure only costs latency, so it
             // is ignored.
             drop(stream.set_nodelay(true));
+
             let address = address.ip().to_canonical();
             let socket = self.connections.add(stream, Owner::at(address));
             let handle = socket.handle.clone();
             let task = tokio::spawn(Arc::clone(&self).handshake(socket, address).in_current_span());
             handle.set_task(task.abort_handle());
+
             // Let the connections read their requests before a long queue of newer ones can evict them.
             if accepted.is_multiple_of(self.accept_batch) {
                 tokio::task::yield_now().await;
@@ -93,6 +96,7 @@ impl Server {
         let Some(tls) = listener.tls() else {
             return Box::pin(self.serve(socket, peer(Principal::anonymous()), deadline, &handle)).await;
         };
+
         if let Ok(Ok((stream, principal))) = timeout_at(deadline, tls.accept(socket, address)).await {
             Box::pin(self.serve(stream, peer(principal), deadline, &handle)).await;
         }
@@ -110,19 +114,23 @@ impl Server {
         let service = service_fn(move |mut request: Request<Incoming>| {
             used.touch(None);
             request.extensions_mut().insert(Arc::clone(&sender));
+
             router.call(request).map(|Ok(response)| match response.extensions().get::<Disconnect>() {
                 Some(Disconnect) => Err("the handler has closed the connection"),
                 None => Ok(response),
             })
         });
+
         let connection =
             http1::Builder::new().max_buf_size(MAX_BUFFER_BYTES).serve_connection(TokioIo::new(stream), service);
         let mut connection = pin!(connection.with_upgrades());
+
         // Ignore connection errors: they mean only that the client disconnected or did not send HTTP.
         let run = async {
             if timeout_at(deadline, connection.as_mut()).await.is_ok() {
                 return;
             }
+
             if self.security.requires_authentication() && !peer.has_authenticated() {
                 connection.as_mut().graceful_shutdown();
                 drop(timeout(CLOSE_TIMEOUT, connection).await);
@@ -131,6 +139,7 @@ impl Server {
             }
         };
         peer.run_in_turns(run).await;
+
         // If the stream is still open, it was upgraded to a WebSocket.
         handle.mark_upgraded();
     }

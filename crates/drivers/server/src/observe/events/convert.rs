@@ -40,6 +40,7 @@ pub(super) fn text_bytes(event: &Event) -> Option<usize> {
             bytes += text.len();
         }
     });
+
     Some(bytes)
 }
 
@@ -59,9 +60,11 @@ pub(super) fn to_record(event: &Event) -> Record {
         }
         None => Record::new(key, kind, Id::Broker(event.node.get())).with("resource", subject),
     };
+
     if event.kind.level() == Level::Alarm || kind == "part.offline" {
         record.level = ottla_timeline::Level::Alarm;
     }
+
     record.trigger = trigger(event);
     event.kind.fields(&mut |name, value| {
         let value = match value {
@@ -72,6 +75,7 @@ pub(super) fn to_record(event: &Event) -> Record {
         };
         record.d.insert(name.to_owned(), value);
     });
+
     record
 }
 

@@ -43,6 +43,7 @@ impl Copies {
     pub(super) async fn send(&mut self) -> Result<(), String> {
         let targets = self.driver.with_image(|image| self.targets(image));
         self.positions.retain(|known, _| targets.iter().any(|(target, _)| target == known));
+
         let positions = join_all(targets.iter().map(|(target, endpoint)| self.send_to(*target, endpoint))).await;
         let mut result = Ok(());
         for ((target, _), position) in targets.into_iter().zip(positions) {
@@ -51,6 +52,7 @@ impl Copies {
                 Err(error) => result = Err(format!("cannot copy events to broker {}: {error}", target.0)),
             }
         }
+
         result
     }
 
@@ -70,19 +72,23 @@ impl Copies {
         let log = Arc::clone(&self.log);
         let read = spawn_blocking(move || log.lines(position, Some(log.node())));
         let (lines, end) = read.await.map_err(|error| error.to_string())?;
+
         let mut connection = Reconnecting::new(EVENTS_CLIENT_ID, &self.endpoints);
         let mut batch = String::new();
         for (index, line) in lines.iter().enumerate() {
             batch.push_str(line);
             batch.push('\n');
+
             if batch.len() < REQUEST_BYTES && index + 1 < lines.len() {
                 continue;
             }
+
             let request = StoreEventsRequest { lines: std::mem::take(&mut batch) }.to_request();
             let response = connection.send(endpoint, &request.into(), REQUEST_TIMEOUT).await;
             let ResponseBody::DescribeCluster(response) = response.map_err(|error| error.to_string())? else {
                 return Err("the response does not match the request".to_owned());
             };
+
             match StoreEventsRequest::read(&response) {
                 Ok(_) => {}
                 // The broker keeps no history, which readers learn from the broker itself.
@@ -90,6 +96,7 @@ impl Copies {
                 Err(error) => return Err(error.name().to_owned()),
             }
         }
+
         Ok(end)
     }
 }

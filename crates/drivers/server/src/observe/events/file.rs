@@ -29,6 +29,7 @@ pub(super) fn read(path: &Path, max_bytes: usize) -> History {
             }
         }
     }
+
     history
 }
 
@@ -70,6 +71,7 @@ impl Writer {
             position = 0;
             size_bytes = 0;
         }
+
         let (lines, end) = lines_from(position);
         let new_bytes: usize = lines.iter().map(|json| FRAMING_BYTES + json.len()).sum();
         if !lines.is_empty() {
@@ -80,6 +82,7 @@ impl Writer {
                 write_lines(&OpenOptions::new().append(true).open(path)?, &lines)?;
             }
         }
+
         *self = Self { position: end, size_bytes: size_bytes + new_bytes };
         Ok(())
     }
@@ -98,6 +101,7 @@ fn replace(path: &Path, lines: &[Arc<str>]) -> io::Result<()> {
     let temporary = path.with_extension("events.tmp");
     let file = File::create(&temporary)?;
     write_lines(&file, lines)?;
+
     // Without the flush, a power loss could leave neither version.
     if path.exists() {
         file.sync_data()?;

@@ -139,9 +139,11 @@ impl EventLog {
         if !self.is_enabled() {
             return;
         }
+
         let mut queue = self.queue.lock();
         let limit = &mut queue.limits[category as usize];
         let is_first = limit.queued_bytes == 0 && limit.dropped == 0;
+
         let mut rate = limit.rate;
         if rate.take(1.0, EVENTS_PER_SECOND, BURST_SECONDS, now.as_micros()) >= 0.0
             && limit.queued_bytes < self.max_bytes / Category::ALL.len()
@@ -154,6 +156,7 @@ impl EventLog {
             limit.dropped += 1;
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }
+
         drop(queue);
         if is_first {
             self.changed.send_replace(());
@@ -172,6 +175,7 @@ impl EventLog {
             record.key.seq = self.next_seq.fetch_add(1, Ordering::Relaxed);
             history.insert(&record);
         }
+
         history
     }
 
@@ -186,6 +190,7 @@ impl EventLog {
             limit.queued_bytes = 0;
             limit.dropped = 0;
         }
+
         entries
     }
 }

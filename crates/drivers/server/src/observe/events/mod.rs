@@ -1,8 +1,8 @@
 //! The node's event history, which `ottla cluster events` reads (ADR 0035).
 //!
 //! Under the core lock, an event is only copied to a bounded queue. Two tasks follow the history independently, so that
-//! a hung disk cannot keep the other nodes from learning about it: one writes its file, and one sends this node's events
-//! to other brokers. Neither runs while nothing happens.
+//! a hung disk cannot keep the other nodes from learning about it: one writes its file, and one sends this node's
+//! events to other brokers. Neither runs while nothing happens.
 
 mod convert;
 mod copies;
@@ -49,6 +49,7 @@ impl EventTasks {
             let copies = Copies::new(Arc::clone(log), Arc::clone(driver), endpoints.clone());
             tasks.spawn(copy(copies, rounds()).in_current_span());
         }
+
         Self { tasks, running }
     }
 
@@ -107,6 +108,7 @@ impl Rounds {
             State::Failing { since, .. } => since.elapsed().clamp(RETRY_DELAY, MAX_RETRY_DELAY),
             State::Stopping => return false,
         };
+
         let due = async {
             sleep(PAUSE).await;
             let _ = timeout(limit, self.changed.changed()).await;
@@ -115,6 +117,7 @@ impl Rounds {
             () = due => {}
             _ = self.running.changed() => self.state = State::Stopping,
         }
+
         true
     }
 
