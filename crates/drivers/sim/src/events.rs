@@ -13,11 +13,13 @@ pub fn line(node: Option<NodeId>, incarnation: u32, now_us: u64, event: &Event) 
     if let Some(node) = node {
         out.insert("of_node".to_owned(), node.get().into());
     }
+
     out.insert("incarnation".to_owned(), incarnation.into());
     out.insert("seq".to_owned(), event.seq.into());
     out.insert("t_us".to_owned(), now_us.into());
     out.insert("wall_ms".to_owned(), event.wall.get().into());
     out.insert("kind".to_owned(), event.kind.name().into());
+
     out.insert("subject".to_owned(), event.kind.subject().into());
     out.insert("cause".to_owned(), event.describe_cause().into());
     event.kind.fields(&mut |name, value| {
@@ -29,5 +31,6 @@ pub fn line(node: Option<NodeId>, incarnation: u32, now_us: u64, event: &Event) 
         };
         out.insert(name.to_owned(), value);
     });
+
     Value::Object(out).to_string()
 }

@@ -387,6 +387,7 @@ impl History {
                 .filter(move |r| r.value.is_err() || !self.exempts_invalidated(check, tp, r.offset, op.completed));
             valid.map(move |r| (tp, r))
         });
+
         let received = self.share_operations().filter_map(move |(_, kind)| match kind {
             ShareOp::Receive { tp, record, .. } if !self.exempts_invalidated(check, tp, record.offset, 0) => {
                 Some((tp, record))

@@ -22,6 +22,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     if history.share_rules.is_some_and(|rules| rules.is_read_committed) {
         for (tp, offset, deliveries) in Deliveries::of(history).iter() {
             if history.final_log(tp).is_some_and(|log| log.transactions.is_uncommitted(offset)) {
@@ -30,5 +31,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }

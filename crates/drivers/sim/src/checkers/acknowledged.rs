@@ -36,6 +36,7 @@ pub(super) fn by_partition<'a>(history: &'a History, check: &'static str) -> Ord
         if send.outcome != Outcome::Ok || tp.id.is_none() {
             continue;
         }
+
         let Some(base) = base else { continue };
         let end = base.saturating_add_unsigned(values.len() as u64);
         if !history.exempts_invalidated(check, tp, end - 1, send.completed) {
@@ -44,5 +45,6 @@ pub(super) fn by_partition<'a>(history: &'a History, check: &'static str) -> Ord
             batches.all.push(Acknowledged { send, offsets: base..end });
         }
     }
+
     partitions
 }

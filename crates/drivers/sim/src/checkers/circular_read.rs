@@ -19,6 +19,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         writers.filter(|writer| !transactions.all[*writer].is_exposed).collect()
     };
     let sources: Vec<_> = transactions.all.iter().map(sources_of).collect();
+
     // Repeatedly remove each transaction that read from none of the remaining transactions, because it cannot be in a
     // cycle. Transactions normally read from earlier ones, so few rounds are needed.
     let mut remaining: OrdSet<usize> = (0..sources.len()).collect();
@@ -29,10 +30,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 remaining.remove(&at);
             }
         }
+
         if remaining.len() == count {
             break;
         }
     }
+
     // Every remaining transaction read from a remaining transaction. Following these dependencies for `remaining.len()`
     // steps therefore ends inside a cycle.
     let walk = std::iter::successors(remaining.first(), |at| sources[**at].intersection(&remaining).next());

@@ -30,6 +30,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }
 
@@ -41,6 +42,7 @@ fn observed_values(history: &History, tp: &Tp) -> Vec<(i64, u64, u64)> {
             out.extend((base..).zip(values).map(|(offset, (id, _))| (offset, *id, op.completed)));
         }
     }
+
     for (op, at, _, response) in history.polls() {
         if at == tp {
             out.extend(
@@ -48,5 +50,6 @@ fn observed_values(history: &History, tp: &Tp) -> Vec<(i64, u64, u64)> {
             );
         }
     }
+
     out
 }

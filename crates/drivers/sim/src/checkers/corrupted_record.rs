@@ -14,6 +14,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             sent.extend(values.iter().map(|(id, timestamp)| (*id, (tp, *timestamp))));
         }
     }
+
     let mut found = Vec::new();
     for (tp, record) in history.observed_records(NAME) {
         // If the simulated disk dropped an fsync, records may be corrupt on disk, and the broker serves them unchanged.
@@ -44,5 +45,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

@@ -84,6 +84,7 @@ impl<'a> Deliveries<'a> {
                 _ => {}
             }
         }
+
         all
     }
 

@@ -20,6 +20,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     (persisted.map(|it| it.count).fold(0, i16::max) + 1, highest + 1)
                 }
             };
+
             if !(lowest..=highest.min(rules.delivery_limit)).contains(&delivery.count) {
                 let counts = Vec::from_iter(earlier.iter().map(|it| it.count));
                 let limit = rules.delivery_limit;
@@ -29,5 +30,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }

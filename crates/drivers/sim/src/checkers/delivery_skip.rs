@@ -15,16 +15,19 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for op in &history.operations {
         let OpKind::Commit { group, tp, offset } = &op.kind else { continue };
         groups.insert(op.process, group);
+
         if op.outcome == Outcome::Ok && tp.id.is_some() {
             let highest = committed.entry((group, tp)).or_insert(*offset);
             *highest = (*highest).max(*offset);
         }
     }
+
     for op in &history.operations {
         if let OpKind::Own { group, .. } = &op.kind {
             groups.insert(op.process, group);
         }
     }
+
     let mut delivered: OrdMap<_, OrdSet<i64>> = OrdMap::new();
     let mut read_committed_groups = OrdSet::new();
     for (op, tp, _, response) in history.polls() {
@@ -33,12 +36,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             delivered.entry((*group, tp)).or_default().extend(response.records.iter().map(|record| record.offset));
         }
     }
+
     let [all, visible] = [false, true].map(|is_read_committed| retained_offsets(history, is_read_committed));
     let mut found = Vec::new();
     for ((group, tp), committed) in committed {
         let delivered = delivered.get(&(group, tp));
         let retained = if read_committed_groups.contains(group) { &visible } else { &all };
         let below = retained.get(tp).into_iter().flat_map(|retained| retained.range(..committed)).copied();
+
         let is_skipped = |offset| delivered.is_none_or(|delivered| !delivered.contains(&offset));
         if let Some(skipped) = first_unexcused(history, NAME, tp, below, is_skipped) {
             let detail = format!(
@@ -47,5 +52,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

@@ -19,17 +19,21 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             session_ends.entry((&**member, op.server)).or_default().push(op.completed);
         }
     }
+
     let held_until = |delivery: &Delivery<'_>| {
         let renewals = delivery.confirmed().filter(|(_, verdict)| *verdict == Verdict::Renew).map(|(op, _)| op.invoked);
         let expiry = renewals.fold(delivery.op.completed, u64::max) + rules.lock_ms * 1000;
+
         let acknowledged = delivery
             .acknowledgements
             .iter()
             .filter(|(_, verdict)| *verdict != Verdict::Renew)
             .map(|(op, _)| op.invoked);
+
         let ends = session_ends.get(&(delivery.member, delivery.op.server)).into_iter().flatten().copied();
         acknowledged.chain(ends.filter(|at| *at >= delivery.op.completed)).fold(expiry, u64::min)
     };
+
     let mut found = Vec::new();
     for (tp, offset, deliveries) in Deliveries::of(history).iter() {
         for (index, delivery) in deliveries.iter().enumerate() {
@@ -43,5 +47,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }

@@ -26,9 +26,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             owned.entry((group, tp)).or_default().push(op);
         }
     }
+
     let mut found = Vec::new();
     for ((group, tp), mut owners) in owned {
         owners.sort_by_key(|op| op.invoked);
+
         // Of the ownership periods visited so far, the one that ends last.
         let mut last_to_end: Option<&Operation> = None;
         for op in owners {
@@ -40,6 +42,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                         || was_renewed_in_vain(circumstances, other, op)
                 })
             });
+
             if !is_exempt && let Some(other) = overlapping {
                 let detail = format!(
                     "{tp} of {group} was owned by process {} from {} to {} us and by process {} from {} to {} us",
@@ -47,11 +50,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 );
                 found.push(Anomaly { name: NAME, detail });
             }
+
             if last_to_end.is_none_or(|other| other.completed < op.completed) {
                 last_to_end = Some(op);
             }
         }
     }
+
     found
 }
 

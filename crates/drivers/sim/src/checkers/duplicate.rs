@@ -14,6 +14,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             may_repeat.extend(values.iter().map(|(id, _)| *id));
         }
     }
+
     let mut places: OrdMap<_, OrdSet<_>> = OrdMap::new();
     // A retry by topic name may reach a re-created topic, so each topic id may hold the value once.
     for (tp, record) in history.observed_records(NAME).filter(|(tp, _)| tp.id.is_some()) {
@@ -21,6 +22,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             places.entry((value.id, tp.id)).or_default().insert((tp.clone(), record.offset));
         }
     }
+
     places
         .into_iter()
         .filter(|((id, _), places)| {

@@ -29,9 +29,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
             _ => continue,
         };
+
         if history.exempts_stale(NAME, op) {
             continue;
         }
+
         let is_authoritative = op.server.is_none() || matches!(op.kind, OpKind::JoinOrHeartbeat { .. });
         // A static member that has left temporarily has a negative epoch.
         for (group, member, epoch) in epochs.into_iter().filter(|(.., epoch)| *epoch >= 0) {
@@ -43,11 +45,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let detail = format!("the epoch of {owner} decreased from {highest} to {epoch} at {} us", op.completed);
                 found.push(Anomaly { name: NAME, detail });
             }
+
             if is_authoritative {
                 let top = observed.last().map_or(epoch, |(_, top)| epoch.max(*top));
                 observed.push((op.completed, top));
             }
         }
     }
+
     found
 }

@@ -14,17 +14,20 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if tp.id.is_none() {
             return;
         }
+
         let first = *at.entry((tp.clone(), offset)).or_insert(id);
         if first != id {
             let detail = format!("{tp} offset {offset} holds value {first}, and value {id} ({source})");
             found.push(Anomaly { name: NAME, detail });
         }
     };
+
     for (tp, record) in history.observed_records(NAME) {
         if let Ok(value) = &record.value {
             observe(tp, record.offset, value.id, "read");
         }
     }
+
     for (op, tp, values, base) in history.sends().filter(|(op, ..)| op.outcome == Outcome::Ok) {
         if let Some(base) = base {
             for (offset, (id, _)) in (base..).zip(values) {
@@ -35,6 +38,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found.dedup();
     found
 }

@@ -23,11 +23,14 @@ struct Sent {
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut sends: Vec<_> = history.sends().collect();
     sends.sort_by_key(|(op, ..)| op.invoked);
+
     let mut sends = sends.into_iter().peekable();
     let mut ends: Vec<_> = history.operations.iter().filter_map(|op| reported_end(op).map(|end| (op, end))).collect();
     ends.sort_by_key(|(op, _)| op.completed);
+
     let mut sent: OrdMap<_, Sent> = OrdMap::new();
     let mut known_ends: OrdMap<&Tp, i64> = OrdMap::new();
+
     // Each send so far, as (partition, lowest offset of its first attempt, acknowledged offset, number of records).
     let mut attempts = Vec::new();
     let mut found = Vec::new();
@@ -62,6 +65,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }
 

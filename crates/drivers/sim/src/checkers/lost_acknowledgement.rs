@@ -21,6 +21,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if let Some((_, second)) = outcomes.next() {
             report(format!("{tp}@{offset} was finished twice: {confirmation}, and {second}"));
         }
+
         for delivery in deliveries {
             let is_deposed = delivery.leader_epoch < finished.leader_epoch;
             let is_late = if is_deposed {
@@ -30,10 +31,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 // the state only after that.
                 delivery.op.completed > finished.op.completed || delivery.leader_epoch > finished.leader_epoch
             };
+
             if history.is_unexcused(NAME, is_late, Excuse::LeaderChange, |_| is_deposed) {
                 report(format!("{tp}@{offset} had {delivery}, despite {confirmation}"));
             }
         }
     }
+
     found
 }

@@ -31,18 +31,21 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             commits.entry((group, tp)).or_default().push(Stored { offset: *offset, invoked: op.invoked, until });
         }
     }
+
     for resolved in Transactions::of(history, NAME).all.iter().filter(|it| it.is_committed() != Some(false)) {
         let Some(input) = &resolved.transaction.input else { continue };
         let invoked = match resolved.transaction.commit_invoked {
             Some(commit_invoked) if !resolved.is_exposed => commit_invoked,
             _ => resolved.op.invoked,
         };
+
         let until =
             if resolved.op.outcome == Outcome::Ok && !resolved.is_exposed { resolved.op.completed } else { u64::MAX };
         for (tp, offset) in &input.offsets {
             commits.entry((&input.group, tp)).or_default().push(Stored { offset: *offset, invoked, until });
         }
     }
+
     let mut found = Vec::new();
     for op in &history.operations {
         let OpKind::Committed { group, tp, offset: Some(returned) } = &op.kind else { continue };
@@ -50,6 +53,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if tp.id.is_none() {
             continue;
         }
+
         let acknowledged = commits.iter().filter(|it| it.until < op.invoked);
         // Among the commits acknowledged before the OffsetFetch was sent, take the latest start time. Any commit that
         // completed before that start time has been replaced.
@@ -62,6 +66,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             -1 => replaced_until.is_none(),
             _ => commits.iter().filter(may_be_returned).any(|it| it.offset == *returned),
         };
+
         if !is_valid {
             let last = commits.iter().rfind(|it| it.until < op.invoked).map(|it| it.offset);
             let detail = format!(
@@ -72,5 +77,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

@@ -16,12 +16,14 @@ fn missing(history: &History) -> Vec<(&Operation, &Tp, u64, Option<i64>)> {
         .filter_map(|(_, record)| record.value.as_ref().ok())
         .map(|value| value.id)
         .collect();
+
     let mut out = Vec::new();
     for (op, tp, values, base) in history.sends() {
         let is_acked = matches!(op.kind, OpKind::Send { acks, .. } if acks != 0) && op.outcome == Outcome::Ok;
         if !is_acked || is_compacted(history, tp) || tp.id.is_none() {
             continue;
         }
+
         for (i, (id, _)) in (0..).zip(values) {
             let offset = base.map(|b| b + i);
             let is_missing = !seen.contains(id) && !may_be_deleted(history, tp, offset);
@@ -32,6 +34,7 @@ fn missing(history: &History) -> Vec<(&Operation, &Tp, u64, Option<i64>)> {
             }
         }
     }
+
     out
 }
 

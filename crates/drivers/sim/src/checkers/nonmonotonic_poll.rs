@@ -22,9 +22,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     );
                     found.push(Anomaly { name: NAME, detail });
                 }
+
                 last = Some(record.offset);
             }
         }
     }
+
     found
 }

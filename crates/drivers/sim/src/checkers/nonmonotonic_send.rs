@@ -13,6 +13,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut batches = batches.all;
         batches.retain(|batch| matches!(batch.send.kind, OpKind::Send { is_exactly_once: true, .. }));
         batches.sort_by_key(|batch| (batch.send.process, batch.send.invoked, batch.offsets.start));
+
         for (first, next) in batches.iter().zip(batches.iter().skip(1)) {
             if first.send.process == next.send.process && next.offsets.start < first.offsets.start {
                 let detail = format!(
@@ -23,5 +24,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }

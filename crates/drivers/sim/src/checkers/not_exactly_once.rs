@@ -38,6 +38,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     let retained = retained_offsets(history, true);
     for ((group, tp), Progress { committed, uncertain }) in partitions {
         let (Some(retained), Some((last, _))) = (retained.get(tp), committed.last_key_value()) else { continue };
@@ -48,5 +49,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             )));
         }
     }
+
     found
 }

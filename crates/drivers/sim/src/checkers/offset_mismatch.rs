@@ -29,6 +29,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     for (tp, record) in history.observed_records(NAME).filter(|(tp, _)| tp.id.is_some()) {
         let Ok(value) = &record.value else { continue };
         if let Some((acked_tp, offset)) = acked.get(&value.id)
@@ -44,5 +45,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

@@ -15,11 +15,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for (tp, final_log) in &history.final_logs {
         let present: OrdSet<i64> = final_log.records.iter().map(|record| record.offset).collect();
         let newest = newest(final_log);
+
         // Compaction may remove a record if it is aborted or a newer one has the same key.
         let is_superseded = |id, offset| {
             final_log.transactions.is_uncommitted(offset)
                 || newest.get(&key_of(id)).is_some_and(|newest: &i64| *newest > offset)
         };
+
         for (op, _, _, response) in history.polls().filter(|(_, polled, ..)| *polled == tp) {
             for record in &response.records {
                 let Ok(value) = &record.value else { continue };
@@ -40,5 +42,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }

@@ -15,6 +15,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for PollSequence { process, tp, polls } in poll_sequences(history) {
         let is_read_committed = polls.iter().any(|(.., response)| response.is_read_committed);
         let Some(retained) = (if is_read_committed { &committed } else { &all }).get(tp) else { continue };
+
         // The next offset that the client should receive.
         let mut next = polls.first().map_or(0, |(_, from, _)| *from);
         for (op, _, response) in polls {
@@ -30,9 +31,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     );
                     found.push(Anomaly { name: NAME, detail });
                 }
+
                 next = next.max(record.offset + 1);
             }
         }
     }
+
     found
 }

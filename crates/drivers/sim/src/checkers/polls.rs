@@ -21,12 +21,14 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
             restarts.entry((op.process, &tp.topic, tp.partition)).or_default().push(op);
         }
     }
+
     // Counts how often the client had discarded its position in the partition before a poll. Polls with the same count
     // belong to the same assignment.
     let assignment = |poll: &Operation, tp: &Tp| {
         let all = restarts.get(&(poll.process, &tp.topic, tp.partition)).map_or(&[][..], Vec::as_slice);
         all.iter().filter(|op| op.invoked <= poll.invoked && discards_position(op, tp)).count()
     };
+
     let mut open: OrdMap<(u32, &Tp), (usize, PollSequence<'_>)> = OrdMap::new();
     let mut done = Vec::new();
     for op in &history.operations {
@@ -39,6 +41,7 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
             }
             continue;
         };
+
         if tp.id.is_none() {
             // Before v13, Fetch identifies a topic by name only (KIP-516). This poll may have reached either a
             // re-created topic or its predecessor. Records from either topic advance the client's position, as in
@@ -50,6 +53,7 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
             }
             continue;
         }
+
         let number = assignment(op, tp);
         // A client outside a group may rewind on purpose.
         let is_rewind = |polls: &[(&Operation, i64, &PollResponse)]| {
@@ -59,9 +63,11 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
         if open.get(&key).is_some_and(|(open, sequence)| *open != number || is_rewind(&sequence.polls)) {
             done.extend(open.remove(&key).map(|(_, sequence)| sequence));
         }
+
         let new = || (number, PollSequence { process: op.process, tp, polls: Vec::new() });
         open.entry(key).or_insert_with(new).1.polls.push((op, *from, response));
     }
+
     done.extend(open.into_values().map(|(_, sequence)| sequence));
     done
 }

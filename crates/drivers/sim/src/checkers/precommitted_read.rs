@@ -21,5 +21,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

@@ -20,5 +20,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }

@@ -23,7 +23,9 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
             bounds.entry(tp).or_default().push((op.completed, *low));
         }
     }
+
     let mut found = Vec::new();
+
     // A deposed leader does not learn of the deletions that its successor confirms.
     let is_authoritative = |op: &Operation, tp: &Tp| tp.id.is_some() && !history.exempts_stale(NAME, op);
     for (op, tp, _, response) in history.polls().filter(|(op, tp, ..)| is_authoritative(op, tp)) {
@@ -46,6 +48,7 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }
 
@@ -62,6 +65,7 @@ fn deleted_topics(history: &History) -> Vec<Anomaly> {
                 None => continue,
             },
         };
+
         let mut candidates = history
             .incarnations
             .iter()
@@ -73,6 +77,7 @@ fn deleted_topics(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }
 
@@ -82,17 +87,20 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
     for (op, tp, values, _) in history.sends() {
         sent.extend(values.iter().map(|(id, _)| (*id, (op, tp))));
     }
+
     let mut found = Vec::new();
     for (tp, record) in history.observed_records(NAME) {
         let Ok(value) = &record.value else { continue };
         if tp.id.is_none() {
             continue;
         }
+
         let Some((op, sent_to)) = sent.get(&value.id) else { continue };
         let until = if op.outcome == Outcome::Ok { op.completed } else { u64::MAX };
         let may_exist = |until| history.incarnations_of(tp).any(|incarnation| incarnation.may_exist(op.invoked, until));
         let may_hold = sent_to.may_equal(tp) && may_exist(until);
         let is_inherited = sent_to.has_same_name(tp) && !may_hold && !history.incarnations.is_empty();
+
         // A network partition can hold back an attempt until after its retry has succeeded. Before v13, Produce
         // identifies a topic by name only, so that attempt may reach a re-created topic.
         if history.is_unexcused(NAME, is_inherited, Excuse::LateRequest, |circumstances| {
@@ -104,5 +112,6 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

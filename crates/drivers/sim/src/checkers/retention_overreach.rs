@@ -47,6 +47,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     found
 }
 
@@ -63,6 +64,7 @@ pub(super) fn deleted_up_to<'a>(operations: impl IntoIterator<Item = &'a Operati
             highest = highest.max(low_watermark.unwrap_or(all));
         }
     }
+
     highest
 }
 
@@ -77,5 +79,6 @@ fn acknowledged(history: &History, tp: &Tp) -> OrdMap<i64, i64> {
             out.extend(valid.map(|(offset, (_, timestamp))| (offset, *timestamp)));
         }
     }
+
     out
 }

@@ -21,7 +21,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let detail = format!("the start offset had reached {highest}: {op}");
             found.push(Anomaly { name: NAME, detail });
         }
+
         seen.push((op.completed, *start_offset));
     }
+
     found
 }

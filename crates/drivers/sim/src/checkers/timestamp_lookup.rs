@@ -47,6 +47,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             wrong(format!("offset {} has timestamp {}", record.offset, record.timestamp));
         }
     }
+
     found
 }
 

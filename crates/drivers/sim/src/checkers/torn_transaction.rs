@@ -20,12 +20,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 fn find_tear(resolved: &Resolved<'_>, history: &History) -> Option<String> {
     let is_committed = resolved.is_committed()?;
+
     // Skip batches that have no marker. They are reported separately, as `hanging-transaction`.
     let mut markers = resolved.batches.iter().filter_map(|(tp, batch)| Some((tp, batch.offsets.start, batch.marker?)));
     if let Some((tp, offset, marker)) = markers.find(|(.., marker)| marker.is_commit != is_committed) {
         let result = if marker.is_commit { "committed" } else { "aborted" };
         return Some(format!("the batch at {tp}@{offset} was {result} by the marker at offset {}", marker.offset));
     }
+
     let is_stored = |id: &&u64| resolved.batches.iter().any(|(_, batch)| batch.values.contains(id));
     let missing = resolved.transaction.values.iter().find(|id| is_committed && history.is_drained && !is_stored(id))?;
     Some(format!("value {missing} of a committed transaction is not in any log"))

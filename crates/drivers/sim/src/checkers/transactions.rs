@@ -58,12 +58,14 @@ impl<'a> Transactions<'a> {
                 all[*at].batches.push((tp, batch));
             }
         }
+
         for at in 0..all.len() {
             let is_exposed = history.exempts(check, Excuse::LateRequest, |circumstances| {
                 circumstances.late_requests.iter().any(|late| exposes(late, &all[at], &all[at + 1..]))
             });
             all[at].is_exposed = is_exposed;
         }
+
         Self { all, by_value }
     }
 
@@ -87,6 +89,7 @@ fn exposes(late: &LateRequest, transaction: &Resolved<'_>, later: &[Resolved<'_>
         (ApiKey::WriteTxnMarkers, _) => (2, 0),
         _ => return false,
     };
+
     let is_at_risk = |resolved: &Resolved<'_>| {
         resolved.transaction.protocol == TransactionProtocol::Original
             && resolved.transaction.producer == Some(late.producer)

@@ -19,6 +19,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             for (op, verdict) in &delivery.acknowledgements {
                 let is_held = locked_at.is_some_and(|at| op.invoked <= at + rules.lock_ms * 1000 + EXPIRED_WITHIN_US);
                 unlocked.extend((op.outcome == Outcome::Ok && !is_held).then_some((*op, offset)));
+
                 match verdict {
                     Verdict::Renew => locked_at = locked_at.map(|_| op.completed),
                     _ if op.outcome == Outcome::Ok => locked_at = None,
@@ -27,6 +28,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
         }
     }
+
     let details = unlocked.into_iter().map(|(op, offset)| format!("offset {offset} was not locked for this: {op}"));
     details.map(|detail| Anomaly { name: "unlocked-acknowledgement", detail }).collect()
 }

@@ -14,6 +14,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     if !history.is_drained {
         return Vec::new();
     }
+
     let retained = retained_offsets(history, false);
     let mut found = Vec::new();
     for (tp, batches) in by_partition(history, NAME) {
@@ -21,6 +22,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let polls = history.polls().filter(|(_, polled, ..)| polled.may_equal(tp));
         let delivered: OrdSet<i64> =
             polls.flat_map(|(.., response)| &response.records).map(|record| record.offset).collect();
+
         let acknowledged = batches.all.into_iter().flat_map(|batch| batch.offsets);
         let expected = acknowledged.filter(|offset| retained.contains(offset));
         if let Some(first) = first_unexcused(history, NAME, tp, expected, |offset| !delivered.contains(&offset)) {
@@ -28,5 +30,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail });
         }
     }
+
     found
 }

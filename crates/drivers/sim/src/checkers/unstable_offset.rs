@@ -20,8 +20,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let mut retained = log.transactions.batches.iter().filter(|batch| batch.offsets.end > log_start_offset);
             retained.find(is_open).map_or(i64::MAX, |batch| batch.offsets.start)
         };
+
         // If the first records of an open transaction were deleted, the last stable offset is the log start offset.
         let passes_open = |below| last_stable_offset > first_open(below).max(log_start_offset);
+
         // A restarted leader, or a follower that is catching up, can report a lower high watermark than another
         // response has. A transaction whose marker lies between the two then looks open. If compaction has removed its
         // first records, the replica does not know about those, so the last stable offset may pass them.
@@ -29,6 +31,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let earlier = history.polls().filter(|(it, other, ..)| *other == tp && it.completed <= op.completed);
             log.is_compacted && earlier.map(|(.., it)| it.high_watermark).max().is_some_and(|it| !passes_open(it))
         };
+
         let last_read = if response.is_read_committed { response.records.last() } else { None };
         let is_early =
             history.is_unexcused(NAME, passes_open(high_watermark), Excuse::ForgottenProducer, |_| was_compacted());
@@ -41,5 +44,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         };
         found.push(Anomaly { name: NAME, detail: format!("{why}: {op}") });
     }
+
     found
 }

@@ -39,9 +39,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             OpKind::StartOffset { tp, offset: Some(offset) } => (tp, vec![(("log start offset", server), *offset)]),
             _ => continue,
         };
+
         if tp.id.is_none() {
             continue;
         }
+
         for (field, value) in fields {
             let (top, last) = highest.entry((op.process, tp, field)).or_insert((value, op));
             let is_wrong = history.is_unexcused(NAME, value < *top, Excuse::NewReplica, |circumstances| {
@@ -50,6 +52,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     is_between && tp.may_be(*log) && field.1.is_some_and(|server| server.machine == *machine)
                 })
             });
+
             // If the simulated disk dropped an fsync, the offset may decrease, but only down to the first lost offset.
             let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::DroppedFsync, |circumstances| {
                 let between = last.completed..op.completed;
@@ -61,9 +64,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let detail = format!("process {process} saw the {name} of {tp} decrease from {top} to {value}");
                 found.push(Anomaly { name: NAME, detail });
             }
+
             *top = if is_wrong { *top } else { value };
             *last = op;
         }
     }
+
     found
 }

@@ -19,14 +19,17 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let deliveries = Deliveries::of(history);
     let retained = retained_offsets(history, false);
     let is_retained = |tp: &Tp, offset| retained.get(tp).is_some_and(|offsets| offsets.contains(&offset));
+
     let mut details = Vec::new();
     let mut covered = OrdSet::new();
     for letter in &history.dead_letters {
         let partition = letter.header("partition").parse();
         let offset = letter.header("offset").parse().unwrap_or(-1);
+
         // A dead letter has only the name of its topic, which may have been re-created.
         let named = Tp { topic: letter.header("topic").into(), partition: partition.unwrap_or(-1), id: None };
         let sources = history.incarnations_of(&named).map(|it| Tp { id: Some(it.id), ..named.clone() });
+
         let matches = |tp: &Tp| {
             if !is_justified(letter, deliveries.get(tp, offset), rules) {
                 return false;
@@ -45,10 +48,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 letter.value.is_none() && was_briefly_deleted(history, tp, offset, u64::MAX)
             })
         };
+
         let sources: Vec<Tp> = sources.filter(matches).collect();
         details.extend(sources.is_empty().then(|| format!("nothing justifies {letter:?}")));
         covered.extend(sources.into_iter().map(|tp| (tp, offset)));
     }
+
     // The group has finished the partitions that still exist.
     let is_finished = |tp| history.is_drained && history.final_log(tp).is_some();
     for (tp, offset, deliveries) in deliveries.iter().filter(|(tp, ..)| is_finished(tp)) {
@@ -73,6 +78,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             ));
         }
     }
+
     details.into_iter().map(|detail| Anomaly { name: NAME, detail }).collect()
 }
 

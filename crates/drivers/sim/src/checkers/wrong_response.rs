@@ -24,6 +24,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail: format!("{why}: {op}") });
         }
     }
+
     found
 }
 
@@ -67,6 +68,7 @@ fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: NAME, detail: format!("a storage error has no cause: {}", failed[0]) });
         }
     }
+
     found
 }
 
@@ -83,6 +85,7 @@ fn storage_errors_by_operation(history: &History) -> Vec<Vec<&Operation>> {
             operations.push(retrying.remove(&key).unwrap_or_default());
         }
     }
+
     operations.extend(retrying.into_values());
     operations
 }
@@ -142,6 +145,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History, circumstanc
             | OpKind::OffsetForTime { .. }
             | OpKind::Share(_)
     );
+
     // A full disk still serves reads, except for logs that could not be created on it.
     let is_new = || {
         let mut candidates = op.kind.tp().into_iter().flat_map(|tp| history.incarnations_of(tp));

@@ -13,6 +13,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             initialized.entry(producer.id).or_default().push((producer.epoch, op));
         }
     }
+
     let sends = history.sends().filter_map(|(op, _, values, _)| Some((values.first()?.0, op.invoked)));
     let sent_at: OrdMap<u64, u64> = sends.collect();
     let mut found = Vec::new();
@@ -24,5 +25,6 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             found.push(Anomaly { name: "zombie-write", detail });
         }
     }
+
     found
 }

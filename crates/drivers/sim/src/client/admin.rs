@@ -28,10 +28,12 @@ impl Admin {
             let topic =
                 DeleteRecordsTopic { name: tp.topic.to_string(), partitions: vec![partition], ..Default::default() };
             let body = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 5000, ..Default::default() };
+
             let version = io.version(ApiKey::DeleteRecords, 0);
             let correlation = io.send_request(version, RequestBody::DeleteRecords(body));
             self.in_flight = Some((correlation, io.now, tp, before));
         }
+
         let pause = 200_000 + io.random.below(2_000_000);
         io.wake_in(pause);
     }
@@ -68,6 +70,7 @@ impl Client for Admin {
                 }
             }
         }
+
         if is_woken {
             self.advance(io);
         }

@@ -52,9 +52,11 @@ impl Auditor {
         let pause =
             if io.is_draining { io.random.between(50_000, 600_000) } else { io.random.between(300_000, 4_000_000) };
         io.wake_in(pause);
+
         if !self.connected || self.in_flight.is_some() || self.is_drained {
             return;
         }
+
         let all: Vec<Tp> = io
             .topics
             .iter()
@@ -62,6 +64,7 @@ impl Auditor {
                 (0..topic.partitions).map(|partition| Tp { topic: topic.name.clone(), partition, id: Some(topic.id) })
             })
             .collect();
+
         let unknown = all.iter().find(|tp| io.is_draining && !self.ends.contains_key(tp)).cloned();
         let (correlation, query) = if let Some(tp) = unknown {
             (list_offsets(&tp, -1, io), Query::End(tp))
@@ -86,6 +89,7 @@ impl Auditor {
                 if let Some(end) = offset {
                     self.ends.insert(tp.clone(), end);
                 }
+
                 io.record_response(
                     self.process,
                     invoked,
@@ -101,9 +105,11 @@ impl Auditor {
                 let unread: Vec<Tp> =
                     results.iter().filter(|result| !is_read(result)).map(|results| results.tp.clone()).collect();
                 self.is_drained = io.is_draining && unread.is_empty();
+
                 // ListOffsets uses topic names, so a lagging node may have returned the end offset of a deleted topic.
                 // Forget the end offsets that the group has not reached, so that they are requested again.
                 self.ends.retain(|tp, _| !unread.contains(tp));
+
                 for offsets::PartitionResult { tp, code, offset } in results {
                     let tp = if uses_topic_ids { tp } else { Tp { id: None, ..tp } };
                     let offset = (code == 0).then_some(offset);
@@ -117,6 +123,7 @@ impl Auditor {
                     (Arc::from(m.member_id.as_str()), m.member_epoch)
                 };
                 let members = described.members.iter().map(member).collect();
+
                 let epoch = (code == 0).then_some(described.group_epoch);
                 io.record_response(
                     self.process,
@@ -144,6 +151,7 @@ impl Client for Auditor {
                 if let Some((_, invoked, query)) = self.in_flight.take_if(|(id, ..)| *id == correlation) {
                     self.on_response(invoked, query, &body, io);
                 }
+
                 // Normally the timer triggers the next query. While end offsets are still missing in the drain phase,
                 // send it immediately.
                 if !io.is_draining
@@ -153,6 +161,7 @@ impl Client for Auditor {
                 }
             }
         }
+
         self.advance(io);
     }
 

@@ -74,6 +74,7 @@ impl Link {
             let (Effect::Connect { connection, .. } | Effect::Send { connection, .. } | Effect::Close { connection }) =
                 &mut effect;
             connection.0 += self.id_base;
+
             match &effect {
                 Effect::Connect { connection, .. } => self.open.extend([connection]),
                 Effect::Close { connection } => self.open.retain(|open| open != connection),
@@ -87,8 +88,10 @@ impl Link {
                     }))
                 }
             }
+
             io.effects.push(effect);
         }
+
         sent
     }
 
@@ -125,6 +128,7 @@ pub(super) fn random_config(
             max_versions.insert(api, io.version(api, first));
         }
     }
+
     ClientConfig {
         max_versions,
         bootstrap_servers: bootstrap.to_vec(),

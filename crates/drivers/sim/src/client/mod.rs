@@ -167,6 +167,7 @@ impl ClientIo<'_> {
         if deleted.is_empty() {
             return None;
         }
+
         let incarnation = self.random.pick(&deleted);
         Some(Tp { topic: Arc::clone(&incarnation.topic), partition: 0, id: Some(incarnation.id) })
     }

@@ -32,6 +32,7 @@ pub(super) fn fetch(group: &str, needs_ids: bool, tps: &[Tp], io: &mut ClientIo<
     for tp in tps {
         topics.entry((&*tp.topic, tp.id.unwrap_or_default())).or_default().push(tp.partition);
     }
+
     let mut body = OffsetFetchRequest::default();
     if version < FIRST_VERSION_WITH_GROUPS {
         group.clone_into(&mut body.group_id);
@@ -54,6 +55,7 @@ pub(super) fn fetch(group: &str, needs_ids: bool, tps: &[Tp], io: &mut ClientIo<
             ..Default::default()
         }];
     }
+
     (io.send_request(version, RequestBody::OffsetFetch(body)), uses_topic_ids)
 }
 
@@ -65,12 +67,14 @@ pub(super) fn fetch_results(response: &OffsetFetchResponse, requested: &[Tp]) ->
         };
         topic.partitions.iter().map(move |p| (topic.name.as_str(), TopicId::ZERO, fields(p)))
     });
+
     let grouped = response.groups.iter().flat_map(|group| &group.topics).flat_map(|topic| {
         let fields = |p: &ottla_protocol::messages::offset_fetch_response::OffsetFetchResponsePartitions| {
             (p.partition_index, p.error_code, p.committed_offset)
         };
         topic.partitions.iter().map(move |p| (topic.name.as_str(), topic.topic_id, fields(p)))
     });
+
     let results: Vec<_> = singles.chain(grouped).collect();
     let group_error = response.groups.first().map_or(response.error_code, |group| group.error_code);
     let result_for = |tp: &Tp| {

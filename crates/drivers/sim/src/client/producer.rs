@@ -33,6 +33,7 @@ impl Producer {
         let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
         // Favor uncompressed batches: with a uniform choice, compression took a seventh of the run time.
         let compression = if io.random.chance(1, 2) { Compression::None } else { *io.random.pick(&codecs) };
+
         let oldest = [(ApiKey::Produce, FIRST_VERSION_WITH_ZSTD), (ApiKey::InitProducerId, 0)];
         let config = ProducerConfig {
             client: random_config(self.process, &self.bootstrap, &oldest, io),
@@ -52,14 +53,17 @@ impl Producer {
     fn write(&mut self, client: &mut client::Producer, io: &mut ClientIo<'_>) {
         let pause = if io.random.chance(1, 3) { io.random.below(2_000) } else { io.random.below(250_000) };
         self.write_at = io.now + 500 + pause;
+
         if self.sends.pending() >= PENDING_MAX {
             return;
         }
+
         let tp = io.random_partition();
         let padding = usize::try_from(io.random.below(1500)).unwrap_or(0);
         for _ in 0..=io.random.below(6) {
             self.sends.send(client, &tp, padding, io);
         }
+
         if io.random.chance(1, 150) {
             client.close(io.clock());
         }
@@ -77,11 +81,13 @@ impl Client for Producer {
     fn on_event(&mut self, event: ClientEvent, io: &mut ClientIo<'_>) {
         let Some(mut client) = self.client.take().or_else(|| (!io.is_draining).then(|| self.start(io))) else { return };
         client.step(io.clock(), self.link.input(&event));
+
         if io.is_draining {
             client.close(io.clock());
         } else if io.now >= self.write_at {
             self.write(&mut client, io);
         }
+
         self.process_output(&mut client, &event, io);
         io.wake_at = client.next_deadline().into_iter().chain((!io.is_draining).then_some(self.write_at)).min();
         self.client = (!client.is_closed()).then_some(client);

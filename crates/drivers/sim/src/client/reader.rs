@@ -74,17 +74,21 @@ impl Reader {
             let pause = 1000 + io.random.below(100_000);
             return io.wake_in(pause);
         }
+
         if !self.connected || self.in_flight.is_some() {
             return;
         }
+
         // Until all writes are done, only the timer triggers the next query. After that, responses trigger it too. A
         // reconnect counts as a timer event.
         if !is_woken && !io.is_writing_done {
             return;
         }
+
         if let Some(query) = self.next_query(io) {
             self.send_query(query, io);
         }
+
         let pause = 1000 + io.random.below(100_000);
         io.wake_in(pause);
     }
@@ -96,11 +100,13 @@ impl Reader {
         if io.is_writing_done {
             return self.next_drain_query(io);
         }
+
         if io.random.chance(1, 25)
             && let Some(tp) = io.deleted_partition()
         {
             return Some(Query::Poll { tp, from: 0 });
         }
+
         let tp = with_current_id(io.random_partition(), io);
         Some(match io.random.below(10) {
             0 => Query::End(tp),
@@ -124,12 +130,14 @@ impl Reader {
             for partition in 0..topic.partitions {
                 let tp = Tp { topic: topic.name.clone(), partition, id: Some(topic.id) };
                 let Some(end) = self.ends.get(&tp) else { return Some(Query::End(tp)) };
+
                 let from = self.positions.get(&tp).copied().unwrap_or(0);
                 if from < *end {
                     return Some(Query::Poll { tp, from });
                 }
             }
         }
+
         self.is_drained = true;
         None
     }
@@ -154,11 +162,13 @@ impl Reader {
                 let Query::Poll { tp, from } = query else { return };
                 let partition = response.responses.first().and_then(|topic| topic.partitions.first());
                 let code = partition.map_or(response.error_code, |p| p.error_code);
+
                 let poll = partition.filter(|p| p.error_code == 0).map(|p| {
                     let (response, next) = polled(p, from, self.isolation_level == IsolationLevel::ReadCommitted);
                     self.positions.insert(tp.clone(), next);
                     response
                 });
+
                 // A broker with stale metadata resolves the name of a re-created topic to its deleted predecessor, so
                 // the saved position and end offset may be the predecessor's. Discard these saved offsets if the
                 // response contradicts them.
@@ -174,13 +184,16 @@ impl Reader {
                         self.ends.remove(&tp);
                     }
                 }
+
                 if may_be_stale && poll.as_ref().is_some_and(|poll| poll.high_watermark <= from) {
                     self.ends.remove(&tp);
                 }
+
                 if code == ErrorCode::CorruptMessage.code() {
                     // Corruption is permanent, so skip the offset, as an operator would.
                     self.positions.insert(tp.clone(), from + 1);
                 }
+
                 io.record_response(self.process, invoked, code, OpKind::Poll { tp: named(tp), from, response: poll });
             }
             ResponseBody::ListOffsets(response) => {
@@ -263,6 +276,7 @@ fn fetch(tp: &Tp, from: i64, isolation_level: IsolationLevel, io: &mut ClientIo<
         }],
         ..Default::default()
     };
+
     let body = FetchRequest {
         max_wait_ms: i32::try_from(io.random.below(300)).unwrap_or(0),
         min_bytes: 1,
@@ -298,6 +312,7 @@ impl Client for Reader {
                 }
             }
         }
+
         self.advance(is_woken, io);
     }
 

@@ -81,6 +81,7 @@ impl ReadRecorder {
                     if is_leader_epoch_error(sent, data.error_code) {
                         continue;
                     }
+
                     let offset = (data.error_code == 0).then_some(data.offset);
                     io.record_response(process, invoked, data.error_code, OpKind::StartOffset { tp, offset });
                 }
@@ -100,6 +101,7 @@ impl ReadRecorder {
                 response.records = records.iter().map(read).collect();
                 *from = response.records.last().map_or(*from, |last| last.offset + 1);
             }
+
             io.operations.push(poll);
         }
     }
@@ -130,11 +132,13 @@ impl ReadRecorder {
         if is_leader_epoch_error(sent, code) {
             return;
         }
+
         let data = if code == 0 { data } else { None };
         let last = self.fetches.get_mut(&name_of(&tp)).filter(|(correlation, _)| *correlation == sent.correlation);
         let is_read_committed = matches!(&sent.body, RequestBody::Fetch(request) if request.isolation_level == 1);
         let kind = OpKind::Poll { tp, from, response: data.map(|it| poll_response(it, Vec::new(), is_read_committed)) };
         io.record_response(self.process, sent.invoked, code, kind);
+
         if let Some((_, fetch)) = last
             && data.and_then(|it| it.records.as_ref()).is_some_and(|records| records.size_bytes() > 0)
         {

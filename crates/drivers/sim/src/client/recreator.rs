@@ -97,9 +97,11 @@ impl Recreator {
     fn advance(&mut self, io: &mut ClientIo<'_>) {
         let pause = io.random.between(20_000, if self.state == State::Exists { 4_000_000 } else { 600_000 });
         io.wake_in(pause);
+
         if !self.connected || self.in_flight.is_some() || io.topics.is_empty() {
             return;
         }
+
         match self.state {
             State::Exists if io.is_draining => {
                 self.unconfirmed_deletion_at = self.unconfirmed_deletion_at.filter(|at| io.now < at + MAX_IN_FLIGHT_US);
@@ -136,6 +138,7 @@ impl Recreator {
                 for incarnation in io.incarnations.iter_mut().filter(|incarnation| incarnation.id == id) {
                     incarnation.delete_requested_at.get_or_insert(io.now);
                 }
+
                 let version = io.version(ApiKey::DeleteTopics, 1);
                 let mut body = DeleteTopicsRequest { timeout_ms: 30_000, ..Default::default() };
                 if version < FIRST_DELETE_VERSION_WITH_ID {
@@ -145,13 +148,16 @@ impl Recreator {
                 } else {
                     body.topics = vec![DeleteTopicState { name: Some(name), ..Default::default() }];
                 }
+
                 self.deletes_by_name = body.topics.iter().all(|topic| topic.name.is_some());
                 (version, RequestBody::DeleteTopics(body))
             }
             Request::Create => {
                 self.create_requested_at.get_or_insert(io.now);
+
                 let topics = self.planned.get(self.at).map(PlannedTopic::to_wire).into_iter().collect();
                 let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
+
                 // A delayed deletion can remove the topic before Metadata has told this client its id. The history
                 // would then lack a topic that other clients have written to.
                 let may_be_deleted = self.delayed_deletions.get(&self.at).is_some_and(|until| io.now < *until);
@@ -166,6 +172,7 @@ impl Recreator {
                 (io.version(ApiKey::Metadata, FIRST_METADATA_VERSION_WITH_ID), RequestBody::Metadata(body))
             }
         };
+
         let correlation = io.send_request(version, body);
         self.in_flight = Some((correlation, io.now, request));
     }
@@ -177,12 +184,14 @@ impl Recreator {
                 if io.now > invoked + SLOW_US {
                     self.deletion_may_be_in_flight(io);
                 }
+
                 if code == 0 {
                     self.deleted.insert(id);
                     self.mark_deleted(id, io);
                 } else {
                     self.state = State::Unknown;
                 }
+
                 let kind = OpKind::DeleteTopic { topic: self.name(), id };
                 self.record(invoked, code, kind, io);
             }
@@ -192,11 +201,13 @@ impl Recreator {
                 if io.now > invoked + SLOW_US {
                     self.unconfirmed_creations.entry(self.at).or_insert(invoked);
                 }
+
                 let id = result.map(|topic| topic.topic_id).filter(|id| code == 0 && *id != TopicId::ZERO);
                 match id {
                     Some(id) => self.mark_created(id, io),
                     None => self.state = State::Unknown,
                 }
+
                 let partitions = self.planned.get(self.at).map_or(0, |topic| topic.partitions);
                 self.record(invoked, code, OpKind::CreateTopic { topic: self.name(), partitions, id }, io);
             }
@@ -209,6 +220,7 @@ impl Recreator {
                 } else if code == 0 && !self.deleted.contains(&result.topic_id) {
                     self.mark_created(result.topic_id, io);
                 }
+
                 let id = (!is_absent && code == 0).then_some(result.topic_id);
                 if is_absent || id.is_some() {
                     self.record(invoked, code, OpKind::DescribeTopic { topic: self.name(), id }, io);
@@ -239,6 +251,7 @@ impl Recreator {
         if io.incarnations.iter().any(|incarnation| incarnation.id == id) {
             return;
         }
+
         let name = self.name();
         let now = io.now;
         let create_requested_at = self.create_requested_at.take().unwrap_or(0);
@@ -246,10 +259,12 @@ impl Recreator {
             .unconfirmed_creations
             .get(&self.at)
             .map_or(create_requested_at, |first| create_requested_at.min(*first));
+
         // The previous incarnation must have been deleted, even if no response confirmed it.
         for incarnation in io.incarnations.iter_mut().filter(|incarnation| incarnation.topic == name) {
             incarnation.delete_confirmed_at.get_or_insert(now);
         }
+
         // As in Apache Kafka, a delayed deletion by name deletes whichever topic has the name when it arrives
         // (KIP-516). If such a deletion may still be in flight, the new topic's deletion therefore counts as already
         // requested.
@@ -262,6 +277,7 @@ impl Recreator {
             delete_requested_at,
             delete_confirmed_at: None,
         });
+
         if let Some(topic) = io.topics.get_mut(self.at) {
             *topic = Topic { id, ..topic.clone() };
         }
@@ -305,6 +321,7 @@ impl Client for Recreator {
                 }
             }
         }
+
         if is_woken {
             self.advance(io);
         }

@@ -128,6 +128,7 @@ fn subject(body: &RequestBody) -> Subject<'_> {
         }),
         _ => None,
     };
+
     let group = match body {
         RequestBody::OffsetFetch(body) => Some(body.groups.first().map_or(&body.group_id, |group| &group.group_id)),
         RequestBody::StreamsGroupHeartbeat(body) => Some(&body.group_id),

@@ -52,11 +52,13 @@ impl SendRecorder {
         let id = *io.next_value;
         let timestamp = io.wall - io.random.below(50).cast_signed();
         self.timestamps.insert(id, timestamp);
+
         let record = ProducerRecord {
             partition: Some(PartitionId::new(tp.partition)),
             timestamp: Some(Timestamp::new(timestamp)),
             ..ProducerRecord::new(Arc::clone(&tp.topic))
         };
+
         let record = record.key(value::key_of(id).cast_signed()).value(Bytes::from(value::encode(id, tp, padding)));
         producer.send(io.clock(), id, record);
         id
@@ -100,6 +102,7 @@ impl SendRecorder {
             values: batch.tokens.iter().map(|token| (*token, self.timestamps[token])).collect(),
             invoked: io.now,
         });
+
         // A retry may reach a re-created topic with the same name. Either topic may then hold the batch, so clear the
         // topic id if it has changed.
         pending.tp.id = pending.tp.id.filter(|first| Some(*first) == id);
@@ -116,6 +119,7 @@ impl SendRecorder {
         for token in tokens {
             self.timestamps.remove(token).expect("the producer completes each record once");
         }
+
         let Some(Pending { tp, values, invoked }) = batch.and_then(|batch| self.batches.remove(&batch)) else { return };
         let outcome = if base_offset.is_some() { Outcome::Ok } else { Outcome::Unknown };
         let base_offset = base_offset.map(Offset::get);

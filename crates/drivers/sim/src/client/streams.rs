@@ -48,19 +48,23 @@ impl StreamsMember {
     fn advance(&mut self, io: &mut ClientIo<'_>) {
         let pause_us = io.random.between(100_000, 400_000);
         io.wake_in(pause_us);
+
         if !self.connected || self.in_flight.is_some() {
             return;
         }
         if !io.is_draining && self.epoch != JOIN && io.random.chance(1, 20) {
             return self.disrupt(io);
         }
+
         if io.random.chance(2, 3) {
             self.revoke(io);
         }
+
         if self.epoch == JOIN {
             // With the same id, a delayed join would tell the coordinator that this member has no tasks.
             self.member_id = format!("member-{}-{}", self.process, io.now);
         }
+
         self.in_flight = Some((self.send_heartbeat(self.epoch, io), io.now));
     }
 
@@ -74,6 +78,7 @@ impl StreamsMember {
             1 => self.end(io),
             _ => {}
         }
+
         let pause_us = io.random.between(50_000, 2 * SESSION_US);
         io.wake_in(pause_us);
     }
@@ -92,6 +97,7 @@ impl StreamsMember {
             process_id: Some(format!("process-{}", self.process)),
             ..Default::default()
         };
+
         let version = io.version(ApiKey::StreamsGroupHeartbeat, 0);
         io.send_request(version, request.into())
     }
@@ -103,13 +109,16 @@ impl StreamsMember {
             let kind = OpKind::JoinOrHeartbeat { group: GROUP.into(), member: self.member_id.as_str().into(), epoch };
             io.record_response(self.process, invoked, code, kind);
         }
+
         if [ErrorCode::UnknownMemberId.code(), ErrorCode::FencedMemberEpoch.code()].contains(&code) {
             self.end(io);
         }
+
         let Some(epoch) = epoch else { return };
         self.epoch = epoch;
         self.session_end = invoked + SESSION_US;
         self.coordinator = io.server;
+
         if let (Some(active), Some(standby)) = (&response.active_tasks, &response.standby_tasks) {
             self.assigned = from_wire(active);
             self.standby = from_wire(standby);
@@ -132,6 +141,7 @@ impl StreamsMember {
                 kind: OpKind::Own { group: GROUP.into(), tp: tp.clone(), assigned_by: *assigned_by },
             });
         }
+
         self.running.retain(|task, _| self.assigned.contains(task));
     }
 }
@@ -181,6 +191,7 @@ fn to_wire<'a>(tasks: impl Iterator<Item = &'a Tp>) -> Vec<TaskIds> {
     for task in tasks {
         subtopologies.entry(task.topic.to_string()).or_default().push(task.partition);
     }
+
     let ids = |(subtopology_id, partitions)| TaskIds { subtopology_id, partitions, ..Default::default() };
     subtopologies.into_iter().map(ids).collect()
 }

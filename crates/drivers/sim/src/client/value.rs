@@ -42,6 +42,7 @@ pub fn decode(bytes: &[u8]) -> Result<Value, String> {
     if format!("{:08x}", checksum(body.as_bytes())) != sum {
         return Err("the value's checksum does not match".to_owned());
     }
+
     let mut fields = body.split('|');
     let id = fields.next().and_then(|id| id.parse().ok()).ok_or("the value has no id")?;
     let topic = fields.next().ok_or("the value has no topic")?;
@@ -76,6 +77,7 @@ pub fn read_except(bytes: &[u8], aborted: &[AbortedTransaction]) -> (Vec<ReadRec
             Ok(view) => {
                 let header = view.header();
                 next = Some(header.next_offset().get());
+
                 let covers = |transaction: &AbortedTransaction| {
                     header.producer_id.is_some_and(|id| id.get() == transaction.producer_id)
                         && transaction.first_offset <= header.last_offset().get()
@@ -93,6 +95,7 @@ pub fn read_except(bytes: &[u8], aborted: &[AbortedTransaction]) -> (Vec<ReadRec
             }
         }
     }
+
     (records, next)
 }
 
@@ -102,6 +105,7 @@ pub fn is_commit_marker(view: &BatchView<'_>) -> Option<bool> {
     if !view.header().attributes.is_control() {
         return None;
     }
+
     let record = view.records()?.next()?.ok()?;
     match ControlType::from_key(record.key?)? {
         ControlType::Commit => Some(true),
@@ -116,10 +120,12 @@ fn read_batch(view: &BatchView<'_>, records: &mut Vec<ReadRecord>) {
     if let Err(error) = view.check_crc() {
         return records.push(broken(error.to_string()));
     }
+
     let body = match view.decompressed(MAX_BATCH_BYTES) {
         Ok(body) => body,
         Err(error) => return records.push(broken(error.to_string())),
     };
+
     for record in RecordIter::new(header, &body) {
         match record {
             Ok(record) => records.push(ReadRecord {

@@ -62,20 +62,25 @@ impl Client for Worker {
             self.process.get_or_insert_with(|| Process::start(self.number, &self.bootstrap, io)).activity =
                 Activity::Working;
         }
+
         let Some(process) = &mut self.process else { return io.wake_in(self.next_action_at - io.now) };
         process.inputs.push(process.link.input(&event));
+
         if process.activity != Activity::Paused {
             process.run(is_due, io);
         }
+
         if is_due && !io.is_draining && io.random.chance(1, 50) {
             self.next_action_at = io.now + io.random.between(50_000, 2 * u64::from(SESSION_MS) * 1000);
             process.begin_disruption(io);
         }
+
         process.process_output(io);
         let deadline = if process.activity == Activity::Paused { None } else { process.consumer.next_deadline() };
         let is_working = process.activity == Activity::Working;
         let next_job_at = if is_working { process.jobs.iter().map(|(_, at, _)| *at).min() } else { None };
         io.wake_at = [next_job_at, deadline, Some(self.next_action_at)].into_iter().flatten().min();
+
         if process.activity == Activity::Crashed || process.consumer.is_closed() {
             process.link.close(io);
             self.process = None;
@@ -102,6 +107,7 @@ impl Process {
             (ApiKey::ShareFetch, if acquire_mode == AcquireMode::RecordLimit { 2 } else { 1 }),
             (ApiKey::ShareAcknowledge, 1),
         ];
+
         let config = ShareConsumerConfig {
             client: random_config(number, bootstrap, &min_versions, io),
             group_id: SHARE_GROUP.to_owned(),
@@ -114,6 +120,7 @@ impl Process {
             fetch_max_bytes: 1 << io.random.between(12, 22),
             ..ShareConsumerConfig::default()
         };
+
         let consumer = ShareConsumer::new(config, io.random.next()).expect("the generated config is valid");
         let (link, inputs, is_waiting, has_all_topics, jobs) = Default::default();
         Self { number, consumer, activity: Activity::Working, link, inputs, is_waiting, has_all_topics, jobs }
@@ -123,25 +130,31 @@ impl Process {
         for input in std::mem::take(&mut self.inputs) {
             self.consumer.step(io.clock(), input);
         }
+
         if self.activity != Activity::Working {
             return;
         }
+
         if is_due && !std::mem::replace(&mut self.has_all_topics, true) {
             self.consumer.subscribe(io.clock(), io.topics.iter().map(|topic| &topic.name));
         }
+
         let now = io.now;
         for (record, _, renewals) in self.jobs.extract_if(.., |(_, at, _)| *at <= now).collect::<Vec<_>>() {
             self.consumer.acknowledge(io.clock(), &record, if renewals > 0 { Renew } else { Accept });
             let next_at = now + u64::from(record.lock_duration_ms) * 600;
             self.jobs.extend(renewals.checked_sub(1).map(|renewals| (record, next_at, renewals)));
         }
+
         while is_due || (self.is_waiting && self.consumer.has_records()) {
             let mut records = Vec::new();
             self.is_waiting = self.consumer.receive(io.clock(), usize::MAX, |record| records.push(record)) == 0;
             records.into_iter().for_each(|record| self.work_on(record, io));
+
             if io.random.chance(1, 8) {
                 self.consumer.commit(io.clock());
             }
+
             if self.is_waiting || (!io.is_draining && io.random.chance(1, 3)) {
                 break;
             }
@@ -151,12 +164,14 @@ impl Process {
     fn work_on(&mut self, record: ShareRecord, io: &mut ClientIo<'_>) {
         let content = read(&record);
         let id = content.value.as_ref().map_or(1, |value| value.id);
+
         let member = self.consumer.member_id().into();
         let tp = tp(&record.partition, Some(record.topic_id));
         self.record(
             ShareOp::Receive { member, tp, record: content, delivery_count: record.delivery_count.cast_signed() },
             io,
         );
+
         let is_explicit = self.consumer.config().acknowledgement_mode == AcknowledgementMode::Explicit;
         let lock_us = u64::from(record.lock_duration_ms) * 1000;
         let kind = match io.random.below(100) {
@@ -195,6 +210,7 @@ impl Process {
                 self.record(ShareOp::Confirm { member, tp, offsets: offsets.collect() }, io);
             }
         }
+
         self.link.execute(&mut self.consumer, io);
     }
 

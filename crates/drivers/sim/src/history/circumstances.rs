@@ -140,6 +140,7 @@ impl Circumstances {
                 | OpKind::JoinOrHeartbeat { .. }
                 | OpKind::DescribeGroup { .. }
         );
+
         self.faults_of_server(op).any(|fault| match fault {
             MachineFault::DeposedCoordinator => is_for_coordinator,
             MachineFault::DeposedLeader(log) => !is_for_coordinator && op.kind.tp().is_some_and(|tp| tp.may_be(log)),

@@ -13,6 +13,7 @@ impl fmt::Display for Operation {
             Outcome::Fail => "failed",
             Outcome::Unknown => "unknown",
         })?;
+
         self.error.map_or(Ok(()), |error| write!(f, " ({error})"))
     }
 }
@@ -87,6 +88,7 @@ impl fmt::Display for Transaction {
         let Self { transactional_id, protocol, producer, values, input, commit_invoked } = self;
         write!(f, "transaction of {transactional_id} ({protocol:?} protocol) with values {values:?}")?;
         producer.map_or(Ok(()), |producer| write!(f, " from {producer}"))?;
+
         let mut offsets = input.iter().flat_map(|input| &input.offsets);
         offsets.try_for_each(|(tp, offset)| write!(f, ", offset {offset} of {tp}"))?;
         commit_invoked.map_or(Ok(()), |at| write!(f, ", commit sent at {at} us"))
@@ -98,8 +100,10 @@ impl fmt::Display for PollResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { records, high_watermark, last_stable_offset, log_start_offset, is_read_committed } = self;
         write!(f, "log start offset {log_start_offset}, last stable offset {last_stable_offset}, ")?;
+
         let kind = if *is_read_committed { "committed records" } else { "records" };
         write!(f, "high watermark {high_watermark}, {} {kind}", records.len())?;
+
         records.iter().try_for_each(|record| match &record.value {
             Ok(value) => write!(f, " {}={}", record.offset, value.id),
             Err(why) => write!(f, " {}=({why})", record.offset),

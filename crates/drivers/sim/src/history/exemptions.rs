@@ -139,6 +139,7 @@ impl Exemptions {
                 exceeded.push(format!("{check} may exempt at most {limit}% of its operations for leader changes"));
             }
         }
+
         exceeded
     }
 }

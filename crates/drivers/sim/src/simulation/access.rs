@@ -77,11 +77,13 @@ pub(super) fn limit(bytes_per_second: u32) -> AlterClientQuotasRequest {
         entity_name: name.map(str::to_owned),
         ..Default::default()
     };
+
     let rate = |(key, times): (&str, u32)| OpData {
         key: key.to_owned(),
         value: (times * bytes_per_second).into(),
         ..Default::default()
     };
+
     let entry = EntryData {
         entity: [("user", Some(APPLICATION)), ("client-id", None)].map(entity).into(),
         ops: [("producer_byte_rate", 1), ("consumer_byte_rate", 5)].map(rate).into(),
@@ -123,6 +125,7 @@ impl Simulation {
                 (12, MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() }.into())
             }
         };
+
         let user = if self.plan.bug == InjectedBug::PrincipalIsMixedUp { APPLICATION } else { INTRUDER };
         self.probe(at, user, Purpose::Intrusion, version, &body);
     }
@@ -144,6 +147,7 @@ impl Simulation {
             }
             _ => unreachable!("the intruder sends no other request"),
         };
+
         if has_succeeded {
             let detail = format!("{} served the intruder's {} at {} us", host(at), body.api_key().name(), self.now);
             self.anomalies.push(Anomaly { name: "unauthorized", detail });

@@ -72,6 +72,7 @@ impl Simulation {
         let Some(at) = self.pick_reachable() else { return };
         let Some(node) = self.machines[at].node() else { return };
         let current = node.image().configs.get(&ConfigResource::cluster());
+
         let mut configs = Vec::new();
         for (name, value) in &self.tiering.requests.configs {
             let value = Some(value.to_string());
@@ -79,6 +80,7 @@ impl Simulation {
                 configs.push(AlterableConfig { name: (*name).to_owned(), value, ..Default::default() });
             }
         }
+
         if !configs.is_empty() {
             self.alter_cluster_configs(at, configs);
         }

@@ -103,6 +103,7 @@ impl Store {
             }
             return Some(write);
         }
+
         None
     }
 
@@ -126,10 +127,12 @@ impl Store {
     /// Accepts a request. Returns the latency of each direction, and whether the request succeeds.
     fn accept(&mut self, machine: usize, write: Option<Write>) -> ([u64; 2], bool) {
         self.requests += 1;
+
         let fault = self.fault_of(machine);
         let random = &mut self.random;
         let max_us = if fault == Some(StoreFault::Slow) { 700_000 } else { *random.pick(&[2_000, 2_000, 20_000]) };
         let latency = [random.between(100, max_us), random.between(100, max_us)];
+
         let is_deletion = matches!(write, Some(Write { content: None, .. }));
         let (latency, is_ok) = match fault {
             Some(StoreFault::Outage) => return (latency, false),
@@ -140,12 +143,14 @@ impl Store {
             }
             _ => (latency, true),
         };
+
         if let Some(write) = write
             && (is_ok || random.chance(2, 3))
         {
             let is_late = !is_ok && random.chance(1, 2);
             self.in_flight.push(self.now + if is_late { random.below(LATE_MAX_US) } else { latency[0] }, write);
         }
+
         (latency, is_ok)
     }
 
@@ -154,11 +159,14 @@ impl Store {
         let position = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(object.len());
         let bytes = range.map_or_else(|| object.clone(), |it| object.slice(position(it.start)..position(it.end)));
         let Some(machine) = machine else { return Some(bytes) };
+
         self.downloaded_bytes += bytes.len() as u64;
         if self.fault_of(machine) != Some(StoreFault::Corrupt) || bytes.is_empty() || !self.random.chance(1, 3) {
             return Some(bytes);
         }
+
         self.has_corrupted = true;
+
         let at = position(self.random.below(bytes.len() as u64));
         let mut bytes = bytes.to_vec();
         if self.random.chance(1, 3) {
@@ -166,6 +174,7 @@ impl Store {
         } else {
             bytes[at] ^= 1 << self.random.below(8);
         }
+
         Some(bytes.into())
     }
 }
@@ -208,8 +217,10 @@ impl SimBucket {
             assert!(write.is_none(), "a check does not modify the bucket");
             return Ok(read(&mut self.store()));
         };
+
         let ([there_us, back_us], is_ok) = self.store().accept(*machine, write);
         scheduler.sleep(there_us).await;
+
         let result = is_ok.then(|| read(&mut self.store()));
         scheduler.sleep(back_us).await;
         result.ok_or_else(|| unavailable("the request has failed (injected fault)".to_owned()))
@@ -237,6 +248,7 @@ impl Bucket for SimBucket {
                 let fault = self.machine.as_ref().and_then(|(machine, _)| store.fault_of(*machine));
                 fault == Some(StoreFault::Flaky) && store.random.chance(1, 4)
             };
+
             let is_retry = self.request(Some(write), is_retry).await?;
             Ok(has_created.load(Ordering::Relaxed) && !is_retry)
         }

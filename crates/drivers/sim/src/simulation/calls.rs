@@ -20,6 +20,7 @@ impl Simulation {
         let nodes = i32::try_from(self.plan.brokers().len()).unwrap_or(i32::MAX);
         let is_first_incarnation = self.machines.get(from).is_some_and(|machine| machine.incarnation() == 1);
         self.plan.bug.tamper_with_call(&mut body, nodes, is_first_incarnation);
+
         let delay = self.network.between(20, 3_000);
         let is_running = |(to, _): &(usize, Listener)| self.machines.get(*to).is_some_and(Machine::is_running);
         let found = self.resolve(&to);
@@ -30,6 +31,7 @@ impl Simulation {
                 if self.link_faults.is_blocked(direction) {
                     return self.fail_call(from, Task::FailCall(sender, number, false), timeout_us);
                 }
+
                 if self.network_faults.is_blocked(direction, self.now) {
                     // "Connection refused" cannot cross a network partition. The call fails without a response when the
                     // partition heals or the call times out, whichever comes first.
@@ -37,8 +39,10 @@ impl Simulation {
                     return self.fail_call(from, Task::FailCall(sender, number, false), healed.min(timeout_us));
                 }
             }
+
             return self.fail_call(from, Task::FailCall(sender, number, true), delay);
         };
+
         let correlation_id = i32::try_from(number).unwrap_or(i32::MAX);
         let header = RequestHeader {
             api_key: body.api_key(),
@@ -50,6 +54,7 @@ impl Simulation {
                 Sender::Engine(_) => host(from),
             }),
         };
+
         let frame = match encode_request(&header, &body) {
             Ok(frame) => frame.to_bytes().slice(4..),
             Err(error) => {
@@ -58,6 +63,7 @@ impl Simulation {
                 return self.fail_call(from, Task::FailCall(sender, number, false), delay);
             }
         };
+
         let link = (from, to, listener, sender);
         let way_back = (Host::Machine(to), Host::Machine(from));
         let id = match self.connections.links.get(&link) {
@@ -75,6 +81,7 @@ impl Simulation {
                 id
             }
         };
+
         if let Some(connection) = self.connections.get_mut(id) {
             let deadline = self.now + timeout_ms.unsigned_abs() * 1000;
             connection.in_flight.push_back(InFlightCall { call: (sender, number), correlation_id, deadline });
@@ -82,6 +89,7 @@ impl Simulation {
                 self.queue.push(deadline, ScheduledEvent::CallTimeout { connection: id });
             }
         }
+
         self.send(id, Packet::Request(frame), delay);
     }
 
@@ -108,6 +116,7 @@ impl Simulation {
         let Some(&mut Connection { machine, incarnation, caller, .. }) = self.connections.get_mut(id) else { return };
         self.observe_request(machine, caller.into(), body);
         self.record_late_markers(id, body);
+
         match self.plan.bug.fake_call_response(body) {
             Some(body) => self.send_response(incarnation, OutgoingResponse::fake(&received, body)),
             None => self.machines[machine].on_request(self.now, self.epoch_ms, received),
@@ -126,6 +135,7 @@ impl Simulation {
                 None
             }
         };
+
         if let Some(machine) = self.machines.get_mut(from) {
             machine.on_call_response(self.now, self.epoch_ms, next.call, body);
         }

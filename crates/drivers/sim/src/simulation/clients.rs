@@ -50,33 +50,41 @@ pub(super) struct SimClient {
 /// Creates the clients for a plan.
 pub(super) fn build_clients(seed: u64, plan: &Plan) -> Vec<SimClient> {
     let mut clients: Vec<Box<dyn Client>> = Vec::new();
+
     // Transactional writers replace one idempotent producer, which keeps the cost of a simulation about the same.
     let producers = (1..).zip([Acks::All, Acks::All, Acks::Leader, Acks::None]);
     for (process, acks) in producers.skip(usize::from(plan.transactions.is_some())) {
         clients.push(Box::new(Producer::new(process, acks, bootstrap(plan))));
     }
+
     clients.push(Box::new(Reader::new(10, IsolationLevel::ReadUncommitted, 0)));
     clients.push(Box::new(Reader::new(11, IsolationLevel::ReadCommitted, 0)));
+
     if plan.tiering.is_some() {
         // This reader starts late, so that most of its records come from remote storage.
         clients.push(Box::new(Reader::new(12, IsolationLevel::ReadCommitted, plan.work_us / 2)));
     }
+
     if plan.deletes_records {
         clients.push(Box::new(Admin::new(20)));
     }
     if plan.recreates_topics {
         clients.push(Box::new(Recreator::new(21, plan.topics.clone())));
     }
+
     clients.extend(build_group(plan));
     clients.extend(plan.transactions.into_iter().flat_map(|planned| build_transactional_clients(plan, planned)));
+
     for at in 0..plan.share_group.map_or(0, |planned| planned.members) {
         clients.push(Box::new(Worker::new(70 + at, bootstrap(plan))));
     }
+
     if plan.has_streams_group {
         for process in 80..83 {
             clients.push(Box::new(StreamsMember::new(process, streams_group::topology(plan))));
         }
     }
+
     let connected = |(at, client)| SimClient {
         client,
         random: Random::stream(seed, &format!("client {at}")),
@@ -102,6 +110,7 @@ fn build_group(plan: &Plan) -> impl Iterator<Item = Box<dyn Client>> {
     let uses_consumer_protocol = plan.group.protocol == GroupProtocol::Consumer;
     let auditor: Box<dyn Client> =
         Box::new(Auditor::new(30, Arc::clone(&group), uses_consumer_protocol, plan.recreates_topics));
+
     let isolation_level = plan.transactions.map_or(IsolationLevel::ReadUncommitted, |planned| planned.group_isolation);
     let build_member = move |at| -> Box<dyn Client> {
         Box::new(Member::new(40 + at, member_setup(plan, &group, at, isolation_level)))
@@ -116,6 +125,7 @@ fn build_transactional_clients(plan: &Plan, planned: PlannedTransactions) -> Vec
         transactional_id: id.into(),
         protocols: planned.protocols,
     };
+
     let mut clients: Vec<Box<dyn Client>> = vec![
         Box::new(Writer::new(50, Role::Owner, setup("writer-0"))),
         Box::new(Writer::new(51, Role::Owner, setup("writer-1"))),
@@ -123,11 +133,13 @@ fn build_transactional_clients(plan: &Plan, planned: PlannedTransactions) -> Vec
     if planned.has_rival {
         clients.push(Box::new(Writer::new(52, Role::Rival, setup("writer-1"))));
     }
+
     for at in 0..planned.copiers {
         let member = member_setup(plan, &Arc::from("copiers"), at, IsolationLevel::ReadCommitted);
         let session = setup(&format!("copier-{at}"));
         clients.push(Box::new(Copier::new(60 + at, member, session, planned.copiers_stall_often)));
     }
+
     clients
 }
 
@@ -162,6 +174,7 @@ impl Simulation {
         if self.clients.get(client).is_none_or(|entry| entry.home.is_some()) {
             return;
         }
+
         let serving: Vec<usize> = self.serving().filter(|at| self.plan.is_broker(*at)).collect();
         let home = match serving[..] {
             // No machine is serving. The client tries again when one becomes ready.
@@ -175,6 +188,7 @@ impl Simulation {
                 self.connection(client, home);
             }
         }
+
         self.deliver(client, ClientEvent::Connected);
     }
 
@@ -184,6 +198,7 @@ impl Simulation {
         if let Some(id) = entry.connections.get(&to) {
             return Some(*id);
         }
+
         let id = self.open_connection(Caller::Client(client), to, CLIENTS)?;
         self.clients.get_mut(client)?.connections.insert(to, id);
         Some(id)
@@ -228,6 +243,7 @@ impl Simulation {
         let is_cluster = self.machines.len() > 1;
         let Some(entry) = self.clients.get_mut(client) else { return };
         let Some(home) = entry.home else { return };
+
         let (correlation_id, version, body) = request;
         let to = match if is_cluster { entry.routes.find(&body) } else { Route::Anywhere } {
             Route::To(endpoint) => self.resolve(&endpoint).map_or(home, |(machine, _)| machine),
@@ -243,6 +259,7 @@ impl Simulation {
             }
             Route::Anywhere | Route::Unknown(_) => home,
         };
+
         let header = RequestHeader { api_key: body.api_key(), version, correlation_id, client_id: None };
         let frame = encode_request(&header, &body).expect("clients build requests that are valid for their version");
         let delay = self.network.between(20, 3_000);
@@ -264,12 +281,15 @@ impl Simulation {
         if !entry.connections.values().any(|open| *open == id) {
             return;
         }
+
         if is_cluster {
             entry.routes.update(&body);
         }
+
         if entry.lookup_id.take_if(|lookup_id| *lookup_id == correlation_id).is_none() {
             return self.deliver(client, ClientEvent::Response(correlation_id, Box::new(body)));
         }
+
         for request in std::mem::take(&mut entry.awaiting_route) {
             self.dispatch(client, request, true);
         }
@@ -285,15 +305,18 @@ impl Simulation {
         if !entry.connections.values().any(|open| *open == id) {
             return;
         }
+
         let connections = std::mem::take(&mut entry.connections);
         entry.home = None;
         entry.lookup_id = None;
         entry.routes = Routes::default();
         entry.awaiting_route.clear();
+
         for other in connections.into_values().filter(|other| *other != id) {
             self.send_soon(other, Packet::Close);
         }
         self.deliver(client, ClientEvent::Closed);
+
         let pause = self.network.between(5_000, 80_000);
         self.queue.push(self.now + pause, ScheduledEvent::Connect { client });
     }

@@ -22,6 +22,7 @@ impl Simulation {
         if !self.probe_random.chance(1, 10) {
             return;
         }
+
         let max_ms = *self.probe_random.pick(&MAX_ERRORS_MS);
         let error_ms = self.random_clock_error(max_ms);
         for machine in &mut self.machines {

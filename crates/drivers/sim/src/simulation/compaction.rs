@@ -25,6 +25,7 @@ pub(super) fn compare(
     if expires_tombstones {
         latest_before.retain(|key, (_, value)| value.is_some() || latest_after.contains_key(key));
     }
+
     if let Some((key, latest)) =
         latest_before.iter().find(|(key, latest_by_key)| latest_after.get(*key) != Some(latest_by_key))
     {
@@ -32,10 +33,12 @@ pub(super) fn compare(
         let detail = format!("{log}: the latest record of key {key:?} was at {} and is now at {offset:?}", latest.0);
         found.push(Anomaly { name: "newest-record-compacted", detail });
     }
+
     let outcomes = |bytes| -> OrdSet<_> {
         data_batches(bytes).iter().map(|(view, is_committed)| (view.header().base_offset, *is_committed)).collect()
     };
     let outcomes_before = outcomes(before);
+
     let outcomes_after = outcomes(after);
     let open_and_removed =
         outcomes_before.difference(&outcomes_after).filter(|(_, is_committed)| is_committed.is_none());
@@ -43,10 +46,12 @@ pub(super) fn compare(
         let detail = format!("{log}: the batch at {offset} has lost its marker, or was removed before it had one");
         found.push(Anomaly { name: "transaction-compacted", detail });
     }
+
     if headers_from(log, before, clean_to) != headers_from(log, after, clean_to) {
         let detail = format!("{log}: batches at or after offset {clean_to} changed");
         found.push(Anomaly { name: "compacted-too-far", detail });
     }
+
     found
 }
 
@@ -63,6 +68,7 @@ pub(super) fn latest_by_key(bytes: &Bytes) -> OrdMap<Vec<u8>, (Offset, Option<Ve
             latest.insert(key, (record.offset, record.value.map(<[u8]>::to_vec)));
         }
     }
+
     latest
 }
 
@@ -82,6 +88,7 @@ fn data_batches(bytes: &Bytes) -> Vec<(BatchView<'_>, Option<bool>)> {
             found.push((view, is_committed));
         }
     }
+
     found.reverse();
     found
 }

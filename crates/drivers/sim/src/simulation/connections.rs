@@ -100,11 +100,13 @@ impl Connections {
         listener: Listener,
     ) -> ConnectionId {
         self.last += 1;
+
         let id = ConnectionId(self.last);
         let (peer, user) = match caller {
             Caller::Client(_) | Caller::External(_) => (Arc::from("client"), APPLICATION),
             Caller::Node(at) => (Arc::from(host(at)), ADMIN),
         };
+
         let connection = Connection {
             caller,
             machine,
@@ -180,6 +182,7 @@ impl Simulation {
         if matches!(packet, Packet::Reset | Packet::Close) && self.plan.has_workload() {
             self.record_share_disconnect(id);
         }
+
         match packet {
             Packet::Request(frame) => {
                 if let Some(connection) = self.connections.get_mut(id).filter(|connection| !connection.drops_requests) {
@@ -193,6 +196,7 @@ impl Simulation {
                 let Some(Connection { machine, incarnation, .. }) = self.connections.remove(id) else {
                     return;
                 };
+
                 if let Some(machine) =
                     self.machines.get_mut(machine).filter(|machine| machine.incarnation() == incarnation)
                 {
@@ -213,6 +217,7 @@ impl Simulation {
             if let Some(at) = machine.muted_until(self.now, id) {
                 return self.queue.push(at, ScheduledEvent::ReadyForRequest { connection: id });
             }
+
             let frame = connection.backlog.pop_front().expect("the backlog has a frame");
             match (machine.decode(connection.listener, &connection.origin, &frame), connection.caller) {
                 (Ok(request), Caller::Client(client) | Caller::External(client)) => {
@@ -277,6 +282,7 @@ impl Simulation {
         for id in clients {
             self.send_soon(id, Packet::Reset);
         }
+
         let links: Vec<_> = self.connections.links.iter().map(|((from, to, ..), id)| (*from, *to, *id)).collect();
         for (from, to, id) in links {
             if from == machine {
@@ -288,6 +294,7 @@ impl Simulation {
                 self.send_soon(id, Packet::Reset);
             }
         }
+
         self.connections.links.retain(|(from, ..), _| *from != machine);
     }
 

@@ -29,6 +29,7 @@ impl Simulation {
         if !is_planned || self.coordinator_fault.is_some() || !self.faults.chance(1, 3) {
             return false;
         }
+
         let us = self.faults.between(CLOSED_WITHIN_US, ABSENCE_MAX_US);
         let is_partition = self.history.is_cluster && self.faults.chance(1, 2);
         self.coordinator_fault =

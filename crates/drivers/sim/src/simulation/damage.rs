@@ -120,6 +120,7 @@ impl Simulation {
                 let intact = replicas.iter().filter(|other| self.aged_end(log, **other) >= *below);
                 intact.count() >= MIN_REPLICAS
             };
+
             let ends = replicas.iter().map(|other| self.aged_end(log, *other).min(self.aged_end(log, at)));
             if let Some(below) = ends.filter(has_copies).max() {
                 self.damage_replica(at, log, below);
@@ -145,24 +146,29 @@ impl Simulation {
     fn damage_replica(&mut self, at: usize, log: LogId, below: Offset) {
         let machine = &self.machines[at];
         let random = &mut self.damage.random;
+
         // What a node has just read is still in the page cache, which hides damage on the disk.
         let last_read = machine.started_at().max(machine.backlog_read_at.get(&log).copied());
         if last_read.is_some_and(|at| self.now < at + AGE_US) {
             return;
         }
         let Some((disk, dir)) = machine.files_of(log) else { return };
+
         let outstanding: Vec<_> = self.damage.injections.iter().filter(|it| it.log == log && !it.is_repaired).collect();
         let start = self.machines.iter().filter_map(|machine| machine.start_of(log)).max().unwrap_or(below);
+
         let batches = raw::stored(disk, dir);
         let is_old = |batch: &&StoredBatch| batch.header.base_offset >= start && batch.header.next_offset() <= below;
         let old: Vec<_> = batches.iter().filter(is_old).collect();
         if old.is_empty() || outstanding.iter().any(|it| it.machine == at) {
             return;
         }
+
         let batch = *random.pick(&old);
         let segment: Vec<_> = batches.iter().filter(|it| it.file == batch.file).collect();
         let is_sealed = old.last().is_some_and(|last| last.file != batch.file);
         let harm = Harm::pick(random, batch, is_sealed);
+
         // Unless the damage is confined to one batch, a node may distrust the rest of the segment.
         let last = if harm.is_confined(batch) { batch } else { segment.last().unwrap_or(&batch) };
         let first = if harm == Harm::Delete { segment[0] } else { batch };
@@ -171,17 +177,20 @@ impl Simulation {
         } else {
             Offset::new(i64::MAX)
         };
+
         let overlaps = |other: &&Injection| other.offsets.start < offsets.end && offsets.start < other.offsets.end;
         let reaches_recent =
             harm.end().is_some_and(|end| !is_sealed && old.last().is_some_and(|it| it.bytes.end < end));
         if outstanding.iter().any(overlaps) || reaches_recent || harm.apply(disk, batch, random).is_err() {
             return;
         }
+
         let header = batch.header;
         let file = batch.file.display().to_string();
         self.machines[at].log_fault(self.now, format_args!("{harm:?} at offset {} in {file}", header.base_offset));
         self.machines[at].on_damaged(log, offsets.start);
         self.open_fault_window(at, MachineFault::Damaged);
+
         if !matches!(harm, Harm::Derived(_)) {
             self.damage.injections.push(Injection {
                 machine: at,
@@ -248,17 +257,20 @@ impl Simulation {
             let offset = header.base_offset;
             let replicas = self.replicas_of(log).into_iter().map(|at| &self.machines[at]);
             let others = replicas.filter(|other| other.node_id() != machine.node_id());
+
             let (_, topic, partition) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
             let is_compacted = self.plan.is_compacted(topic);
             let is_stored = || {
                 let files = machine.files_of(log);
                 files.is_some_and(|(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header))
             };
+
             let has_deleted = |machine: &Machine| machine.start_of(log) > Some(offset);
             let has_moved_away = !partition.replicas.contains(&machine.node_id());
             let is_deleted = has_moved_away || machine.local_start_of(log) > Some(offset);
             let is_back =
                 is_deleted || if is_compacted { machine.read_error(log, offset).is_none() } else { is_stored() };
+
             // No copy is left if retention has run on all other replicas.
             let is_missing =
                 self.history.is_unexcused("unrepaired", !is_back, Excuse::Damage, |_| others.clone().all(has_deleted));
@@ -291,6 +303,7 @@ impl Harm {
     fn pick(random: &mut Random, batch: &StoredBatch, is_sealed: bool) -> Self {
         let position = random.between(batch.bytes.start, batch.bytes.end - 1);
         let write = position..position + random.between(64, MAX_WRITE_BYTES);
+
         // No checksum covers the base offset or the leader epoch. Only a large change of either is always detectable.
         let field = *random.pick(&[3, 11, 12, 16, 17, 22, 26, 42, 50]);
         match random.below(10) {

@@ -43,11 +43,13 @@ impl Simulation {
     /// May swap a machine's disk or damage its metadata log. Returns whether a fault was injected.
     pub(super) fn maybe_swap_or_damage(&mut self, at: usize) -> bool {
         let is_planned = self.plan.swaps_disks || self.plan.damages_metadata;
+
         // A sole voter's log is the only one that the quorum can use.
         let is_sole_voter = self.plan.voters == 1 && at == 0;
         if !is_planned || is_sole_voter || !self.is_metadata_replicated() {
             return false;
         }
+
         let is_in_sync = self.metadata.partitions().all(|(.., it)| it.isr.len() == it.replicas.len().max(3));
         if self.plan.swaps_disks && is_in_sync && !self.damage.is_outstanding() && self.disk_swaps.random.chance(1, 2) {
             self.swap_disk(at);
@@ -56,6 +58,7 @@ impl Simulation {
         } else {
             return false;
         }
+
         true
     }
 
@@ -64,6 +67,7 @@ impl Simulation {
         let status =
             |machine: &Machine| if machine.is_serving() { machine.node().map(Node::metadata_status) } else { None };
         let Some(first) = self.machines.first().and_then(status) else { return false };
+
         let is_noticed = self.disk_swaps.last_damage.is_none_or(|(at, damaged_at)| {
             let started_at = self.machines[at].started_at().unwrap_or(self.now);
             damaged_at.max(started_at) + NOTICED_WITHIN_US <= self.now && !self.pauses.is_paused(at)
@@ -85,6 +89,7 @@ impl Simulation {
             let downtime_us = self.disk_swaps.random.between(CLOSED_WITHIN_US, 2_500_000);
             self.crash_for(machine, downtime_us);
         }
+
         if self.disk_swaps.random.chance(1, 3) || !self.machines[at].restore_old_disk(self.now) {
             self.empty_disk(at);
         }
@@ -106,10 +111,12 @@ impl Simulation {
         let gone = self.disk_swaps.emptied.iter().filter(|(_, is_gone)| **is_gone).map(|(at, _)| *at);
         for at in gone.collect::<Vec<_>>() {
             self.open_fault_window(at, MachineFault::DiskFailed);
+
             let machine = &self.machines[at];
             let is_missing = |(log, _, partition): (_, _, &Partition)| {
                 partition.replicas.contains(&machine.node_id()) && machine.end_of(log).is_none()
             };
+
             // A replica that has been deleted or moved away stays offline until the node learns of that.
             if machine.is_serving() && self.metadata.is_up_to_date(at) && !self.metadata.partitions().any(is_missing) {
                 // The new disk may have failed in the meantime, which lasts until the next restart.
@@ -149,6 +156,7 @@ impl Simulation {
         let damage = *random.pick(&FileDamage::ALL);
         self.machines[at].damage_metadata(self.now, file, damage, random.next());
         self.disk_swaps.last_damage = Some((at, self.now));
+
         match random.below(3) {
             0 if !self.pauses.is_paused(at) => self.stop(at),
             1 => {

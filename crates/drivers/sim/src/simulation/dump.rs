@@ -51,6 +51,7 @@ pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
                 else {
                     break;
                 };
+
                 let len: usize = complete.iter().map(|view| view.header().size_bytes as usize).sum();
                 all.extend_from_slice(bytes.get(..len).unwrap_or_default());
                 from = next;
@@ -59,6 +60,7 @@ pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
             Err(_) => break,
         }
     }
+
     all.into()
 }
 
@@ -76,6 +78,7 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
                         format!("{log}: the batch at {} fails its CRC check: {error}", view.header().base_offset);
                     found.push(Anomaly { name: "stored-batch-broken", detail });
                 }
+
                 let end = headers.last().map_or(Offset::ZERO, BatchHeader::next_offset);
                 if view.header().base_offset < end {
                     let detail =
@@ -91,6 +94,7 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
             }
         }
     }
+
     (headers, found)
 }
 
@@ -102,10 +106,12 @@ pub(super) fn find_lost_batch(
     after: &[BatchHeader],
 ) -> Option<Offset> {
     let LogBeforeRestart { batches, flushed, unflushed, .. } = before_restart;
+
     // The recovered log may start later than before, because retention has run. It may also start earlier, because a
     // deleted segment reappears if its rename was not durable.
     let start = after.first().map_or(Offset::ZERO, |first| first.base_offset);
     let recovered: OrdMap<Offset, &BatchHeader> = after.iter().map(|header| (header.base_offset, header)).collect();
+
     // Batches below the log start offset need not survive.
     let is_required = |header: &&BatchHeader| header.base_offset >= start && header.next_offset() > log_start_offset;
     let mut before = batches.iter().map(|stored| &stored.header).filter(is_required);
@@ -141,10 +147,12 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
         } else if let Ok(summary) = header.to_summary() {
             producers.apply(&summary, header.base_offset);
         }
+
         if let Some(epoch) = header.leader_epoch {
             epochs.assign(epoch, header.base_offset);
         }
     }
+
     let known = |all: EpochCache| if start == Offset::ZERO { all } else { all.slice(&(start..state.log_end_offset)) };
     let epochs = known(epochs);
     let recovered = known(state.derived.epochs());
@@ -156,18 +164,21 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
         );
         found.push(Anomaly { name: "epochs-differ", detail });
     }
+
     // Kafka's snapshot format has one timestamp per producer. A marker overwrites that timestamp, so the last batch's
     // own timestamp cannot be recovered and is not compared.
     let summarize = |(id, state): (ProducerId, &ProducerState)| {
         let batch = state.batches.last().map(|batch| AppendedBatch { timestamp: state.last_timestamp, ..*batch });
         (id, state.epoch, batch, state.current_txn_first_offset)
     };
+
     let is_known = |(id, _): &(ProducerId, &ProducerState)| {
         let first = |state: &ProducerState| {
             state.current_txn_first_offset.or_else(|| Some(state.batches.last()?.base_offset()))
         };
         start == Offset::ZERO || producers.get(*id).and_then(first) >= Some(start)
     };
+
     let last = |table: &ProducerTable| table.iter().filter(is_known).map(summarize).collect::<Vec<_>>();
     let recovered = state.derived.producers();
     if last(&producers) != last(&recovered) {
@@ -175,6 +186,7 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
             format!("{log}: recovered producers {:?}, but a scan gives {:?}", last(&recovered), last(&producers));
         found.push(Anomaly { name: "producers-differ", detail });
     }
+
     found
 }
 

@@ -68,6 +68,7 @@ impl<T: 'static> Futures<T> {
     /// Polls until all futures wait. Returns the results, and the wakers that the caller must wake at a given time.
     pub(super) fn run(&mut self, now: u64) -> (Vec<T>, Vec<(u64, Waker)>) {
         self.scheduler.lock().now = now;
+
         let woken = Arc::new(Woken(AtomicBool::new(false)));
         let mut results = Vec::new();
         let waker = Waker::from(Arc::clone(&woken));
@@ -75,10 +76,12 @@ impl<T: 'static> Futures<T> {
             while let Poll::Ready(Some(result)) = self.running.poll_next_unpin(&mut Context::from_waker(&waker)) {
                 results.extend(result);
             }
+
             let mut requests = self.scheduler.lock();
             if requests.spawned.is_empty() && !woken.0.swap(false, Ordering::Relaxed) {
                 return (results, std::mem::take(&mut requests.timers));
             }
+
             self.running.extend(requests.spawned.drain(..).map(|task| task.map(|()| None).boxed()));
         }
     }
@@ -94,6 +97,7 @@ impl Scheduler {
             if requests.now >= until {
                 return Poll::Ready(());
             }
+
             if registered.replace(cx.waker().clone()).is_none_or(|earlier| !earlier.will_wake(cx.waker())) {
                 requests.timers.push((until, cx.waker().clone()));
             }

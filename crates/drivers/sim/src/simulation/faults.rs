@@ -27,6 +27,7 @@ impl Simulation {
         if self.is_draining {
             return;
         }
+
         let at = self.random_machine();
         if !self.maybe_swap_or_damage(at)
             && !self.maybe_target_coordinator()
@@ -37,6 +38,7 @@ impl Simulation {
         {
             self.inject_machine_fault(at);
         }
+
         let end = self.now + self.plan.work_us;
         self.schedule_fault(end);
     }
@@ -46,6 +48,7 @@ impl Simulation {
         if !self.plan.stalls_disks || !self.faults.chance(1, 3) {
             return false;
         }
+
         let until = self.now + self.faults.between(100_000, DISK_STALL_MAX_US);
         let period_us = self.faults.chance(1, 3).then(|| self.faults.between(50_000, 700_000));
         let stall = DiskStall { period_us, ..self.random_hang(until) };
@@ -56,6 +59,7 @@ impl Simulation {
             from: self.now,
             until,
         });
+
         true
     }
 
@@ -72,12 +76,14 @@ impl Simulation {
         if !(pauses || partitions || delays) || self.faults.chance(1, 2) {
             return false;
         }
+
         match self.faults.below(3) {
             0 if pauses => self.pause(at),
             1 if partitions => self.inject_network_fault(at, true),
             2 if delays => self.inject_network_fault(at, false),
             _ => return false,
         }
+
         true
     }
 
@@ -91,15 +97,18 @@ impl Simulation {
         if !is_possible || self.damage.is_outstanding() || !self.faults.chance(1, 3) {
             return false;
         }
+
         let is_whole_cluster = self.faults.chance(2, 3);
         for machine in (0..self.machines.len()).filter(|machine| *machine == at || is_whole_cluster) {
             let kind =
                 if machine == at { CrashKind::Power { reorders_dir_entries: false } } else { CrashKind::Process };
             self.machines[machine].log_fault(self.now, format_args!("crash: {kind:?}"));
             self.crash_as(machine, kind);
+
             let pause = self.faults.between(CLOSED_WITHIN_US, 2_500_000);
             self.queue.push(self.now + pause, ScheduledEvent::Boot { machine });
         }
+
         true
     }
 
@@ -162,6 +171,7 @@ impl Simulation {
         let Some(machine) = self.machines.get_mut(at) else { return };
         let spare_bytes = self.faults.below(5_000);
         machine.fill_disk(self.now, spare_bytes);
+
         let freed_at = self.now + self.faults.between(100_000, 5_000_000);
         self.queue.push(freed_at, ScheduledEvent::SpaceFreed { machine: at, incarnation: machine.incarnation() });
         self.open_fault_window(at, MachineFault::DiskFull);
@@ -180,6 +190,7 @@ impl Simulation {
         logs.extend(self.plan.transactions.map(|_| "__transaction_state-"));
         logs.extend(self.plan.share_group.into_iter().flat_map(|_| [SHARE_STATE_TOPIC, DEAD_LETTER_TOPIC]));
         logs.extend(self.plan.tiering.map(|_| REMOTE_LOG_METADATA_TOPIC));
+
         let log = *self.faults.pick(&logs);
         let path = match self.plan.log_dirs {
             [_, others @ ..] if !others.is_empty() && self.faults.chance(3, 4) => {
@@ -190,6 +201,7 @@ impl Simulation {
         if let Some(machine) = self.machines.get_mut(at) {
             machine.break_disk(self.now, operation, &path);
         }
+
         self.open_fault_window(at, MachineFault::DiskFailed);
     }
 
@@ -203,6 +215,7 @@ impl Simulation {
             window.until = u64::MAX;
             return;
         }
+
         drop(last);
         self.history.excuses.record().fault_windows.push(FaultWindow { machine, kind, from: now, until: u64::MAX });
     }
@@ -241,24 +254,30 @@ impl Simulation {
         self.network_faults.heal();
         self.heal_store();
         self.correct_clocks();
+
         for machine in 0..self.machines.len() {
             self.resume(machine);
         }
+
         for at in 0..self.machines.len() {
             let Some(machine) = self.machines.get_mut(at) else { continue };
             let has_failed = machine.has_failed_disk();
             machine.heal_disk();
+
             if has_failed {
                 // A flush that has failed in the background takes its log directory offline only now.
                 machine.run_housekeeping(self.now, self.epoch_ms);
             }
+
             if machine.has_offline_log_dir() && machine.is_serving() {
                 self.stop(at);
             }
         }
+
         for machine in 0..self.machines.len() {
             self.close_fault_windows(machine, MachineFault::DiskFull, self.now + SPACE_SEEN_WITHIN_US);
         }
+
         for client in 0..self.clients.len() {
             self.deliver(client, ClientEvent::Wake);
         }

@@ -280,6 +280,7 @@ impl Features {
                 features.enabled.push(feature);
             }
         }
+
         features
     }
 

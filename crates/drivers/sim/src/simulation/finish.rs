@@ -40,6 +40,7 @@ impl Simulation {
                     let retention = Retention { tp: tp.clone(), end_offset: end.get(), uncommitted };
                     self.history.excuses.record().retentions.push(retention);
                 }
+
                 let final_log = FinalLog { transactions: self.ledger.take(log), ..self.final_log(topic, &tp) };
                 // Check sequence numbers only in logs from which no record was removed. A leader forgets a producer
                 // when the producer's last record is deleted, and then accepts any sequence number.
@@ -52,6 +53,7 @@ impl Simulation {
                         self.anomalies.extend(broken);
                     }
                 }
+
                 self.history.final_logs.push((tp, final_log));
             }
         }
@@ -116,9 +118,11 @@ impl Simulation {
     fn final_log(&self, topic: &Topic, tp: &Tp) -> FinalLog {
         let leader = self.leader_of(topic.id, tp.partition).unwrap_or(0);
         let Some(machine) = self.machines.get(leader) else { return FinalLog::default() };
+
         let log = LogId { topic_id: topic.id, partition: PartitionId::new(tp.partition) };
         let bytes = self.dump_both_tiers(machine, log);
         let (mut records, next) = value::read(&bytes);
+
         let start = self.history.operations.iter().filter_map(|op| {
             let start = match &op.kind {
                 OpKind::StartOffset { tp: at, offset: Some(offset) } if at == tp => *offset,
@@ -126,6 +130,7 @@ impl Simulation {
                 OpKind::DeleteRecords { tp: at, low_watermark: Some(low), .. } if at == tp => *low,
                 _ => return None,
             };
+
             // A dropped fsync may since have made the log end, and therefore start, below that offset.
             let is_outdated = self.history.exempts("retention-overreach", Excuse::DroppedFsync, |circumstances| {
                 circumstances
@@ -134,14 +139,17 @@ impl Simulation {
             });
             (!is_outdated).then_some(start)
         });
+
         let config = self.plan.topic(&topic.name);
         let is_compacted = config.is_some_and(PlannedTopic::is_compacted);
+
         // Retention may have advanced the log start offset past any value that a response reported, so also use the
         // first offset in the files. A compacted log is the exception, because compaction removes leading records
         // without advancing the log start offset.
         let first =
             dump::headers(log, &bytes).0.first().map(|first| first.base_offset).or_else(|| machine.start_of(log));
         let first = if is_compacted { 0 } else { first.map_or(0, Offset::get) };
+
         // Remote retention advances it before the leader has deleted its own copy. `retention-overreach` checks that it
         // was entitled to.
         let tiered = if config.is_some_and(PlannedTopic::is_tiered) { machine.start_of(log) } else { None };
@@ -150,6 +158,7 @@ impl Simulation {
         let deleted = tiered.into_iter().chain(if is_exempt { around_damage } else { None });
         let start = start.chain(deleted.map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
+
         let setting = |key: &str| config.and_then(|topic| topic.setting(key));
         FinalLog {
             log_start_offset: start,

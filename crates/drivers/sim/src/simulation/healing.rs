@@ -19,6 +19,7 @@ impl Simulation {
         if !(self.plan.heals && self.plan.has_crashes && self.machines[at].is_running() && self.faults.chance(1, 4)) {
             return false;
         }
+
         let downtime_us = self.faults.between(2_000_000, 7_000_000);
         self.crash_for(at, downtime_us);
         true
@@ -28,15 +29,18 @@ impl Simulation {
     pub(super) fn await_balance(&mut self) {
         let started_at = self.now;
         let mut seen = (self.metadata.moves.len(), self.now);
+
         self.run_for(QUIET_US);
         self.await_absence(|sim| {
             if sim.metadata.moves.len() > seen.0 {
                 seen = (sim.metadata.moves.len(), sim.now);
             }
+
             let detail =
                 format!("{} us after the faults, {:?} has moved", seen.1 - started_at, sim.metadata.moves.last());
             (sim.now < seen.1 + QUIET_US).then_some(Anomaly { name: "endless-healing", detail })
         });
+
         self.await_convergence();
         self.await_absence(Self::find_wrong_healing);
     }

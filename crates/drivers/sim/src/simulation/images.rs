@@ -36,15 +36,18 @@ impl Images {
         if let Some(before) = self.ends.insert(server, end).filter(|before| *before > end) {
             return anomaly_of("image-regress", format!("it was previously at {before}"));
         }
+
         let known = self.known.entry(end).or_insert_with(|| image.clone());
         if known != image {
             return anomaly_of("metadata-differs", format!("it has {image:?}, but another node had {known:?}"));
         }
+
         let (_, older) = self.known.range(..end).next_back()?;
         if image.producer_ids.next_producer_id < older.producer_ids.next_producer_id {
             let problem = format!("{:?} follows {:?}", image.producer_ids, older.producer_ids);
             return anomaly_of("producer-ids-overlap", problem);
         }
+
         let topics = older.topics.iter().filter_map(|old| Some((old, image.topics.by_id(old.id)?)));
         let (old, new) = topics
             .flat_map(|(old, new)| old.partitions.iter().zip(&new.partitions))
@@ -60,8 +63,10 @@ fn missing(image: &Image, id: TopicId, planned: &PlannedTopic, changes: &Adminis
     if !i32::try_from(topic.partitions.len()).is_ok_and(|count| counts.contains(&count)) {
         return Some("a partition");
     }
+
     let resource = ConfigResource::topic(&topic.name);
     let configs = image.configs.get(&resource);
+
     // `lost-config` checks the others.
     let mut unchanged = planned.configs.iter().filter(|(key, _)| !changes.configs.has_changed(&resource, key));
     unchanged.find(|(key, value)| configs.get(*key) != Some(value)).map(|(key, _)| *key)
@@ -72,13 +77,16 @@ impl Simulation {
     pub(super) fn check_images(&mut self) {
         let newest = self.images.known.last_key_value().map_or(Offset::ZERO, |(end, _)| *end);
         self.images.acknowledged.resize(self.history.incarnations.len(), newest);
+
         for (at, machine) in self.machines.iter().enumerate().filter(|(at, _)| self.metadata.is_applying(*at)) {
             let Some(image) = machine.node().map(|node| node.image()) else { continue };
             self.anomalies
                 .extend(self.images.compare(Server { machine: at, incarnation: machine.incarnation() }, image));
+
             if let Some((_, older)) = self.images.known.range(..image.end_offset).next_back() {
                 self.anomalies.extend(racks::check_placement(&self.plan, older, image));
             }
+
             for (topic, since) in self.history.incarnations.iter().zip(&self.images.acknowledged) {
                 if topic.delete_requested_at.is_none()
                     && *since <= image.end_offset

@@ -56,13 +56,16 @@ impl Simulation {
         let Some(planned) = self.plan.transactions else { return false };
         let Some(producer) = producer_of(&request.body) else { return false };
         self.release_waiting_requests(machine, producer, &request.body);
+
         let api = request.body.api_key();
         let late = &mut self.late_requests;
         if !planned.late_apis.contains(&api) || !late.random.chance(1, planned.late_one_in) {
             return false;
         }
+
         let is_duplicate = matches!(api, ApiKey::Produce | ApiKey::EndTxn) && late.random.chance(2, 3);
         let version = request.version;
+
         let body = request.body.clone();
         let delayed =
             DelayedRequest { machine, version, body, producer, duplicate_of: is_duplicate.then_some(self.now) };
@@ -72,9 +75,11 @@ impl Simulation {
             let at = self.now + late.random.between(10_000, DELAY_MAX_US);
             self.queue.push(at, ScheduledEvent::LateRequest(Box::new(delayed)));
         }
+
         if !is_duplicate {
             self.reset(request.origin.connection);
         }
+
         !is_duplicate
     }
 

@@ -65,6 +65,7 @@ impl Simulation {
         let Some(leader) = self.machines.get(at) else { return };
         let Some(leadership) = leadership_of(leader, served) else { return };
         self.anomalies.extend(self.leaders.record_leader(leadership.log, leadership.epoch, at));
+
         if !self.history.is_replicated
             || self.history.exempts("not-replicated", Excuse::DroppedFsync, |_| {
                 self.metadata.was_unclean(leadership.log) && self.has_fsync_loss(leadership.log)
@@ -72,6 +73,7 @@ impl Simulation {
         {
             return;
         }
+
         let committed = leader.high_watermark(leadership.log);
         let acknowledged = if acks_all.contains(&leadership.log.topic_id) { served.acknowledged } else { None };
         self.anomalies.extend(self.check_isr(at, &leadership, committed, acknowledged));
@@ -91,6 +93,7 @@ impl Simulation {
         let Some(current_isr) = self.metadata.partition(*log).map(|partition| &partition.isr) else {
             return Vec::new();
         };
+
         let mut found = Vec::new();
         for machine in self.machines.iter().filter(|machine| current_isr.contains(&machine.node_id())) {
             let Some(end) = machine.end_of(*log) else { continue };
@@ -103,8 +106,10 @@ impl Simulation {
                 found.push(Anomaly { name: "not-replicated", detail });
             }
         }
+
         let in_sync = current_isr.len().max(isr.len());
         let min_isr = self.min_insync_replicas(log.topic_id);
+
         // As in Apache Kafka, the ISR size is checked when each partition commits, but the response is sent only after
         // the request's last partition has committed. The ISR may shrink in between, so `too-few-in-sync` skips offsets
         // that were committed before the last shrink.
@@ -119,6 +124,7 @@ impl Simulation {
             );
             found.push(Anomaly { name: "too-few-in-sync", detail });
         }
+
         found
     }
 
@@ -145,6 +151,7 @@ impl Simulation {
         let name = self.topics.iter().find(|known| known.id == topic).map(|known| &known.name);
         let planned = name.and_then(|name| self.plan.topic(name));
         let min_isr = planned.and_then(|planned| planned.setting("min.insync.replicas"));
+
         // No move of a seed lowers the replication factor.
         let replicas = planned.and_then(|planned| usize::try_from(planned.replication_factor).ok()).unwrap_or(1);
         let replication = Replication { has_leader: true, replicas, adding: 0, in_sync: replicas };
@@ -207,6 +214,7 @@ fn served(body: &ResponseBody) -> Vec<Served<'_>> {
         }
         _ => {}
     }
+
     all
 }
 

@@ -40,20 +40,25 @@ impl Ledger {
         if batch.base_offset < *end {
             return None;
         }
+
         let producer = batch.summary.producer?;
         let producer = ProducerIdentity { id: producer.id.get(), epoch: producer.epoch.get() };
         let offsets = batch.base_offset.get()..batch.base_offset.get() + i64::from(batch.summary.offset_count);
         *end = Offset::new(offsets.end);
+
         let highest = self.epochs.entry((log, producer.id)).or_insert(producer.epoch);
         *highest = producer.epoch.max(*highest);
+
         if batch.summary.is_control {
             let is_commit = value::is_commit_marker(&BatchView::parse(&batch.bytes).ok()?)?;
             entries.markers.push(offsets.start);
+
             for index in self.open.remove(&(log, producer.id)).unwrap_or_default() {
                 entries.batches[index].marker = Some(Marker { offset: offsets.start, is_commit });
             }
             return None;
         }
+
         let open = self.open.entry((log, producer.id)).or_default();
         let previous = open.last().map_or(producer, |index| entries.batches[*index].producer);
         let anomaly = |name, why| Anomaly { name, detail: format!("{log}@{}: {why}", offsets.start) };
@@ -63,6 +68,7 @@ impl Ledger {
             (previous != producer)
                 .then(|| anomaly("marker-missing", format!("{producer} continues a transaction of {previous}")))
         };
+
         open.push(entries.batches.len());
         let values = value::read(&batch.bytes).0.into_iter().filter_map(|it| Some(it.value.ok()?.id)).collect();
         entries.batches.push(TransactionalBatch { offsets, producer, values, marker: None });
@@ -102,6 +108,7 @@ impl Simulation {
     /// Checks `hanging-transaction`. Call it only in the drain phase.
     pub(super) fn find_hanging_transaction(&mut self) -> Option<Anomaly> {
         let is_writing = self.clients.iter().any(|entry| entry.client.is_writing());
+
         // An unclean recovery may wait for a corrupt replica. `no-progress` reports a partition that stays without a
         // leader.
         let has_leaders = self.metadata.partitions().all(|(.., partition)| partition.leader.is_some());
@@ -109,6 +116,7 @@ impl Simulation {
             self.ledger.quiet_since.get_or_insert(self.now);
         }
         self.ledger.quiet_since.filter(|since| self.now > since + ENDED_WITHIN_US)?;
+
         let open = self.ledger.describe_open_transaction()?;
         let detail = format!("{open}, {} s after the last producer finished", ENDED_WITHIN_US / 1_000_000);
         Some(Anomaly { name: "hanging-transaction", detail })

@@ -46,6 +46,7 @@ impl Simulation {
         {
             return Some(packet);
         }
+
         self.link_faults.held_back.push((id, packet));
         None
     }
@@ -53,6 +54,7 @@ impl Simulation {
     /// Replaces all link faults and retries the held packets.
     pub(super) fn set_link_faults(&mut self, faults: OrdMap<(Host, Host), LinkFault>) {
         self.link_faults.faults = faults;
+
         let packets = std::mem::take(&mut self.link_faults.held_back);
         let closes = |packet: &Packet| matches!(packet, Packet::Reset | Packet::Close);
         let closed: OrdSet<_> = packets.iter().filter(|(_, packet)| closes(packet)).map(|(id, _)| *id).collect();

@@ -106,6 +106,7 @@ impl MetadataTracker {
     /// Updates the state from an image that is newer than any seen before, and checks `wrong-isr`.
     fn update(&mut self, image: &Image, machines: &[Machine]) -> Vec<Anomaly> {
         self.end = image.end_offset;
+
         let before = std::mem::take(&mut self.partitions);
         let mut found = Vec::new();
         for topic in image.topics.iter() {
@@ -114,23 +115,28 @@ impl MetadataTracker {
                 if partition.leader_recovery_state != 0 {
                     self.unclean.insert(log);
                 }
+
                 if before.get(&log).is_some_and(|(_, before)| may_have_shrunk(before, partition)) {
                     let committed = machines.iter().map(|machine| machine.node_high_watermark(log)).max();
                     self.committed_at_shrink.insert(log, committed.unwrap_or_default());
                     self.unapplied_shrinks.insert(log, image.end_offset);
                 }
+
                 let gains_replica =
                     |before: &Partition| partition.replicas.iter().any(|it| !before.replicas.contains(it));
                 if before.get(&log).is_some_and(|(_, before)| gains_replica(before)) {
                     self.moves.push(log);
                 }
+
                 if !is_valid_isr(partition, image) {
                     let detail = format!("{log} has {partition:?} at metadata offset {}", image.end_offset);
                     found.push(Anomaly { name: "wrong-isr", detail });
                 }
+
                 self.partitions.insert(log, (Arc::clone(&topic.name), partition.clone()));
             }
         }
+
         found
     }
 
@@ -151,6 +157,7 @@ impl MetadataTracker {
                     is_unapplied = true;
                 }
             }
+
             is_unapplied
         });
     }
@@ -201,11 +208,13 @@ impl Simulation {
             let end = machine.node().map_or(Offset::ZERO, |node| node.image().end_offset);
             *applied = (end, end != applied.0);
         }
+
         for image in self.machines.iter().filter_map(Machine::node).map(|node| node.image()) {
             if image.end_offset > self.metadata.end {
                 self.anomalies.extend(self.metadata.update(image, &self.machines));
             }
         }
+
         self.metadata.track_unapplied_shrinks(&self.machines);
         if self.metadata.applied.iter().any(|(_, has_moved)| *has_moved) {
             for at in 0..self.machines.len() {
@@ -214,6 +223,7 @@ impl Simulation {
                     self.history.excuses.record().fault_windows.iter_mut().filter(|window| window.machine == at)
                 {
                     use MachineFault::{DeposedCoordinator, DeposedLeader, DeposedShareCoordinator};
+
                     if let DeposedLeader(log) = window.kind
                         && window.until > self.now
                         && self.metadata.leads_deleted(&self.machines[at], log)
@@ -221,10 +231,12 @@ impl Simulation {
                         // The deletion of the topic does not end a deposition.
                         current.push(window.kind);
                     }
+
                     if matches!(window.kind, DeposedLeader(_) | DeposedCoordinator | DeposedShareCoordinator) {
                         window.until = window.until.min(self.now);
                     }
                 }
+
                 // This extends the windows that have just been closed.
                 current.into_iter().for_each(|fault| self.open_fault_window(at, fault));
             }

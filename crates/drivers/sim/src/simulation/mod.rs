@@ -264,9 +264,11 @@ impl Simulation {
         for machine in 0..plan.machines {
             queue.push(0, ScheduledEvent::Boot { machine });
         }
+
         if plan.has_faults && plan.damages_logs {
             queue.push(0, ScheduledEvent::Damage);
         }
+
         let is_cluster = plan.machines > 1;
         let is_replicated = plan.replication_factor() > 1;
         let share_rules = plan.share_group.map(|planned| planned.rules);
@@ -274,6 +276,7 @@ impl Simulation {
         let tiering = Tiering::new(seed);
         let mut machines: Vec<_> = (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect();
         machines.iter_mut().for_each(|it| it.remote.bucket = plan.tiering().map(|_| tiering.bucket.clone()));
+
         Self {
             machines,
             connections: Connections::default(),
@@ -331,32 +334,39 @@ impl Simulation {
                 self.report_stuck();
                 break;
             }
+
             if self.is_draining {
                 let started_at = *drain_started_at.get_or_insert(self.now);
                 if self.is_done() {
                     self.history.is_drained = true;
                     self.await_absence(Self::find_unfinished_change);
+
                     if self.history.is_replicated {
                         self.await_convergence();
                     }
+
                     if self.plan.heals {
                         self.await_balance();
                     }
                     if self.plan.tiering().is_some() {
                         self.await_remote_storage();
                     }
+
                     if self.plan.checks_liveness && self.anomalies.is_empty() {
                         self.check_liveness();
                     }
                     if self.plan.maintains_brokers && self.anomalies.is_empty() {
                         self.check_safe_stop();
                     }
+
                     break;
                 }
+
                 if let Some(hanging) = self.find_hanging_transaction() {
                     self.anomalies.push(hanging);
                     break;
                 }
+
                 let overdue_us = (self.now - started_at).checked_sub(DRAIN_MAX_US);
                 let lost_offsets = || self.machines.iter().map(Machine::unrepairable_offsets).sum::<u64>();
                 if self.history.is_unexcused("no-progress", overdue_us.is_some(), Excuse::Damage, |_| {
@@ -371,6 +381,7 @@ impl Simulation {
                 break;
             }
         }
+
         self.finish()
     }
 
@@ -405,6 +416,7 @@ impl Simulation {
             .filter(|at| self.clients.get(*at).is_some_and(|entry| !entry.client.is_done()))
             .collect();
         let serving: Vec<usize> = self.serving().collect();
+
         let leaderless = self.metadata.partitions().filter(|(.., partition)| partition.leader.is_none());
         let leaderless: Vec<String> = leaderless.map(|(log, _, partition)| format!("{log}: {partition:?}")).collect();
         let detail = format!(
@@ -423,6 +435,7 @@ impl Simulation {
         if self.plan.tiering().is_some() {
             self.apply_bucket_writes();
         }
+
         match event {
             ScheduledEvent::Boot { machine } => self.boot(machine),
             ScheduledEvent::Machine { machine, incarnation, task } => {
@@ -461,6 +474,7 @@ impl Simulation {
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
             ScheduledEvent::Drain => self.drain(),
         }
+
         self.finish_event();
     }
 
@@ -473,11 +487,13 @@ impl Simulation {
             self.check_images();
             self.track_added_partitions();
         }
+
         for machine in 0..self.machines.len() {
             if self.machines[machine].has_output() {
                 self.process_output(machine);
             }
         }
+
         if self.plan.has_workload() && self.history.is_cluster {
             self.track_propagation();
             self.track_emptied_disks();
@@ -504,9 +520,12 @@ impl Simulation {
         machine.move_observations(&mut self.observations);
         self.anomalies.extend(machine.take_anomalies());
         self.events.extend(machine.take_events());
+
         let truncations = machine.take_truncations();
         self.losses.extend(machine.take_losses().into_iter().map(|(log, from, end)| (log, from, end, self.now)));
+
         let elections = machine.take_elections();
+
         // A disaster takes the batches itself.
         let batches = if self.plan.is_in_disaster() { Vec::new() } else { machine.take_committed_batches() };
         let disputes = machine.take_disputes();
@@ -514,55 +533,68 @@ impl Simulation {
             for epoch in elections {
                 self.anomalies.extend(self.metadata.elected(epoch, at));
             }
+
             for dispute in disputes {
                 self.queue.push(self.now, ScheduledEvent::Dispute(Box::new(dispute)));
             }
+
             for (log, batch) in batches.iter().filter(|(_, batch)| batch.summary.is_transactional) {
                 self.anomalies.extend(self.ledger.add(*log, batch));
             }
         }
+
         if self.plan.tiering().is_some() {
             batches.iter().for_each(|(log, batch)| self.on_committed(*log, batch));
             self.check_remote_output(at);
         }
+
         let machine = &mut self.machines[at];
         let incarnation = machine.incarnation();
         for (time, task) in machine.take_tasks() {
             self.queue.push(time.max(self.now), ScheduledEvent::Machine { machine: at, incarnation, task });
         }
+
         let mut calls = machine.take_calls();
         let responses = machine.take_responses();
         let is_ready = machine.take_ready();
         let has_stopped = machine.take_stopped();
         let registered = machine.take_registry_responses();
+
         for connection in machine.take_unblocked() {
             if self.connections.get_mut(connection).is_some_and(|it| !it.backlog.is_empty()) {
                 self.queue.push(self.now, ScheduledEvent::ReadyForRequest { connection });
             }
         }
+
         self.check_truncations(at, &truncations);
         let downtime_us = self.interrupt_coordinator(at, &mut calls, &responses);
         for call in calls {
             self.call(at, call);
         }
+
         for response in responses {
             self.send_response(incarnation, response);
         }
+
         for (number, response) in registered {
             self.on_registered(at, number, &response);
         }
+
         if is_ready {
             self.on_ready(at);
         }
         if let Some(us) = downtime_us {
             self.crash_for(at, us);
         }
+
         if has_stopped {
             self.open_fault_window(at, MachineFault::Down);
             self.close_all(at);
+
             if self.plan.is_manual {
                 return self.observations.push(Observation::Stopped(at));
             }
+
             let pause = self.faults.between(CLOSED_WITHIN_US, 500_000);
             self.queue.push(self.now + pause, ScheduledEvent::Boot { machine: at });
         }
@@ -574,11 +606,13 @@ impl Simulation {
             self.close_fault_windows(machine, kind, self.now);
         }
         self.note_missing_logs(machine);
+
         if !self.topics.is_empty() {
             self.connect_all();
         } else if self.plan.has_clients() && self.machines.iter().all(Machine::is_serving) {
             self.set_up();
         }
+
         self.process_backlog(machine);
     }
 }

@@ -94,6 +94,7 @@ impl Network {
             3 | 4 => vec![*self.random.pick(&others.collect::<Vec<_>>())],
             _ => Vec::new(),
         };
+
         if matches!(shape, 0 | 5) {
             for client in 0..clients {
                 if self.random.chance(1, 2) {
@@ -101,19 +102,23 @@ impl Network {
                 }
             }
         }
+
         let here = Host::Machine(at);
         let (to, from) = match self.random.below(6) {
             0 => (true, false),
             1 => (false, true),
             _ => (true, true),
         };
+
         let mut links = Vec::new();
         if to {
             links.extend(peers.iter().map(|peer| (here, *peer)));
         }
+
         if from {
             links.extend(peers.iter().map(|peer| (*peer, here)));
         }
+
         links
     }
 }
@@ -141,6 +146,7 @@ impl Simulation {
         let healthy_arrival = self.now + delay + self.link_faults.delay_us(link);
         let at = self.network_faults.arrival_under(fault, self.now, healthy_arrival, is_urgent);
         let at = connection.arrival(&packet, at);
+
         let awaits = matches!(packet, Packet::Request(_) | Packet::Response { .. });
         if awaits
             && matches!(fault, Some((Fault::Blocked, _)))
@@ -149,6 +155,7 @@ impl Simulation {
             let timeout_us = self.network_faults.random.between(100_000, PARTITION_MAX_US);
             self.queue.push(self.now + timeout_us, ScheduledEvent::PartitionTimeout { connection: id, sent: at });
         }
+
         self.report_sent(id, link, &packet, at);
         self.queue.push(at, ScheduledEvent::Arrival { connection: id, packet });
     }
@@ -158,6 +165,7 @@ impl Simulation {
     pub(super) fn on_partition_timeout(&mut self, id: ConnectionId, sent: u64) {
         let Some(connection) = self.connections.get_mut(id) else { return };
         connection.has_partition_timeout = false;
+
         if sent > self.now {
             connection.drops_requests = self.network_faults.random.chance(1, 2);
             self.disconnect(id);
@@ -184,10 +192,12 @@ impl Simulation {
         for link in links {
             self.network_faults.add_fault(*link, fault, until);
         }
+
         let detail = format!("{fault:?} until {until}: {links:?}");
         if let Some(machine) = self.machines.get_mut(at) {
             machine.log_fault(self.now, format_args!("{detail}"));
         }
+
         let machines = |peer: &Host| match peer {
             Host::Machine(at) => Some(*at),
             Host::Client(_) => None,

@@ -56,6 +56,7 @@ impl Observation {
     /// Returns a heartbeat observation if the request renews a session.
     pub(super) fn of_request(machine: usize, from: Host, body: &RequestBody) -> Option<Self> {
         use RequestBody::{BrokerHeartbeat, ConsumerGroupHeartbeat, Heartbeat, ShareGroupHeartbeat, SyncGroup};
+
         let is_heartbeat = matches!(
             body,
             BrokerHeartbeat(_) | Heartbeat(_) | SyncGroup(_) | ConsumerGroupHeartbeat(_) | ShareGroupHeartbeat(_)

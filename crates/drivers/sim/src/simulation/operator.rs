@@ -23,6 +23,7 @@ impl Simulation {
         if !is_leaderless {
             return;
         }
+
         if self.is_draining && self.machines.iter().all(Machine::is_serving) {
             let partitions =
                 TopicPartitions { topic: topic.to_string(), partitions: vec![partition.get()], ..Default::default() };
@@ -33,6 +34,7 @@ impl Simulation {
             };
             self.send_setup_request(2, request.into());
         }
+
         self.queue.push(self.now + RETRY_US, ScheduledEvent::Dispute(dispute));
     }
 }

@@ -33,6 +33,7 @@ impl Simulation {
     pub(super) fn pause_for(&mut self, at: usize, us: u64) {
         let Some(machine) = self.machines.get_mut(at) else { return };
         machine.log_fault(self.now, format_args!("paused for {us} us"));
+
         let incarnation = machine.incarnation();
         self.pauses.begin(at);
         self.queue.push(self.now + us, ScheduledEvent::Resume { machine: at, incarnation });
@@ -44,6 +45,7 @@ impl Simulation {
         if self.pauses.0.is_empty() {
             return Some(event);
         }
+
         let waiting = self.receiver_of(&event).and_then(|machine| self.pauses.0.get_mut(&machine));
         match waiting {
             Some(waiting) => {
@@ -68,6 +70,7 @@ impl Simulation {
             Caller::Node(at) => Some(at),
             Caller::Client(_) | Caller::External(_) => None,
         };
+
         match event {
             ScheduledEvent::Machine { machine, .. } | ScheduledEvent::LivenessWrite { machine, .. } => Some(*machine),
             ScheduledEvent::Arrival { connection, packet: Packet::Request(_) | Packet::Close }

@@ -38,8 +38,10 @@ impl PlannedGroup {
             2 => GroupProtocol::Both,
             _ => GroupProtocol::Consumer,
         };
+
         let members = u32::try_from(random.between(2, 4)).unwrap_or(2);
         let static_members = u32::try_from(random.below(3)).unwrap_or(0);
+
         // Mixed groups avoid the sticky assignors. Those assignors send user data, and a classic group whose members
         // send user data cannot be converted to the consumer protocol.
         let assignors: &[_] = match protocol {
@@ -87,6 +89,7 @@ impl PlannedShareGroup {
             has_dead_letters: random.chance(2, 3),
             copies_records: random.chance(1, 2),
         };
+
         Self {
             members: *random.pick(&[2, 3, 4]),
             rules,
@@ -133,6 +136,7 @@ impl PlannedTransactions {
             &[EndTxn, Produce],
             &[AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, Produce, TxnOffsetCommit],
         ];
+
         let mut random = Random::stream(seed, "transactions");
         Self {
             protocols: *random.pick(PROTOCOLS),

@@ -36,10 +36,12 @@ impl PlannedTiering {
                 0 => ("local.retention.bytes", random.pick(&[0, 1, 8_000]).to_string()),
                 _ => ("local.retention.ms", random.between(1, 1_500).to_string()),
             });
+
             if random.chance(1, 4) && topic.setting("local.retention.ms").is_some() {
                 topic.configs.push(("remote.copy.lag.ms", "-1".to_owned()));
             }
         }
+
         let has_backups = random.chance(1, 2) || !topics.iter().any(PlannedTopic::is_tiered);
         Self {
             backup_interval_ms: if has_backups { random.between(500, 3_000) } else { 0 },
@@ -61,6 +63,7 @@ impl PlannedTiering {
         set("ottla.backup.retention.ms", &self.backup_retention_ms.to_string());
         set("rsm.config.chunk.size", &self.chunk_bytes.to_string());
         set("rlmm.config.remote.log.metadata.topic.num.partitions", &self.metadata_partitions.to_string());
+
         set("rlmm.config.remote.log.metadata.topic.replication.factor", &replicas.to_string());
         set("rlmm.config.remote.log.metadata.topic.min.isr", if replicas > 2 { "2" } else { "1" });
         set("follower.fetch.last.tiered.offset.enable", &self.skips_uploaded_records.to_string());

@@ -97,15 +97,18 @@ impl Simulation {
     pub(super) fn probe(&mut self, at: usize, user: &str, purpose: Purpose, version: i16, body: &RequestBody) {
         let client_id = self.probes.client_id.take();
         let Some(machine) = self.machines.get_mut(at).filter(|machine| machine.is_running()) else { return };
+
         let id = ConnectionId(u64::MAX - self.probes.sent);
         self.probes.sent += 1;
         self.probes.pending.insert(id, (at, purpose));
+
         let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id };
         let frame = encode_request(&header, body).expect("the request is valid for its version").to_bytes().slice(4..);
         let is_for_quorum = matches!(
             body,
             RequestBody::DescribeQuorum(_) | RequestBody::AddRaftVoter(_) | RequestBody::RemoveRaftVoter(_)
         );
+
         let listener = if is_for_quorum { CONTROLLER } else { CLIENTS };
         let origin = origin(id, Arc::from("client"), Principal::user(user), at, listener);
         let received = machine.decode(listener, &origin, &frame).expect("an encoded request can be decoded");
@@ -116,6 +119,7 @@ impl Simulation {
     pub(super) fn on_probe_response(&mut self, id: ConnectionId, body: Option<&ResponseBody>) -> bool {
         let Some((at, purpose)) = self.probes.pending.remove(&id) else { return false };
         self.machines[at].disconnected(self.now, self.epoch_ms, id);
+
         match (purpose, body) {
             (_, None) | (Purpose::Flood, _) => {}
             (Purpose::Setup, Some(body)) => self.on_setup_response(body),
@@ -130,6 +134,7 @@ impl Simulation {
             (Purpose::Liveness { index }, Some(body)) => self.on_liveness_response(index, body),
             (Purpose::Script, Some(body)) => self.probes.responses.push(body.clone()),
         }
+
         true
     }
 
@@ -137,36 +142,45 @@ impl Simulation {
     pub(super) fn on_probe_timer(&mut self) {
         let plan = &self.plan;
         let has_checks = plan.has_acls || plan.validates_schemas || plan.fills_memory;
+
         let drops_replicas = plan.bug == InjectedBug::HealingDropsReplicas;
         let has_moves = plan.reassigns || plan.moves_logs() || drops_replicas;
         let has_changes = plan.changes_voters || plan.adds_partitions || plan.changes_configs || plan.deletes_groups;
         if !(has_checks || has_moves || has_changes || plan.has_broker_tasks() || plan.has_wrong_clocks) {
             return;
         }
+
         self.queue.push(self.now + self.probe_random.below(2 * INTERVAL_US), ScheduledEvent::Probe);
         self.administer();
+
         if self.plan.has_broker_tasks() {
             self.work_on_brokers();
         }
+
         if self.is_draining {
             return;
         }
+
         if self.plan.has_faults && self.plan.has_wrong_clocks {
             self.maybe_step_clocks();
         }
+
         if self.plan.has_acls {
             self.intrude();
             self.request_report();
         }
+
         if self.plan.fills_memory {
             self.flood_memory();
         }
+
         if self.plan.validates_schemas {
             self.register_schemas();
         }
         if self.plan.reassigns {
             self.maybe_reassign();
         }
+
         if self.plan.moves_logs() {
             self.move_log();
         }

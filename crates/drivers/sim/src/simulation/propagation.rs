@@ -24,6 +24,7 @@ impl Simulation {
         let Propagation { is_created, is_deleted, deleted_at, latecomers } = &mut self.propagation;
         is_created.resize(self.history.incarnations.len(), false);
         is_deleted.resize(self.history.incarnations.len(), false);
+
         let has =
             |machine: &Machine, id: TopicId| machine.node().is_some_and(|node| node.image().topics.by_id(id).is_some());
         latecomers.retain(|&(id, at)| {
@@ -33,6 +34,7 @@ impl Simulation {
             }
             machine.is_running() && !has(machine, id)
         });
+
         // Include nodes that are shutting down, because they still respond to requests.
         let serving = self.machines.iter().filter(|machine| machine.accepts_requests(CLIENTS));
         let topics = self.history.incarnations.iter_mut().zip(is_created.iter_mut().zip(is_deleted));
@@ -40,11 +42,13 @@ impl Simulation {
             if !*is_created {
                 topic.create_confirmed_at = self.now;
                 *is_created = serving.clone().all(|machine| has(machine, topic.id));
+
                 if *is_created {
                     // A broker that has registered may start to serve before it has applied the creation.
                     latecomers.extend(self.plan.brokers().map(|at| (topic.id, at)));
                 }
             }
+
             if topic.delete_confirmed_at.is_some() && !*is_deleted {
                 topic.delete_confirmed_at = Some(self.now);
                 if !self.metadata.has_topic(topic.id) {

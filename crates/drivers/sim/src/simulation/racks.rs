@@ -15,12 +15,14 @@ pub(super) fn check_placement(plan: &Plan, older: &Image, image: &Image) -> Opti
         let lists = [older, image].map(|it| it.configs.get(&ConfigResource::cluster()).get(DECOMMISSIONING_BROKERS));
         lists.into_iter().flatten().any(|list| list.split(',').any(|id| id == node.to_string()))
     };
+
     // A broker gets no replicas while it shuts down, which it may have done if it has registered again.
     let usable = image.brokers.iter().filter(|(node, broker)| {
         !broker.is_in_controlled_shutdown
             && !is_being_removed(**node)
             && older.brokers.get(*node).is_some_and(|it| it.epoch == broker.epoch)
     });
+
     let racks: OrdSet<String> = usable.filter_map(|(node, _)| plan.rack_of(*node)).collect();
     for topic in image.topics.iter() {
         let known = older.topics.by_id(topic.id).map_or(0, |it| it.partitions.len());
@@ -32,6 +34,7 @@ pub(super) fn check_placement(plan: &Plan, older: &Image, image: &Image) -> Opti
             }
         }
     }
+
     None
 }
 

@@ -54,6 +54,7 @@ impl Plan {
         for (_, percent) in SHORTER_WORK.into_iter().filter(|(feature, _)| has(*feature)) {
             work_us = work_us * percent / 100;
         }
+
         let mut topics = topics_of(seed, features);
         let group = PlannedGroup::of(seed);
         Self {
@@ -93,18 +94,21 @@ impl Plan {
             self.machines = if features.has(Feature::FiveBrokers) { 5 } else { 3 };
         }
         self.has_dedicated_controllers = features.has(Feature::DedicatedControllers);
+
         if features.has(Feature::SeveralControllers) {
             self.voters = if self.has_dedicated_controllers { 3 } else { *random.pick(&[3, self.machines]) };
         }
         if self.has_dedicated_controllers {
             self.machines += self.voters;
         }
+
         if features.has(Feature::Racks) {
             self.racks = *random.pick(&[2, 3]);
         }
         if features.has(Feature::SeveralLogDirs) {
             self.log_dirs = *random.pick(SEVERAL_LOG_DIRS);
         }
+
         self
     }
 
@@ -147,25 +151,30 @@ fn topics_of(seed: u64, features: &Features) -> Vec<PlannedTopic> {
         let configs = &mut topics[0].configs;
         configs.push(("cleanup.policy", "compact".to_owned()));
         configs.push(("min.cleanable.dirty.ratio", format!("0.{}", random.below(7))));
+
         match random.below(4) {
             0 => configs.push(("min.compaction.lag.ms", random.between(1, 3_000).to_string())),
             1 => configs.push(("max.compaction.lag.ms", random.between(500, 5_000).to_string())),
             _ => {}
         }
     }
+
     if features.has(Feature::MixedReplication) {
         if topics.len() == 1 {
             topics.push(random_topic(1, features, &mut random));
         }
+
         // The internal topics follow the first topic.
         for topic in &mut topics[1..] {
             topic.replication_factor = *random.pick(&Vec::from_iter(1..topic.replication_factor));
         }
     }
+
     if features.has(Feature::PolicyChanges) {
         // The checks expect the latest record of every key.
         topics[0].configs.retain(|(name, _)| !name.starts_with("retention."));
     }
+
     topics
 }
 
@@ -179,16 +188,19 @@ fn random_topic(number: u64, features: &Features, random: &mut Random) -> Planne
     } else if random.chance(1, 4) {
         configs.push(("flush.ms", random.between(1, 2_000).to_string()));
     }
+
     if random.chance(1, 3) {
         configs.push(("retention.ms", random.between(2_000, 15_000).to_string()));
     }
     if random.chance(1, 6) {
         configs.push(("retention.bytes", random.between(10_000, 200_000).to_string()));
     }
+
     if random.chance(1, 3) {
         let codec = *random.pick(&["gzip", "snappy", "lz4", "zstd", "uncompressed"]);
         configs.push(("compression.type", codec.to_owned()));
     }
+
     configs.push(("index.interval.bytes", random.between(0, 8_000).to_string()));
     let replication_factor = features.replicas.unwrap_or(1);
     // If a dropped fsync corrupts the leader's log, its followers may never rejoin the ISR. With
@@ -196,6 +208,7 @@ fn random_topic(number: u64, features: &Features, random: &mut Random) -> Planne
     if replication_factor > 2 && !features.has(Feature::DroppedFsyncs) && random.chance(1, 2) {
         configs.push(("min.insync.replicas", "2".to_owned()));
     }
+
     let partitions = *random.pick(&[1, 2, 3]);
     PlannedTopic { name: Arc::from(format!("topic-{number}")), partitions, replication_factor, configs }
 }

@@ -28,6 +28,7 @@ pub(super) fn stored(disk: &MemDisk, dir: &Path) -> Vec<StoredBatch> {
     let in_segments = segments.iter().zip(ends).flat_map(|((_, file), end)| {
         batches_of(disk, file).into_iter().take_while(move |stored| stored.header.base_offset < end)
     });
+
     let mut end = Offset::ZERO;
     let mut continues = |stored: &StoredBatch| {
         let is_next = stored.header.base_offset >= end;
@@ -56,6 +57,7 @@ fn batches_of(disk: &MemDisk, file: &Path) -> Vec<StoredBatch> {
         found.push(StoredBatch { header, file: file.to_owned(), bytes: at..end });
         at = end;
     }
+
     found
 }
 
@@ -78,11 +80,13 @@ pub(super) fn first_lost(disk: &MemDisk, segments: &[(Offset, PathBuf)], batches
     if metadata.is_some_and(|path| disk.lost_by_lying_syncs(&path).is_ok_and(|lost| !lost.is_empty())) {
         return Some(Offset::ZERO);
     }
+
     segments.iter().find_map(|(base, file)| {
         // If the power loss has undone the last rename of a compaction, recovery installs this file again.
         let swap = file.with_extension("log.swap");
         let lost = disk.lost_by_lying_syncs(&swap).or_else(|_| disk.lost_by_lying_syncs(file)).ok()?;
         let position = lost.first()?.start;
+
         let mut end = *base;
         for batch in batches.iter().filter(|batch| batch.file == *file) {
             if position < batch.bytes.end {
@@ -90,6 +94,7 @@ pub(super) fn first_lost(disk: &MemDisk, segments: &[(Offset, PathBuf)], batches
             }
             end = batch.header.next_offset();
         }
+
         Some(end)
     })
 }

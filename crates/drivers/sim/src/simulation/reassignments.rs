@@ -35,17 +35,20 @@ impl Simulation {
         if let Some(Move { log, from, .. }) = self.undone_move.take_if(is_over) {
             return self.reassign(log, &from);
         }
+
         let planned = self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some());
         let partitions: Vec<_> = planned.map(|(log, _, partition)| (log, partition)).collect();
         if self.undone_move.is_some() || partitions.is_empty() || !self.probe_random.chance(1, 4) {
             return;
         }
+
         let (log, partition) = *self.probe_random.pick(&partitions);
         let brokers = self.plan.brokers().map(|at| self.plan.node_id(at));
         let spare: Vec<NodeId> = brokers.filter(|node| !partition.replicas.contains(node)).collect();
         if spare.is_empty() {
             return;
         }
+
         // A move that is in progress is replaced.
         let from: Vec<NodeId> =
             partition.replicas.iter().copied().filter(|it| !partition.removing.contains(it)).collect();
@@ -53,6 +56,7 @@ impl Simulation {
         let source = *self.probe_random.pick(&from);
         let to: Vec<NodeId> = from.iter().map(|node| if *node == source { target } else { *node }).collect();
         self.reassign(log, &to);
+
         if self.probe_random.chance(1, 2) {
             let machine = self.machines.iter().position(|it| it.node_id() == source).expect("replicas are on machines");
             let until = self.now + self.probe_random.below(STALL_MAX_US);
@@ -63,6 +67,7 @@ impl Simulation {
                 from: self.now,
                 until,
             });
+
             self.undone_move = Some(Move { log, from, source, until });
         }
     }
@@ -75,6 +80,7 @@ impl Simulation {
         if partitions.is_empty() {
             return;
         }
+
         let (log, name) = self.probe_random.pick(&partitions).clone();
         let topics =
             vec![AlterReplicaLogDirTopic { name, partitions: vec![log.partition.get()], ..Default::default() }];
@@ -88,6 +94,7 @@ impl Simulation {
         let name = self.metadata.partitions().find(|(other, ..)| *other == log).map(|(_, name, _)| name.to_owned());
         let Some((name, at)) = name.zip(self.pick_reachable()) else { return };
         self.history.excuses.record().reassigned.push(log);
+
         let replicas = Some(to.iter().map(|node| node.get()).collect());
         let partitions =
             vec![ReassignablePartition { partition_index: log.partition.get(), replicas, ..Default::default() }];

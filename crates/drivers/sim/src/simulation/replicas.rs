@@ -58,6 +58,7 @@ impl Simulation {
         let end = self.machines.iter().filter_map(committed).min()?;
         let log = LogId::METADATA;
         let logs: Vec<Bytes> = self.machines.iter().map(|it| it.dump(log.topic_id, log.partition.get())).collect();
+
         // Each node trims its log up to its own latest snapshot, so compare from the highest start offset.
         let first = |contents: &Bytes| batches(contents).next()?.ok().map(|view| view.header().base_offset);
         let start = logs.iter().map(|contents| first(contents).unwrap_or(end)).max()?;
@@ -100,17 +101,21 @@ impl Simulation {
                 partition.replicas, partition.isr
             )));
         }
+
         if !partition.adding.is_empty() || !partition.removing.is_empty() {
             return Some(behind(format!("{log}: the reassignment has not completed: {partition:?}")));
         }
+
         let mut others = self.machines.iter().filter(|machine| !partition.replicas.contains(&machine.node_id()));
         if let Some(former) = others.find(|machine| machine.end_of(log).is_some()) {
             return Some(behind(format!("{log}: node {} has not deleted its former replica", former.node_id())));
         }
+
         let ends: Vec<Option<Offset>> = self.replica_machines(partition).map(|replica| replica.end_of(log)).collect();
         if ends.iter().any(|end| *end != leader.end_of(log)) {
             return Some(behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas)));
         }
+
         None
     }
 
@@ -129,8 +134,10 @@ impl Simulation {
             let detail = format!("{log}: the log start offset of {node} is {own:?}, but the leader's is {leaders:?}");
             return Some(Anomaly { name: "resurrected", detail });
         }
+
         let start = replicas().filter_map(|replica| replica.local_start_of(log)).max()?;
         let log_start = leader.start_of(log)?;
+
         let end = leader.end_of(log)?;
         let own = leader.dump(log.topic_id, log.partition.get());
         replicas().find_map(|follower| {
@@ -140,6 +147,7 @@ impl Simulation {
             } else {
                 compare_bytes(&own, &contents, start..end)
             };
+
             let one = leader.node_id();
             let other = follower.node_id();
             let detail = format!("{log}: the logs of {one} and {other} differ {}", difference?);
@@ -160,6 +168,7 @@ fn compare_bytes(one: &Bytes, other: &Bytes, range: Range<Offset>) -> Option<Str
         let is_within = move |view: &BatchView<'_>| view.header().next_offset() <= end;
         views.skip_while(move |view| view.header().next_offset() <= start).take_while(is_within)
     };
+
     let mut one = contents(one);
     let mut other = contents(other);
     loop {
@@ -169,6 +178,7 @@ fn compare_bytes(one: &Bytes, other: &Bytes, range: Range<Offset>) -> Option<Str
             let offset = |view: &Option<BatchView<'_>>| view.as_ref().map(|view| view.header().base_offset);
             return Some(format!("at the batches with offsets {:?} and {:?}", offset(&one), offset(&other)));
         }
+
         one?;
     }
 }
@@ -182,6 +192,7 @@ fn compare_latest(one: &Bytes, other: &Bytes, log_start: Offset) -> Option<Strin
         newest.retain(|_, (offset, value)| value.is_some() && *offset >= log_start);
         newest
     };
+
     let one = newest(one);
     let other = newest(other);
     let key = one.keys().chain(other.keys()).find(|key| one.get(*key) != other.get(*key))?;

@@ -40,6 +40,7 @@ pub(super) fn rules_of(seed: u64, plan: &Plan) -> Rules {
             rules.add(rule).expect("the rule is valid");
         }
     }
+
     rules
 }
 
@@ -52,6 +53,7 @@ impl Simulation {
             return false;
         }
         let Some(connection) = self.connections.get_mut(id) else { return false };
+
         match self.rules.intercept(node, &mut received.request, &|_| None) {
             None => return false,
             Some(Fault::Amend(amendment)) => {
@@ -61,6 +63,7 @@ impl Simulation {
             Some(Fault::Respond(Response::Close(_))) => self.reset(id),
             Some(fault) => unreachable!("the rules only disconnect, but returned {fault:?}"),
         }
+
         true
     }
 }

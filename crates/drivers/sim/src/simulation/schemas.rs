@@ -41,9 +41,11 @@ impl Simulation {
             let Some(at) = self.pick_reachable() else { return };
             let is_new = self.schemas.last == 0 || self.probe_random.chance(2, 3);
             self.schemas.last += u64::from(is_new);
+
             let number = if is_new { self.schemas.last } else { self.probe_random.between(1, self.schemas.last) };
             let field = json!({ "name": format!("field{number}"), "type": "int", "default": 0 });
             let schema = json!({ "type": "record", "name": "Value", "fields": [field] });
+
             let path = format!("/subjects/{TOPIC}-value/versions");
             let body = json!({ "schema": schema.to_string() }).to_string();
             let http = HttpRequest {
@@ -54,6 +56,7 @@ impl Simulation {
                 accept: None,
                 body: body.as_bytes(),
             };
+
             let request = Request::parse(&http).expect("the request is well-formed");
             self.machines[at].call_registry(self.now, self.epoch_ms, number, request);
         }
@@ -65,14 +68,17 @@ impl Simulation {
         let id = body["id"].as_i64().and_then(|id| i32::try_from(id).ok());
         let conflict =
             self.schemas.ids.iter().find(|(other, other_id)| (**other == number) != (Some(**other_id) == id));
+
         // A registry may be unavailable, but has no reason to reject these requests.
         if response.status < 500 && (id.is_none() || conflict.is_some()) {
             let detail =
                 format!("{} responded to schema {number} with {body}, after (schema, id) {conflict:?}", host(at));
             self.anomalies.push(Anomaly { name: "schema-id-reused", detail });
         }
+
         let Some(id) = id else { return };
         self.schemas.ids.insert(number, id);
+
         let leader = self.metadata.partitions().find(|(_, topic, _)| *topic == TOPIC);
         let leader = leader.and_then(|(log, ..)| self.leader_of(log.topic_id, 0)).filter(|at| self.is_reachable(*at));
         if !self.is_draining
@@ -88,15 +94,19 @@ impl Simulation {
     pub(super) fn check_validation(&mut self, at: usize, sent_at: u64, is_registered: bool, body: &ResponseBody) {
         let ResponseBody::Produce(response) = body else { unreachable!("the probe is a Produce request") };
         let code = response.responses[0].partition_responses[0].error_code;
+
         // A deposed leader of the registry's topic reports a stale high watermark (ADR 0014).
         let topic =
             self.machines[at].node().map(|node| node.image()).and_then(|it: &Image| it.topics.by_name("_schemas"));
+
         let is_rejected = is_registered && code == ErrorCode::InvalidRecord.code();
         let is_wrongly_rejected =
             self.history.is_unexcused("wrong-validation", is_rejected, Excuse::LeaderChange, |circumstances| {
-                circumstances.fault_windows.iter().filter(|window| window.until >= sent_at).any(|window| {
-                matches!(window.kind, MachineFault::DeposedLeader(log) if topic.is_some_and(|circumstances| circumstances.id == log.topic_id))
-            })
+                let mut windows = circumstances.fault_windows.iter().filter(|window| window.until >= sent_at);
+                windows.any(|window| match window.kind {
+                    MachineFault::DeposedLeader(log) => topic.is_some_and(|topic| topic.id == log.topic_id),
+                    _ => false,
+                })
             });
         if is_wrongly_rejected || (!is_registered && code == 0) {
             let detail =

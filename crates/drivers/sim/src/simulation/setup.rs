@@ -95,21 +95,25 @@ impl Simulation {
         if matches!(self.plan.crash, CrashKind::Power { .. }) {
             settings.push(("flush.messages", "1"));
         }
+
         let is_strict = |topic: &PlannedTopic| topic.setting("min.insync.replicas").is_some();
         if self.plan.topics.first().is_some_and(is_strict) {
             settings.push(("min.insync.replicas", "2"));
         }
+
         let setting = |(name, value): (&str, &str)| AlterableConfig {
             name: name.to_owned(),
             value: Some(value.to_owned()),
             ..Default::default()
         };
+
         let resource = |(.., topic): (i8, &str, &str)| AlterConfigsResource {
             resource_type: TOPIC_RESOURCE,
             resource_name: topic.to_owned(),
             configs: settings.iter().copied().map(setting).collect(),
             ..Default::default()
         };
+
         let group = self.plan.share_group.map(|planned| AlterConfigsResource {
             resource_type: GROUP_RESOURCE,
             resource_name: SHARE_GROUP.to_owned(),
@@ -119,6 +123,7 @@ impl Simulation {
                 .collect(),
             ..Default::default()
         });
+
         let resources = self.lookups().map(resource).chain(group).collect();
         let body = IncrementalAlterConfigsRequest { resources, ..Default::default() };
         self.send_setup_request(1, RequestBody::IncrementalAlterConfigs(body));
@@ -126,9 +131,11 @@ impl Simulation {
 
     fn disable_elr(&mut self) {
         const SAFE_DOWNGRADE: i8 = 2;
+
         if self.plan.has_elr {
             return self.create_acls();
         }
+
         let feature = "eligible.leader.replicas.version".to_owned();
         let feature_updates = vec![FeatureUpdateKey { feature, upgrade_type: SAFE_DOWNGRADE, ..Default::default() }];
         self.send_setup_request(2, UpdateFeaturesRequest { feature_updates, ..Default::default() }.into());
@@ -156,6 +163,7 @@ impl Simulation {
             self.plan.validates_schemas.then(|| schemas::validated_topic(self.plan.replication_factor()).to_wire()),
         );
         topics.extend(share_group::dead_letter_topic(&self.plan).map(|topic| topic.to_wire()));
+
         let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
         self.send_setup_request(7, RequestBody::CreateTopics(body));
     }
@@ -174,6 +182,7 @@ impl Simulation {
                 let detail = format!("topic {} was not created: error {}", created.name, created.error_code);
                 return self.fail_setup(detail);
             }
+
             let id = created.topic_id;
             self.history.incarnations.push(TopicIncarnation {
                 topic: Arc::clone(&planned.name),
@@ -185,15 +194,19 @@ impl Simulation {
             });
             self.topics.push(Topic { name: Arc::clone(&planned.name), id, partitions: planned.partitions });
         }
+
         let end = self.now + self.plan.work_us;
         self.queue.push(end, ScheduledEvent::Drain);
         self.schedule_fault(end);
         self.connect_all();
+
         if self.plan.has_faults && self.plan.has_wrong_clocks {
             self.skew_clocks();
         }
+
         self.on_probe_timer();
         self.on_tiering_timer();
+
         if self.plan.share_group.is_some() {
             self.describe_share_group();
         }

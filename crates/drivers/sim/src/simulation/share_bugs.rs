@@ -17,6 +17,7 @@ impl InjectedBug {
             Self::DeadLetterIsDropped => (Verdict::Reject, Verdict::Gap),
             _ => return,
         };
+
         let RequestBody::ShareAcknowledge(request) = body else { return };
         let partitions = request.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
         let codes = partitions.flat_map(|it| &mut it.acknowledgement_batches).flat_map(|it| &mut it.acknowledge_types);

@@ -42,6 +42,7 @@ pub(super) fn dead_letter_topic(plan: &Plan) -> Option<PlannedTopic> {
     if !plan.share_group.is_some_and(|it| it.rules.has_dead_letters) {
         return None;
     }
+
     let first = plan.topics.first()?;
     let mut configs = first.configs.clone();
     configs.retain(|(name, _)| matches!(*name, "segment.ms" | "flush.messages" | "min.insync.replicas"));
@@ -55,17 +56,20 @@ impl Simulation {
         let interval_us = DESCRIBE_INTERVAL_US[usize::from(self.is_draining)];
         self.queue.push(self.now + self.probe_random.below(2 * interval_us), ScheduledEvent::DescribeShareGroup);
         let Some((at, _)) = self.group_coordinator().filter(|(at, _)| self.is_reachable(*at)) else { return };
+
         let group = DescribeShareGroupOffsetsRequestGroup {
             group_id: SHARE_GROUP.to_owned(),
             topics: None,
             ..Default::default()
         };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![group], ..Default::default() };
+
         // The lag counts only records below the high watermark.
         let is_committed = |(log, ..): (LogId, _, _)| {
             let leader = self.leader_of(log.topic_id, log.partition.get()).map(|at| &self.machines[at]);
             leader.is_some_and(|machine| machine.end_of(log).is_some_and(|end| machine.node_high_watermark(log) >= end))
         };
+
         let is_consumed = |(log, ..): &(LogId, _, _)| self.topics.iter().any(|topic| topic.id == log.topic_id);
         let is_final = self.is_writing_done()
             && !self.ledger.has_open_transaction()
@@ -77,21 +81,25 @@ impl Simulation {
     pub(super) fn on_share_offsets(&mut self, sent_at: u64, is_final: bool, body: &ResponseBody) {
         let mut body = body.clone();
         self.plan.bug.tamper_with_share_response(&mut body, &mut self.faults);
+
         let ResponseBody::DescribeShareGroupOffsets(response) = &body else { unreachable!("the APIs match") };
         let mut finished = Vec::new();
         for topic in response.groups.iter().flat_map(|group| &group.topics) {
             for partition in topic.partitions.iter().filter(|it| it.error_code == 0) {
                 finished.extend((partition.lag == 0).then_some((topic.topic_id, partition.partition_index)));
+
                 let tp = Tp {
                     topic: Arc::from(&*topic.topic_name),
                     partition: partition.partition_index,
                     id: Some(topic.topic_id),
                 };
+
                 let kind = OpKind::Share(Box::new(ShareOp::Describe {
                     tp,
                     start_offset: partition.start_offset,
                     lag: partition.lag,
                 }));
+
                 let invoked = sent_at;
                 let completed = self.now;
                 let outcome = Outcome::Ok;
@@ -106,6 +114,7 @@ impl Simulation {
                 });
             }
         }
+
         // A share group cannot skip a batch that a dropped fsync has corrupted, nor return to offsets that it has lost.
         let is_finished = |topic: &Topic, partition| {
             let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
@@ -114,6 +123,7 @@ impl Simulation {
                 .history
                 .is_unexcused("no-progress", has_lag, Excuse::DroppedFsync, |_| is_final && self.has_fsync_loss(log))
         };
+
         let is_drained = self.topics.iter().all(|topic| (0..topic.partitions).all(|it| is_finished(topic, it)));
         self.drained_share_topics =
             if is_final && is_drained { self.topics.iter().map(|it| it.id).collect() } else { Vec::new() };
@@ -134,6 +144,7 @@ impl Simulation {
                 letters.extend(batch.records().into_iter().flatten().flatten().map(|record| dead_letter(&record)));
             }
         }
+
         letters
     }
 }

@@ -62,6 +62,7 @@ impl Simulation {
             RequestBody::ShareAcknowledge(request) => contents!(request),
             _ => return,
         };
+
         let sender = Sender { client, member, server, invoked: self.now, acknowledgements };
         if epoch == CLOSING_EPOCH {
             self.record_session_end(&sender);
@@ -72,6 +73,7 @@ impl Simulation {
     pub(super) fn record_share_response(&mut self, id: ConnectionId, body: &ResponseBody) {
         let is_share = matches!(body, ResponseBody::ShareFetch(_) | ResponseBody::ShareAcknowledge(_));
         let Some(mut sender) = is_share.then(|| self.share_requests.connections.remove(&id)).flatten() else { return };
+
         let mut codes = OrdMap::new();
         let mut fetched = Vec::new();
         let code =
@@ -93,13 +95,16 @@ impl Simulation {
                 }
                 _ => unreachable!("the response is to a share request"),
             };
+
         let omitted = if code == 0 { ErrorCode::UnknownServerError.code() } else { code };
         self.record_acknowledgements(&mut sender, |key| Some(codes.get(key).copied().unwrap_or(omitted)));
+
         for (key, data) in fetched.into_iter().filter(|(_, it)| it.error_code != 0 || !it.acquired_records.is_empty()) {
             let topic = self.machines[sender.server.machine].node().and_then(|node| node.image().topics.by_id(key.0));
             let partition = topic.and_then(|topic| topic.partition(PartitionId::new(key.1)));
             let leader_epoch = partition.map_or(-1, |partition| partition.leader_epoch.get());
             self.share_requests.names.extend(topic.map(|topic| (topic.id, Arc::clone(&topic.name))));
+
             let ranges =
                 data.acquired_records.iter().map(|it| (it.first_offset..it.last_offset + 1, it.delivery_count));
             let member = Arc::clone(&sender.member);
@@ -107,6 +112,7 @@ impl Simulation {
             let op = ShareOp::Acquire { member, tp, leader_epoch, ranges: ranges.collect() };
             self.record_share_op(&sender, Some(data.error_code), op);
         }
+
         self.share_requests.connections.insert(id, sender);
     }
 

@@ -95,6 +95,7 @@ impl Simulation {
             let request = config_request(&ConfigResource::cluster(), NODE_TIMEOUT, Some("900000"));
             self.send_setup_request(1, request.into());
         }
+
         self.endure(at, sickness);
     }
 
@@ -107,6 +108,7 @@ impl Simulation {
             Some(controller) if self.faults.chance(1, 3) => controller,
             _ => *self.faults.pick(&candidates),
         };
+
         let sickness = match self.faults.below(16) {
             0..6 => Sickness::Disk(self.random_hang(0)),
             6 => Sickness::Disk(DiskStall {
@@ -134,10 +136,12 @@ impl Simulation {
         if !self.anomalies.is_empty() {
             return;
         }
+
         let limit_us = if sickness.is_slowness() { MAX_SLOWDOWN_US } else { MAX_OUTAGE_US };
         let limit_at = self.now + limit_us;
         let until = limit_at + OBSERVATION_US;
         self.inject(at, sickness, until);
+
         let mut longest_outage_us = 0;
         let mut metadata_end = Offset::ZERO;
         let mut found = None;
@@ -146,14 +150,18 @@ impl Simulation {
                 self.pause_for(at, SLOW_PERIOD_US);
             }
             self.keep_writing(WRITE_INTERVAL_US);
+
             let outage_us = self.liveness.acknowledged_at.iter().map(|at| self.now - at).max().unwrap_or(0);
             longest_outage_us = longest_outage_us.max(outage_us);
+
             if self.now < limit_at {
                 metadata_end = self.metadata.end();
             }
+
             let is_slowness_over = sickness.is_slowness() && self.now > limit_at;
             found = self.find_unavailability(if is_slowness_over { 2 * WRITE_INTERVAL_US } else { MAX_OUTAGE_US });
         }
+
         let found = found.or_else(|| self.find_separated_leaders(at, sickness));
         let found = found.or_else(|| self.find_wrong_stall(at, sickness, longest_outage_us, metadata_end));
         let explain = |it: Anomaly| Anomaly { detail: format!("{} with {sickness:?}: {}", host(at), it.detail), ..it };
@@ -219,6 +227,7 @@ impl Simulation {
                     links.extend(outgoing.then_some((Host::Machine(at), Host::Machine(other))));
                     links.extend(incoming.then_some((Host::Machine(other), Host::Machine(at))));
                 }
+
                 self.apply_network_fault(at, &links, Fault::Blocked, until);
             }
         }
@@ -238,6 +247,7 @@ impl Simulation {
             if !self.liveness.leaders[index].is_some_and(is_responsive) {
                 self.liveness.leaders[index] = self.leader_of(log.topic_id, log.partition.get());
             }
+
             if let Some(machine) = self.liveness.leaders[index] {
                 self.queue.push(self.now, ScheduledEvent::LivenessWrite { machine, index });
             }
@@ -248,6 +258,7 @@ impl Simulation {
         let RequestBody::Produce(mut request) = produce(self.liveness.topic, b"alive", self.wall()) else {
             unreachable!("`produce` builds a Produce request")
         };
+
         request.acks = -1;
         request.timeout_ms = 5_000;
         request.topic_data[0].partition_data[0].index = i32::try_from(index).unwrap_or(i32::MAX);
@@ -278,6 +289,7 @@ impl Simulation {
                 return Some(Anomaly { name: "unavailable", detail });
             }
         }
+
         None
     }
 
@@ -290,6 +302,7 @@ impl Simulation {
             let [leader, follower] = [leader, follower].map(|it| self.machines[it].node_id());
             partitions.any(|it| it.leader == Some(leader) && it.replicas.contains(&follower))
         };
+
         let do_both_lead = is_followed_by(at, peer) && is_followed_by(peer, at);
         let detail = format!("it still leads, and so does {}", host(peer));
         do_both_lead.then_some(Anomaly { name: "unavailable", detail })
@@ -305,11 +318,13 @@ impl Simulation {
             kinds.dedup();
             kinds
         };
+
         let peer = if let Sickness::BlockedLinks { peer, .. } = sickness { peer } else { None };
         let mut healthy = (0..self.machines.len()).filter(|other| *other != at && Some(*other) != peer);
         if let Some(other) = healthy.find(|other| !own_stalls(*other).is_empty()) {
             return anomaly(format!("{} reports {:?}", host(other), own_stalls(other)));
         }
+
         let expected = match sickness {
             Sickness::Disk(DiskStall { period_us: None, .. }) => StallKind::HungLogDir,
             Sickness::UnreachableListener => StallKind::Unreachable,
@@ -318,6 +333,7 @@ impl Simulation {
         if outage_us > NOTICEABLE_US && own_stalls(at) != [expected] {
             return anomaly(format!("it reports {:?} after an outage of {outage_us} us", own_stalls(at)));
         }
+
         let end = self.machines[at].node()?.image().end_offset;
         if end < metadata_end { anomaly(format!("its metadata ends at {end}, not at {metadata_end}")) } else { None }
     }

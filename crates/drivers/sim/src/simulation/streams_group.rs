@@ -12,12 +12,14 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         ..Default::default()
     };
     let mut subtopologies: Vec<_> = plan.topics.iter().map(subtopology).collect();
+
     // Only a task with state has standbys. As in Apache Kafka, a changelog does not grow with its source topic.
     if !plan.adds_partitions {
         let replication_factor = plan.replication_factor();
         let changelog = TopicInfo { name: "changelog".to_owned(), replication_factor, ..Default::default() };
         subtopologies[0].state_changelog_topics.push(changelog);
     }
+
     Topology { subtopologies, ..Default::default() }
 }
 
@@ -27,6 +29,7 @@ impl Simulation {
     pub(super) fn is_streams_group_stable(&self) -> bool {
         let members: Vec<_> = self.clients.iter().filter_map(|entry| entry.client.streams_assignment()).collect();
         let Some((first_epoch, _)) = members.first() else { return true };
+
         let has_one_owner = |topic: &str, partition| {
             let tasks = members.iter().flat_map(|(_, tasks)| tasks);
             tasks.filter(|task| *task.topic == *topic && task.partition == partition).count() == 1

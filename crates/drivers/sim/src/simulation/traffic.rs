@@ -35,6 +35,7 @@ impl Simulation {
             Packet::Response { api, version, frame } => (frame.clone(), Some((*api, *version))),
             Packet::Reset | Packet::Close => return,
         };
+
         let (from, to) = link;
         let is_blocked = self.link_faults.is_blocked(link);
         self.sent_frames.push(SentFrame { connection, from, to, response_to, bytes, arrives_at: at, is_blocked });

@@ -68,6 +68,7 @@ impl InjectedBug {
                 partition_indexes: data.partition_data.iter().map(|it| it.index).collect(),
                 ..Default::default()
             });
+
             let marker = WritableTxnMarker {
                 producer_id: producer.id,
                 producer_epoch: producer.epoch,
@@ -75,6 +76,7 @@ impl InjectedBug {
                 topics: written.collect(),
                 ..Default::default()
             };
+
             late.body = WriteTxnMarkersRequest { markers: vec![marker], ..Default::default() }.into();
             late.machine = machine;
             late.version = 1;
@@ -87,6 +89,7 @@ impl InjectedBug {
         let (Self::MovedCoordinatorDropsMarkers, RequestBody::WriteTxnMarkers(request)) = (self, body) else {
             return None;
         };
+
         let topic = |topic: &WritableTxnMarkerTopic| WritableTxnMarkerTopicResult {
             name: topic.name.clone(),
             partitions: topic
@@ -96,11 +99,13 @@ impl InjectedBug {
                 .collect(),
             ..Default::default()
         };
+
         let markers = request.markers.iter().map(|marker| WritableTxnMarkerResult {
             producer_id: marker.producer_id,
             topics: marker.topics.iter().map(topic).collect(),
             ..Default::default()
         });
+
         let has_moved = request.markers.iter().any(|marker| marker.coordinator_epoch > 0);
         has_moved.then(|| WriteTxnMarkersResponse { markers: markers.collect(), ..Default::default() }.into())
     }

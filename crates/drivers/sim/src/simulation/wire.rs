@@ -19,6 +19,7 @@ impl Simulation {
         let Some(connection) = self.connections.get_mut(received.request.origin.connection) else { return };
         let machine = connection.machine;
         let incarnation = connection.incarnation;
+
         if let RequestBody::Produce(body) = &received.request.body
             && body.acks == -1
         {
@@ -26,6 +27,7 @@ impl Simulation {
                 .acks_all_requests
                 .insert(received.correlation_id, produced_topics(&self.machines[machine], body));
         }
+
         self.observe_request(machine, Host::Client(client), &received.request.body);
         if !self.plan.has_workload() {
             return self.machines[machine].on_request(self.now, self.epoch_ms, received);
@@ -33,13 +35,16 @@ impl Simulation {
         if self.maybe_intercept(machine, &mut received) || self.maybe_delay(machine, &received.request) {
             return;
         }
+
         let id = received.request.origin.connection;
         let server = Server { machine, incarnation };
         self.record_share_request(client, id, server, &received.request.body);
         self.plan.bug.tamper_with_request(&mut received.request.body, &mut self.faults);
+
         if let Some(body) = self.plan.bug.early_response(&received.request.body) {
             self.send_response(incarnation, OutgoingResponse::fake(&received, body));
         }
+
         match self.plan.bug.fake_response(&received.request.body) {
             Some(body) => self.send_response(incarnation, OutgoingResponse::fake(&received, body)),
             None => self.machines[machine].on_request(self.now, self.epoch_ms, received),
@@ -59,17 +64,21 @@ impl Simulation {
         if self.plan.has_workload() && self.on_probe_response(id, body.as_ref()) {
             return;
         }
+
         let amendment = self.connections.get_mut(id).and_then(|it| it.amendments.remove(&correlation_id));
         let Some(mut body) = body.and_then(|body| request_faults::amend(body, amendment)) else {
             return self.reset(id);
         };
+
         if self.plan.has_workload() {
             self.plan.bug.tamper_with_share_response(&mut body, &mut self.faults);
             self.record_share_response(id, &body);
         }
+
         let Some(connection) = self.connections.get_mut(id) else { return };
         let is_client = !matches!(connection.caller, Caller::Node(_));
         let has_exited = connection.incarnation != incarnation;
+
         let machine = connection.machine;
         let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
         if is_client && self.plan.has_workload() {
@@ -77,6 +86,7 @@ impl Simulation {
             self.anomalies.extend(racks::check_redirects(&self.plan, &body));
             self.plan.bug.tamper_with_response(&mut body, &mut self.faults);
         }
+
         let api = body.api_key();
         let delay = self.network.between(20, 3_000);
         match encode_response(correlation_id, version, &body) {
@@ -101,6 +111,7 @@ impl Simulation {
             Caller::External(_) => return self.observations.push(Observation::Frame(id, frame)),
             Caller::Node(_) => return self.on_node_response(id, api, version, frame),
         };
+
         let server = Server { machine: connection.machine, incarnation: connection.incarnation };
         let server = self.history.is_replicated.then_some(server);
         match decode_response(api, version, frame.clone()) {
@@ -113,6 +124,7 @@ impl Simulation {
                         return self.deliver(client, ClientEvent::Frame { connection, frame, correlation, body });
                     }
                 }
+
                 self.on_client_response(client, id, correlation_id, body);
             }
             Err(error) => {
@@ -139,6 +151,7 @@ impl Simulation {
         let now = self.now;
         let wall = self.wall();
         let is_writing_done = self.is_writing_done();
+
         let Some(entry) = self.clients.get_mut(client) else { return };
         let mut io = ClientIo {
             now,
@@ -157,6 +170,7 @@ impl Simulation {
             operations: &mut self.history.operations,
         };
         action(entry.client.as_mut(), &mut io);
+
         let sends = io.sends;
         let effects = io.effects;
         let wake_at = io.wake_at;
@@ -164,9 +178,11 @@ impl Simulation {
             entry.wake = at;
             self.queue.push(at, ScheduledEvent::Wake { client, set: at });
         }
+
         for effect in effects {
             self.execute(client, effect);
         }
+
         for request in sends {
             self.dispatch(client, request, false);
         }

@@ -67,6 +67,7 @@ impl Membership {
             }
             _ => return,
         };
+
         // A coordinator that is still loading its groups accepts every classic Heartbeat, so success does not prove
         // membership. A Heartbeat that was sent after the session expired therefore does not renew the session.
         let is_late = matches!(body, ResponseBody::Heartbeat(_)) && sent.invoked > self.session_end();
@@ -74,6 +75,7 @@ impl Membership {
             self.last_contact_at = sent.invoked;
             self.last_coordinator = io.server;
         }
+
         let should_record =
             if code == 0 { epoch.is_some() && epoch != self.epoch } else { code != ErrorCode::MemberIdRequired.code() };
         if should_record {
@@ -89,14 +91,17 @@ impl Membership {
         if response.error_code != 0 {
             return;
         }
+
         if let Some(assignment) = &response.assignment {
             let topics = assignment.topic_partitions.iter();
             self.assigned =
                 topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index))).collect();
         }
+
         let topics = request.topic_partitions.iter().flatten();
         let mut owned = topics.flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index)));
         let is_revoking = owned.any(|partition| !self.assigned.contains(&partition));
+
         // The response that first carried this assignment may have been lost, so the coordinator may have been waiting
         // since the previous successful request.
         self.revoking_since = is_revoking.then(|| self.revoking_since.unwrap_or(self.last_contact_at));

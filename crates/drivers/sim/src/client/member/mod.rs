@@ -63,16 +63,20 @@ impl Client for Member {
             self.process.get_or_insert_with(|| Process::start(self.number, &self.setup, io)).activity =
                 Activity::Working;
         }
+
         let Some(process) = &mut self.process else { return io.wake_in(self.next_action_at - io.now) };
         process.receive(&event, io);
         process.run(is_due || io.is_draining, io);
+
         // Disruptions are rare enough for the group to stabilize between them.
         if is_due && !io.is_draining && io.random.chance(1, 60) {
             self.next_action_at = io.now + io.random.between(50_000, 3 * u64::from(SESSION_MS) * 1000);
             process.begin_disruption(io);
         }
+
         let deadline = if process.activity == Activity::Paused { None } else { process.consumer.next_deadline() };
         io.wake_at = deadline.into_iter().chain([self.next_action_at]).min();
+
         if process.activity == Activity::Crashed || process.consumer.is_closed() {
             self.end(io);
         }
@@ -101,6 +105,7 @@ impl Process {
         let config = setup.random_config(number, io);
         let mut consumer = Consumer::new(config, io.random.next()).expect("the generated config is valid");
         consumer.subscribe(io.clock(), io.topics.iter().map(|topic| &topic.name));
+
         Self {
             consumer,
             activity: Activity::Working,
@@ -127,10 +132,12 @@ impl Process {
         if self.activity == Activity::Paused {
             return;
         }
+
         for input in std::mem::take(&mut self.inputs) {
             self.consumer.step(io.clock(), input);
             self.process_output(io);
         }
+
         if self.activity == Activity::Working && (should_poll || self.consumer.wants_poll().rebalance) {
             let records = self.consumer.poll(io.clock(), usize::MAX);
             self.reads.on_poll(&records, io);
@@ -149,6 +156,7 @@ impl Process {
                 self.consumer.wakeup(io.clock());
             }
         }
+
         self.process_output(io);
     }
 
@@ -168,10 +176,12 @@ impl Process {
                 _ => {}
             }
         }
+
         for sent in self.link.execute(&mut self.consumer, io) {
             self.reads.on_request(&sent, &self.link);
             self.in_flight.push(sent);
         }
+
         self.fail_disconnected_requests(io);
     }
 

@@ -75,6 +75,7 @@ impl MemberSetup {
             (self.isolation_level == IsolationLevel::ReadCommitted, MIN_VERSIONS_READ_COMMITTED),
             (self.uses_topic_ids, MIN_VERSIONS_TOPIC_IDS),
         ];
+
         let min_versions: Vec<_> =
             needs.into_iter().filter(|(applies, _)| *applies).flat_map(|(_, it)| it).copied().collect();
         ConsumerConfig {

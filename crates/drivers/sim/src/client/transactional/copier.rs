@@ -80,11 +80,13 @@ impl Copier {
         let poll_interval_ms = if self.stalls_often { SHORT_POLL_INTERVAL_MS } else { REBALANCE_MS };
         let start = || Process::start(self.number, &self.member_setup, &self.session_setup, poll_interval_ms, io);
         let process = self.process.get_or_insert_with(start);
+
         // A static member is fenced if it got its member id from a coordinator that had just been deposed. Its consumer
         // then closes, so restart the process.
         if process.consumer.is_closed() {
             return self.end(io);
         }
+
         let mut pause_us = io.random.between(1_000, 250_000);
         match process.session.state() {
             TransactionState::Initializing => process.copy(0, io),
@@ -109,6 +111,7 @@ impl Copier {
             TransactionState::Fatal(_) => return self.end(io),
             _ => {}
         }
+
         self.next_action_at = io.now + pause_us;
     }
 }
@@ -118,19 +121,24 @@ impl Client for Copier {
         if self.is_done {
             return;
         }
+
         if let Some(process) = &mut self.process {
             process.step(&event, io);
         }
+
         if io.is_draining && !std::mem::replace(&mut self.is_draining, true) {
             self.end(io);
             self.next_action_at = io.now;
         }
+
         if io.now >= self.next_action_at {
             self.act(io);
         }
+
         if self.is_done {
             return self.end(io);
         }
+
         let deadlines = self.process.iter_mut().flat_map(|process| {
             let outcome = process.session.process_output(&ClientEvent::Wake, io);
             process.process_output(outcome, io);
@@ -172,6 +180,7 @@ impl Process {
             ConsumerConfig { enable_auto_commit: false, max_poll_interval_ms, ..member.random_config(number, io) };
         let mut consumer = Consumer::new(config, io.random.next()).expect("the generated config is valid");
         consumer.subscribe(io.clock(), io.topics.first().map(|topic| &topic.name));
+
         Self {
             number,
             group: Arc::clone(&member.group),
@@ -195,9 +204,11 @@ impl Process {
         {
             self.reads.on_response(&sent, Some(body), &self.link, io);
         }
+
         if is_for_consumer || is_timer {
             self.consumer.step(io.clock(), self.link.input(event));
         }
+
         let outcome = if is_for_consumer { None } else { self.session.step(event, io) };
         self.process_output(outcome, io);
     }
@@ -208,19 +219,23 @@ impl Process {
         if records.is_empty() {
             return;
         }
+
         self.reads.on_poll(&records, io);
         let firsts = records.chunk_by(|a, b| a.partition == b.partition).map(|records| &records[0]);
         self.input_starts = firsts.map(|first| (first.partition.clone(), first.offset)).collect();
+
         let offsets: Vec<_> = self.consumer.positions().collect();
         let describe = |record: &ConsumerRecord| {
             let value = value::decode(record.value.as_deref().unwrap_or_default()).ok()?;
             Some((tp_of(&record.partition, io), record.offset.get(), value.id))
         };
+
         let input = TransactionInput {
             group: Arc::clone(&self.group),
             records: records.iter().filter_map(describe).collect(),
             offsets: offsets.iter().map(|it| (tp_of(&it.partition, io), it.offset.get())).collect(),
         };
+
         let group = self.consumer.group_metadata().expect("only a member of the group receives records");
         self.unsent_offsets = Some((offsets, group));
         self.session.begin(Some(input), io);
@@ -233,6 +248,7 @@ impl Process {
                 self.consumer.seek(io.clock(), partition, SeekTo::Offset(*offset));
             }
         }
+
         while let Some(event) = self.consumer.poll_event() {
             match event {
                 ConsumerEvent::Assigned { .. } => self.has_assignment = true,
@@ -243,10 +259,12 @@ impl Process {
                 _ => {}
             }
         }
+
         for sent in self.link.execute(&mut self.consumer, io) {
             self.reads.on_request(&sent, &self.link);
             self.in_flight.push(sent);
         }
+
         self.in_flight.retain(|sent| self.link.is_open(sent.connection));
     }
 }

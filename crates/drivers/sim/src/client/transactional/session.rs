@@ -77,8 +77,10 @@ impl Session {
             delivery_timeout_ms: *io.random.pick(&[1_500, 300_000]),
             ..ProducerConfig::default()
         };
+
         let mut producer = Producer::new(config, io.random.next()).expect("the generated config is valid");
         producer.init_transactions(io.clock()).expect(VALID_CALL);
+
         Self {
             process,
             started_at: io.now,
@@ -108,6 +110,7 @@ impl Session {
     /// Begins a transaction and writes its first records.
     pub(super) fn begin(&mut self, input: Option<TransactionInput>, io: &mut ClientIo<'_>) {
         self.producer.begin_transaction(io.clock()).expect(VALID_CALL);
+
         let transaction = Transaction {
             transactional_id: Arc::clone(&self.transactional_id),
             protocol: self.protocol,
@@ -152,12 +155,14 @@ impl Session {
     pub(super) fn process_output(&mut self, cause: &ClientEvent, io: &mut ClientIo<'_>) -> Option<Outcome> {
         let requests = self.link.execute(&mut self.producer, io);
         self.sends.on_requests(&requests, &self.link);
+
         if let Some(open) = &mut self.open
             && requests.iter().any(|sent| matches!(&sent.body, RequestBody::EndTxn(request) if request.committed))
         {
             open.transaction.commit_invoked.get_or_insert(io.now);
             open.commit_requests += 1;
         }
+
         let mut outcome = None;
         while let Some(event) = self.producer.poll_event() {
             self.sends.on_event(&event, cause, io);
@@ -170,6 +175,7 @@ impl Session {
                 _ => {}
             }
         }
+
         outcome
     }
 
@@ -196,6 +202,7 @@ impl Session {
                     self.record_init(Outcome::Unknown, Some(error), None, io);
                     return None;
                 };
+
                 // An EndTxn error proves only that the last commit request failed. An earlier one may have succeeded.
                 let is_rejected =
                     matches!(cause, ClientEvent::Frame { body, .. } if matches!(**body, ResponseBody::EndTxn(_)));

@@ -54,6 +54,7 @@ impl Writer {
             TransactionState::Fatal(_) => return self.end(io),
             _ => return,
         }
+
         self.next_action_at = io.now + pause_us;
     }
 }
@@ -63,16 +64,20 @@ impl Client for Writer {
         let outcome = self.session.as_mut().and_then(|session| session.step(&event, io));
         self.is_done |= io.is_draining && self.role == Role::Rival;
         self.is_done |= self.is_last_transaction && outcome == Some(Outcome::Ok);
+
         if self.is_done {
             return self.end(io);
         }
+
         if io.now >= self.next_action_at || (io.is_draining && !self.is_last_transaction) {
             self.act(io);
         }
+
         let deadline = self.session.as_mut().and_then(|session| {
             session.process_output(&ClientEvent::Wake, io);
             session.next_deadline()
         });
+
         let next_action_at = (self.next_action_at > io.now).then_some(self.next_action_at);
         io.wake_at = deadline.into_iter().chain(next_action_at).min();
     }

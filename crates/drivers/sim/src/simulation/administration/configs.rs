@@ -85,6 +85,7 @@ pub(in crate::simulation) fn config_request(
         value: value.map(str::to_owned),
         ..Default::default()
     };
+
     let resource = AlterConfigsResource {
         resource_type: resource.kind.code(),
         resource_name: resource.name.clone(),
@@ -103,6 +104,7 @@ impl Simulation {
         if !self.is_draining && self.probe_random.chance(1, 3) {
             self.start_config_change();
         }
+
         for index in 0..self.administration.configs.0.len() {
             let change = &self.administration.configs.0[index];
             let at = change.machine;
@@ -120,6 +122,7 @@ impl Simulation {
         let value = self.probe_random.chance(5, 6).then(|| *self.probe_random.pick(values));
         let changes = &mut self.administration.configs;
         let previous = changes.position(&resource, name);
+
         let change = Change {
             resource,
             name,
@@ -130,6 +133,7 @@ impl Simulation {
             acknowledged_at: None,
             is_complete: false,
         };
+
         match previous {
             None => changes.0.push(change),
             Some(index) if changes.0[index].is_complete => changes.0[index] = change,
@@ -189,6 +193,7 @@ impl Simulation {
                 return false;
             }
         }
+
         machine.node().is_some_and(|node| change.is_in(node.image()))
     }
 }

@@ -86,6 +86,7 @@ impl DeletedGroup {
                 offsets.unconfirmed.push(value);
                 continue;
             }
+
             offsets.acknowledged = value;
             if value.is_some() {
                 offsets.unconfirmed.clear();
@@ -110,10 +111,12 @@ impl Simulation {
         if let Some(expired) = group.in_flight.take_if(|it| it.sent_at + TIMEOUT_US < self.now) {
             group.write(expired.action, false);
         }
+
         if group.in_flight.is_some() {
             return;
         }
         let Some(coordinator) = self.group_coordinator().filter(|(at, _)| self.is_reachable(*at)) else { return };
+
         let topic = self.probe_random.index(self.topics.len());
         let group = &mut self.administration.group;
         let action = match self.probe_random.below(12) {
@@ -125,12 +128,15 @@ impl Simulation {
             6 | 7 => Action::DeleteGroup,
             _ => Action::Fetch,
         };
+
         group.number += 1;
         group.offsets.entry(topic).or_default();
         group.in_flight = Some(InFlight { action, sent_at: self.now, coordinator });
+
         if matches!(action, Action::Commit(_) | Action::Join) {
             group.is_deleted = false;
         }
+
         let number = group.number;
         let leaving = if action == Action::Leave { group.member.take() } else { None };
         let (version, body) = self.build_group_request(action, leaving.map_or(number, |(member, _)| member));
@@ -178,20 +184,25 @@ impl Simulation {
             return;
         }
         let Some(InFlight { action, sent_at, coordinator }) = group.in_flight.take() else { return };
+
         if REJECTIONS.contains(&code) {
             return;
         }
+
         // A coordinator that has been deposed meanwhile may have responded from stale state.
         let is_deposed = current != Some(coordinator);
         if code != ErrorCode::None || self.history.exempts("wrong-deletion", Excuse::LeaderChange, |_| is_deposed) {
             return group.write(action, false);
         }
+
         let objection = group.objection(action, self.now).map(|why| format!("{action:?} succeeded, although {why}"));
         group.write(action, true);
         group.is_deleted |= action == Action::DeleteGroup;
+
         if action == Action::Join {
             group.member = Some((number, sent_at + u64::from(SESSION_MS) * 1000));
         }
+
         if let Some(problem) = objection.or_else(|| self.find_wrong_offset(body)) {
             self.report_once("wrong-deletion", &problem);
         }

@@ -40,6 +40,7 @@ impl Simulation {
         if self.plan.changes_configs || self.plan.changes_policy {
             self.change_configs();
         }
+
         if self.plan.deletes_groups {
             self.send_group_request();
         }
@@ -52,9 +53,11 @@ impl Simulation {
         let code = first_error(body);
         #[cfg(test)]
         self.administration.results.push((body.api_key(), code));
+
         if !is_expected(request, code) {
             self.report_once("wrong-response", &format!("{} responded with {body:?}", host(at)));
         }
+
         match request {
             AdminRequest::Group { number } => self.on_group_response(number, code, body),
             _ if code != ErrorCode::None => {}

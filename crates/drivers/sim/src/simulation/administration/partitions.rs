@@ -39,12 +39,14 @@ impl Simulation {
             return;
         }
         let Some(at) = self.pick_reachable() else { return };
+
         let topic = self.probe_random.index(self.topics.len());
         let count = self.topics[topic].partitions + 1;
         let planned = &self.plan.topics[topic];
         if count > planned.partitions + ADDED_MAX {
             return;
         }
+
         self.administration.partitions.requested.insert(Arc::clone(&planned.name), count);
         let name = planned.name.to_string();
         let topics = vec![CreatePartitionsTopic { name, count, assignments: None, ..Default::default() }];
@@ -62,6 +64,7 @@ impl Simulation {
         if !self.plan.adds_partitions {
             return;
         }
+
         for index in 0..self.topics.len() {
             let topic = &mut self.topics[index];
             let next = LogId { topic_id: topic.id, partition: PartitionId::new(topic.partitions) };
@@ -71,6 +74,7 @@ impl Simulation {
                 self.on_partition_added(index, next.partition.get() + 1);
             }
         }
+
         for (log, until) in
             self.history.excuses.record().added_partitions.iter_mut().filter(|(_, until)| *until == u64::MAX)
         {

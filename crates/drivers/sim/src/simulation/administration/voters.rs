@@ -88,11 +88,13 @@ impl Simulation {
             if self.is_draining || quorum.current_voters.len() == 1 || !self.probe_random.chance(1, 4) {
                 return None;
             }
+
             let voter_directory_id = voter.replica_directory_id;
             return Some(
                 RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id, ..Default::default() }.into(),
             );
         }
+
         let observer = quorum.observers.iter().find(|it| it.replica_id == voter_id)?;
         let name = CONTROLLER.name.to_owned();
         let request = AddRaftVoterRequest {
@@ -117,6 +119,7 @@ impl Simulation {
         if !self.plan.changes_voters {
             return None;
         }
+
         self.machines.iter().find_map(|machine| {
             let quorum = machine.node()?.metadata_status().quorum;
             let detail = format!("node {} lacks a voter: {quorum:?}", machine.node_id());

@@ -116,6 +116,7 @@ impl Simulation {
                 return Some((name, value));
             }
         }
+
         None
     }
 

@@ -99,6 +99,7 @@ impl Simulation {
         if self.machines[at].is_running() {
             self.crash_for(at, CLOSED_WITHIN_US);
         }
+
         // A copy of the removed broker's disk would not be allowed to start.
         self.machines[at].discard_old_disk();
         self.empty_disk(at);
@@ -118,6 +119,7 @@ fn layout_of(view: &View) -> Layout {
         let status = view.status.broker(id.get());
         layout.brokers.insert(id.get(), Broker { rack: broker.rack.clone(), status, disks: Vec::new() });
     }
+
     layout.partitions = view.image.partition_states().map(Placement::from).collect();
     layout
 }

@@ -177,6 +177,7 @@ impl Simulation {
             let partition = self.metadata.partition(log).expect("the log is the metadata's");
             let (sick, healthy): (Vec<&NodeId>, Vec<&NodeId>) =
                 partition.isr.iter().partition(|node| sick.iter().any(|at| self.plan.node_id(*at) == **node));
+
             // One end of a blocked link keeps working, unless they are alone. An ISR of two does not shrink early.
             if !healthy.is_empty() && healthy.len() + sick.len().saturating_sub(1) >= needed {
                 writable.push(index);

@@ -17,9 +17,11 @@ use super::{Anomaly, Checked, Disaster, SECOND_US, TICK_US, TIMEOUT_US};
 impl Disaster {
     pub(super) fn audit(&mut self, at: usize) -> Checked {
         self.log(format_args!("read cluster {at}"));
+
         let started = Moment { us: self.now, max_wall_ms: 0 };
         let partitions = self.clusters[at].sim.metadata.partitions();
         let logs = Vec::from_iter(partitions.filter_map(|(log, topic, _)| Some((log, checked_topic(topic)?))));
+
         let mut contents = Contents::new();
         for (log, topic) in logs {
             if !self.clusters[at].written.deletions.contains_key(&log.topic_id) {
@@ -28,6 +30,7 @@ impl Disaster {
                 contents.insert(log, self.calmly(|disaster| disaster.consume(at, log, topic, offsets))?);
             }
         }
+
         let difference = self.clusters[at].written.find_difference(&contents, self.now, started);
         difference.map_or(Ok(()), |detail| Err(self.wrong_records(at, detail)))
     }
@@ -48,6 +51,7 @@ impl Disaster {
             let response = self.fetch(at, log, from)?;
             let bytes = response.as_ref().and_then(|it| it.records.as_ref()?.in_memory()).cloned().unwrap_or_default();
             content.records.extend(decode(&bytes).filter(|(offset, _)| *offset >= from));
+
             let is_out_of_range =
                 response.as_ref().is_some_and(|it| it.error_code == ErrorCode::OffsetOutOfRange.code());
             if let Some(last) = batches(&bytes).flatten().last() {
@@ -58,6 +62,7 @@ impl Disaster {
                 self.run_for(TICK_US)?;
             }
         }
+
         Ok(content)
     }
 
@@ -69,17 +74,21 @@ impl Disaster {
             partition_max_bytes: 1 << 20,
             ..Default::default()
         }];
+
         let topics = vec![FetchTopic { topic_id: log.topic_id, partitions, ..Default::default() }];
         let request = FetchRequest { max_wait_ms: 400, min_bytes: 1, topics, ..Default::default() };
         if !self.clusters[at].send_to_leader(log, 13, request) {
             return Ok(None);
         }
+
         self.clusters[at].sim.finish_event();
         self.collect(at)?;
+
         let deadline = self.now + 5 * SECOND_US;
         while self.clusters[at].fetched.is_none() && self.now < deadline {
             self.step(deadline)?;
         }
+
         Ok(self.clusters[at].fetched.take().and_then(|mut response| response.responses.pop()?.partitions.pop()))
     }
 

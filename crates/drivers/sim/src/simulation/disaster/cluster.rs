@@ -99,23 +99,27 @@ impl Settings {
         let mut set = |name: &str, value: &dyn ToString| properties.insert(name.to_owned(), value.to_string());
         set("ottla.cluster.id", &setup.id);
         set("ottla.remote.storage.url", &"s3://bucket");
+
         set("rsm.config.chunk.size", &self.chunk_bytes);
         set("rlmm.config.remote.log.metadata.topic.num.partitions", &1);
         set("rlmm.config.remote.log.metadata.topic.replication.factor", &setup.machines);
         set("rlmm.config.remote.log.metadata.topic.min.isr", &1);
         set("remote.log.manager.task.interval.ms", &500);
         set("log.retention.check.interval.ms", &500);
+
         set("log.cleaner.backoff.ms", &500);
         set("offsets.topic.num.partitions", &1);
         set("offsets.topic.replication.factor", &setup.machines);
         set("broker.heartbeat.interval.ms", &500);
         set("broker.session.timeout.ms", &1500);
         set("replica.lag.time.max.ms", &1500);
+
         if !setup.forgets_settings {
             set("log.retention.hours", &-1);
             set("ottla.backup.interval.ms", &self.interval_ms);
             set(RETENTION_MS, &self.retention_ms);
         }
+
         properties
     }
 }
@@ -130,6 +134,7 @@ impl Cluster {
             machine.remote.bucket = Some(bucket.clone());
             sim.machines.push(machine.with_properties(settings.properties(&setup)));
         }
+
         Self {
             config: NodeConfig::from_properties(sim.machines[0].properties(&setup.id)).expect("the settings are valid"),
             sim,
@@ -182,12 +187,15 @@ impl Cluster {
         if self.metadata_end < self.sim.metadata.end() {
             self.observe_metadata();
         }
+
         for machine in &self.sim.machines {
             self.max_wall_ms = self.max_wall_ms.max(self.sim.wall() + machine.clock_error_ms);
         }
+
         let now = Moment { us: self.sim.now, max_wall_ms: self.max_wall_ms };
         for (log, batch) in self.sim.machines.iter_mut().flat_map(|machine| machine.take_committed_batches()) {
             let Some(topic) = self.topics.get(&log) else { continue };
+
             // A leader does not write the base offset into the producer's bytes.
             let header = parse_header(&batch.bytes).expect("a committed batch is valid");
             let shift = batch.base_offset.get() - header.base_offset.get();
@@ -195,6 +203,7 @@ impl Cluster {
                 self.written.add(log, topic, Offset::new(offset.get() + shift), record, now);
             }
         }
+
         for response in self.sim.probes.responses.drain(..) {
             match response {
                 ResponseBody::Fetch(response) => self.fetched = Some(response),

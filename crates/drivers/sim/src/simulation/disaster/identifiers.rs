@@ -27,6 +27,7 @@ impl Disaster {
                 return Err(self.locate(at, Anomaly { name: "reused-identifier", detail }));
             }
         }
+
         Ok(())
     }
 }

@@ -111,18 +111,22 @@ impl Disaster {
         let times = running.filter_map(|cluster| cluster.sim.queue.next_time());
         self.now = times.fold(until.min(self.next_tick), u64::min).max(self.now);
         self.apply_writes()?;
+
         for at in 0..self.clusters.len() {
             let cluster = &mut self.clusters[at];
             cluster.sim.now = self.now;
+
             if cluster.is_running() && cluster.sim.queue.next_time().is_some_and(|time| time <= self.now) {
                 cluster.sim.step();
                 self.collect(at)?;
             }
         }
+
         if self.now >= self.next_tick {
             self.next_tick = self.now + self.random.between(1, 2 * TICK_US);
             self.tick()?;
         }
+
         Ok(())
     }
 
@@ -130,6 +134,7 @@ impl Disaster {
     fn collect(&mut self, at: usize) -> Checked {
         let cluster = &mut self.clusters[at];
         cluster.observe();
+
         for event in cluster.sim.events.drain(..) {
             self.events.push(event.replacen('{', &format!("{{\"cluster\":{at},"), 1));
         }
@@ -142,17 +147,21 @@ impl Disaster {
                 self.clusters[at].send_random_request(&mut self.random);
                 self.maybe_disturb(at);
             }
+
             self.clusters[at].sim.send_backup_requests();
             self.clusters[at].sim.finish_event();
             self.collect(at)?;
             self.check_expiring_points(at)?;
+
             if !self.is_calm && self.random.chance(1, 20) {
                 self.check_latest_point(at)?;
             }
         }
+
         if self.settings.has_faults && !self.is_calm && self.random.chance(1, 40) {
             self.break_store();
         }
+
         Ok(())
     }
 
@@ -162,6 +171,7 @@ impl Disaster {
         if self.settings.has_faults && self.random.chance(1, 50) {
             sim.queue.push(self.now, ScheduledEvent::Fault);
         }
+
         if self.settings.has_clock_steps && self.random.chance(1, 25) {
             let error_ms = *self.random.pick(&CLOCK_ERRORS_MS);
             let only = *self.random.pick(&[None, None, Some(0), Some(1)]);
@@ -188,6 +198,7 @@ impl Disaster {
             self.clusters[at].heal();
             self.collect(at)?;
         }
+
         let was_calm = std::mem::replace(&mut self.is_calm, true);
         let result = action(self);
         self.is_calm = was_calm;
@@ -224,11 +235,14 @@ impl Disaster {
             if let Poll::Ready(result) = poll_until_idle(command.as_mut()) {
                 return Ok(Some(result));
             }
+
             for (at, waker) in earlier.into_iter().chain(self.commands.run(self.now).1) {
                 timers.push(at, waker);
             }
+
             let Some(at) = timers.next_time().filter(|at| *at <= deadline) else { return Ok(None) };
             self.run_for(at - self.now)?;
+
             while timers.next_time() == Some(at)
                 && let Some((_, waker)) = timers.pop()
             {

@@ -10,14 +10,17 @@ impl Disaster {
             let Some(write) = self.bucket.store().pop_due(self.now) else { return Ok(()) };
             let verb = if write.content.is_some() { "writes" } else { "deletes" };
             self.log(format_args!("cluster {} {verb} {}", write.cluster, write.key));
+
             if let Some(why) = self.find_objection(write.cluster, &write.key, write.content.as_ref()) {
                 let detail = format!("it {verb} {}, {why}", write.key);
                 return Err(self.locate(write.cluster, Anomaly { name: "foreign-write", detail }));
             }
+
             if write.content.is_some() {
                 self.writers.insert(write.key.clone(), (write.cluster, self.now));
                 self.clusters[write.cluster].has_backup |= write.key == self.entry_key(write.cluster, 1);
             }
+
             self.bucket.store().apply(write);
         }
     }
@@ -31,6 +34,7 @@ impl Disaster {
         if self.clusters[at].is_drill {
             return Some("but it is a drill".to_owned());
         }
+
         let store = self.bucket.store();
         let dir = format!("ottla/{}/", self.clusters[at].id);
         match key.strip_prefix(&dir) {
@@ -45,6 +49,7 @@ impl Disaster {
             None if key.starts_with("ottla/") => return Some("which is below another cluster id".to_owned()),
             None => {}
         }
+
         let old = store.objects.get(key)?;
         let (writer, _) = self.writers[key];
         if self.ancestry(at).all(|ancestor| ancestor != writer) {
@@ -53,6 +58,7 @@ impl Disaster {
         if let Some(new) = new {
             return (new != old && !key.ends_with("/heartbeat")).then(|| "which has other bytes".to_owned());
         }
+
         (0..self.clusters.len()).find_map(|other| {
             let point = self.retained_points(other).find(|point| point.segments.iter().any(|id| key.contains(id)))?;
             Some(format!("which {:?} of cluster {other} needs", point.seen))

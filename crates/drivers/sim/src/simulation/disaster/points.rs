@@ -18,10 +18,13 @@ impl Disaster {
         if !cluster.has_backup || (cluster.points.is_empty() && is_incomplete()) {
             return Ok(());
         }
+
         let (restore, contents) = self.read_point(at, At::Latest)?;
         self.check_contents(at, &restore, &contents)?;
+
         let summary = restore.point.summary();
         self.check_deleted_topics(at, &summary)?;
+
         let segments = restore.partitions.iter().flat_map(|(_, plan)| plan.segments()).map(|it| it.id.to_string());
         self.clusters[at].points.push(KnownPoint {
             seen: SeenPoint::new(&summary, self.now),
@@ -29,6 +32,7 @@ impl Disaster {
             contents,
             segments: segments.collect(),
         });
+
         Ok(())
     }
 
@@ -37,6 +41,7 @@ impl Disaster {
         let cluster = &self.clusters[at];
         let summary = restore.point.summary();
         let (_, written_at) = self.writers[&self.entry_key(at, summary.entry)];
+
         let complete = Moment {
             us: cluster.sim.tiering.requests.fulfilled_until(&summary),
             max_wall_ms: restore.complete_at.map_or(0, |time| time.get()),

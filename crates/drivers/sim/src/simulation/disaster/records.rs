@@ -85,8 +85,10 @@ pub(super) async fn download(restore: &Restore) -> Result<Contents, RestoreError
         while let Some(bytes) = batches.try_next().await? {
             records.extend(decode(&bytes).filter(|(offset, _)| *offset >= plan.offsets.start));
         }
+
         contents.insert(plan.log, Content { topic, offsets: plan.offsets.clone(), records });
     }
+
     Ok(contents)
 }
 
@@ -133,12 +135,14 @@ impl Written {
         if let Some(detail) = self.find_difference(contents, as_of_us, complete) {
             return Err(Anomaly { name: "wrong-restore", detail });
         }
+
         let commits = contents.values().filter(|it| it.topic == OFFSETS_TOPIC).flat_map(|it| it.records.values());
         let us = commits.filter_map(time_of_commit).max().unwrap_or(0);
         if let Some(missing) = self.find_missing(contents, as_of_us, Moment { us, max_wall_ms: 0 }) {
             let detail = format!("it has an offset commit that was sent at {us} us, but {missing}");
             return Err(Anomaly { name: "commit-ahead", detail });
         }
+
         Ok(())
     }
 
@@ -170,6 +174,7 @@ impl Written {
                 return Some(format!("{:?} of {} ({log}) {why}", content.offsets, content.topic));
             }
         }
+
         None
     }
 
@@ -180,6 +185,7 @@ impl Written {
         if content.offsets.end > self.end(log) {
             return Some(format!("ends after the committed records, which end at {}", self.end(log)));
         }
+
         let written = &self.logs.get(&log)?.records;
         for (offset, record) in &content.records {
             let expected = written.get(offset).map(|(record, _)| record);
@@ -187,11 +193,13 @@ impl Written {
                 return Some(format!("has {record:?} at {offset} instead of {expected:?}"));
             }
         }
+
         let mut expected = written.range(content.offsets.clone()).map(|(offset, (record, _))| (offset, record));
         if [PLAIN, TIERED].contains(&content.topic) {
             let (offset, _) = expected.find(|(offset, _)| !content.records.contains_key(offset))?;
             return Some(format!("lacks offset {offset}"));
         }
+
         let expected = latest_offsets(expected);
         let found = latest_offsets(content.records.iter());
         (found != expected).then(|| format!("has the latest values of its keys at {found:?} instead of {expected:?}"))
@@ -205,6 +213,7 @@ impl Written {
                 None if self.deletions.get(&log.topic_id).is_some_and(|at| *at <= as_of_us) => continue,
                 None => Offset::ZERO,
             };
+
             if let Some((offset, (_, at))) = written.records.range(end..).next()
                 && (at.us < complete.us || at.max_wall_ms < complete.max_wall_ms)
             {
@@ -214,6 +223,7 @@ impl Written {
                 ));
             }
         }
+
         None
     }
 }

@@ -23,11 +23,13 @@ impl Disaster {
             if self.random.chance(1, 8) {
                 return Ok(false);
             }
+
             // The command may also be interrupted just before it marks the directory as finished.
             if is_restored && self.random.chance(3, 4) {
                 return Ok(true);
             }
         }
+
         self.calmly(|disaster| disaster.restore(source, at))?;
         Ok(true)
     }
@@ -55,12 +57,14 @@ impl Disaster {
     /// Runs the command for at most `max_us`, and then crashes its machine. Returns the reason if it has not succeeded.
     fn attempt(&mut self, source: usize, at: usize, selected: At, max_us: u64) -> Checked<Result<(), String>> {
         self.log(format_args!("restore {selected:?} of cluster {source} as cluster {at}"));
+
         let host = self.open_host(at)?;
         let cluster = &self.clusters[at];
         let backup = Backup::new(self.connect(at), "", &self.clusters[source].id);
         let config = cluster.config.clone();
         let brokers = cluster.sim.machines.len();
         let options = RestoreOptions { brokers, is_source_gone: !cluster.is_drill, accepts_loss: false };
+
         let mut restored = Vec::new();
         let on_restored = |topic: &Topic, plan: &PartitionPlan, log: &RestoredLog| {
             restored.extend(checked_topic(&topic.name).map(|topic| (plan.log, topic, log.offsets.clone())));
@@ -70,9 +74,11 @@ impl Disaster {
             restore.run(&host, options, on_restored).await?;
             Ok::<_, RestoreError>(restore)
         };
+
         let result = self.execute(max_us, command)?;
         let crash = *self.random.pick(&[CrashKind::Process, CrashKind::Power { reorders_dir_entries: true }]);
         self.clusters[at].sim.machines[0].crash(crash);
+
         let restore = match result {
             Some(Ok(restore)) => restore,
             Some(Err(error)) => {
@@ -81,6 +87,7 @@ impl Disaster {
             }
             None => return Ok(Err("it takes too long".to_owned())),
         };
+
         // An audit shows that the disk really has these records.
         let written = &self.clusters[source].written;
         let contents: Contents =

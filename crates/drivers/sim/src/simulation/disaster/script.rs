@@ -20,14 +20,17 @@ impl Disaster {
         self.back_up_now(first)?;
         self.delete_and_undo(first)?;
         self.work()?;
+
         for _ in 0..self.random.between(2, 4) {
             self.strike()?;
             self.recover()?;
             self.work()?;
+
             if self.random.chance(1, 3) {
                 self.delete_old_backup()?;
             }
         }
+
         self.calmly(Self::finish)
     }
 
@@ -44,8 +47,10 @@ impl Disaster {
         if setup.machines == 0 {
             setup.machines = *self.random.pick(&[1, 1, 1, 3]);
         }
+
         let at = self.clusters.len();
         self.log(format_args!("cluster {at} has {setup:?}"));
+
         let mut cluster = Cluster::new(setup, self.settings, &self.bucket.of_cluster(at), &mut self.random);
         cluster.sim.now = self.now;
         self.clusters.push(cluster);
@@ -59,6 +64,7 @@ impl Disaster {
             setup.id.clone_from(&self.clusters[predecessor].id);
             setup.machines = self.clusters[predecessor].sim.machines.len();
         }
+
         let at = self.add_cluster(setup);
         self.start(at)?;
         Ok(at)
@@ -94,11 +100,13 @@ impl Disaster {
             if !is_crowded && self.clusters[at].has_backup && self.random.chance(1, 3) {
                 continue;
             }
+
             self.lose(at)?;
             if !is_crowded && self.clusters[at].has_backup && self.random.chance(1, 5) {
                 self.restart_empty(at)?;
             }
         }
+
         Ok(())
     }
 
@@ -112,6 +120,7 @@ impl Disaster {
                 (!is_reported).then(|| "no node reports that the backup is another cluster's".to_owned())
             })
         })?;
+
         if self.random.chance(2, 3) { self.lose(at) } else { Ok(()) }
     }
 
@@ -123,13 +132,16 @@ impl Disaster {
         if self.clusters[source].is_running() && self.random.chance(1, 4) {
             self.calmly(|disaster| disaster.expect_heartbeat(source))?;
         }
+
         let is_drill = self.random.chance(1, 6);
         let forgets_settings = self.random.chance(1, 2);
         let at = self.add_cluster(Setup { source: Some(source), is_drill, forgets_settings, ..Setup::default() });
         if !self.restore_with_interruptions(source, at)? {
             return self.lose(at);
         }
+
         self.start(at)?;
+
         // A drill holds no segments, so a running source may delete them.
         if !is_drill || !self.clusters[source].is_running() {
             self.audit(at)?;
@@ -137,6 +149,7 @@ impl Disaster {
                 self.promote(at)?;
             }
         }
+
         if !is_drill && self.random.chance(1, 2) {
             self.run_for(SECOND_US)?;
             self.back_up_now(at)?;
@@ -144,6 +157,7 @@ impl Disaster {
                 self.delete_and_undo(at)?;
             }
         }
+
         Ok(())
     }
 
@@ -152,17 +166,20 @@ impl Disaster {
         self.log(format_args!("promote cluster {at}"));
         let cluster = &mut self.clusters[at];
         cluster.is_drill = false;
+
         let name = "ottla.remote.storage.read.only".to_owned();
         cluster.sim.alter_cluster_configs(
             0,
             vec![AlterableConfig { name, value: Some("false".to_owned()), ..Default::default() }],
         );
+
         self.back_up_now(at)
     }
 
     /// The restore goes ahead even so, as it does if the source is only paused.
     fn expect_heartbeat(&mut self, at: usize) -> Checked {
         self.back_up_now(at)?;
+
         let backup = Backup::new(self.connect(at), "", &self.clusters[at].id);
         let scheduler = self.commands.scheduler.clone();
         match self.execute(TIMEOUT_US, backup.is_cluster_running(async |ms| scheduler.sleep(ms * 1000).await))? {
@@ -175,6 +192,7 @@ impl Disaster {
         self.log(format_args!("back up cluster {at}"));
         let requests = &mut self.clusters[at].sim.tiering.requests;
         requests.request_backup(self.now);
+
         let request = requests.configs[BACKUP_REQUEST];
         self.calmly(|disaster| {
             disaster.wait_for(at, |cluster| {
@@ -184,6 +202,7 @@ impl Disaster {
                 }
             })
         })?;
+
         self.check_latest_point(at)
     }
 
@@ -192,9 +211,11 @@ impl Disaster {
         let is_in_use = |id: &str| self.clusters.iter().any(|other| other.id == id && other.is_running());
         let mut old = self.find(|cluster| cluster.has_backup && !is_in_use(&cluster.id));
         old.retain(|at| Some(*at) != newest);
+
         if old.is_empty() {
             return Ok(());
         }
+
         let at = *self.random.pick(&old);
         self.delete_backup(at)
     }
@@ -207,11 +228,13 @@ impl Disaster {
         self.check_retained_points(at)?;
         self.log(format_args!("delete the backup of cluster {at}"));
         self.clusters[at].has_backup = false;
+
         let backup = Backup::new(self.connect(at), "", &self.clusters[at].id);
         let max_us = self.random.below(SECOND_US / 2);
         if self.execute(max_us, backup.delete())? == Some(Ok(())) {
             return Ok(());
         }
+
         self.calmly(|disaster| match disaster.execute(TIMEOUT_US, backup.delete())? {
             Some(Ok(())) => Ok(()),
             other => Err(disaster.stuck(at, format!("the deletion of its backup returns {other:?}"))),
@@ -226,11 +249,13 @@ impl Disaster {
             }
             self.lose(at)?;
         }
+
         self.run_for(LATE_MAX_US)?;
         while let remaining @ [_, ..] = &self.find(|cluster| cluster.has_backup)[..] {
             let at = *self.random.pick(remaining);
             self.delete_backup(at)?;
         }
+
         let points = self.clusters.iter().flat_map(|cluster| &cluster.points);
         let segments = Vec::from_iter(points.flat_map(|point| &point.segments));
         let is_garbage = |key: &&String| key.contains("/logs/") || segments.iter().any(|id| key.contains(*id));

@@ -163,6 +163,7 @@ impl Disaster {
                 )?;
             }
         }
+
         Ok(())
     }
 
@@ -204,6 +205,7 @@ impl Disaster {
             self.act(at, &send)?;
             self.run_for(TICK_US)?;
         }
+
         Ok(())
     }
 

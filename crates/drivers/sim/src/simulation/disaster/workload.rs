@@ -57,12 +57,14 @@ impl Cluster {
                 configs.push(("delete.retention.ms", *random.pick(&["0", "1000"])));
             }
         }
+
         let topic = PlannedTopic {
             name: name.into(),
             partitions,
             replication_factor: if self.sim.machines.len() == 1 { 1 } else { *random.pick(&[1, 2, 3]) },
             configs: configs.into_iter().map(|(name, value)| (name, value.to_owned())).collect(),
         };
+
         let topics = vec![topic.to_wire()];
         self.send_to_any(7, CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() });
     }
@@ -76,6 +78,7 @@ impl Cluster {
     fn trim(&mut self, topic: &str, log: LogId, random: &mut Random) {
         let offset = random.below(self.written.end(log).next().get().unsigned_abs()).cast_signed();
         self.written.trims.push((log, Offset::new(offset), self.sim.now));
+
         let partitions =
             vec![DeleteRecordsPartition { partition_index: log.partition.get(), offset, ..Default::default() }];
         let topics = vec![DeleteRecordsTopic { name: topic.to_owned(), partitions, ..Default::default() }];
@@ -92,6 +95,7 @@ impl Cluster {
             committed_metadata: Some(self.sim.now.to_string()),
             ..Default::default()
         }];
+
         let topics = vec![OffsetCommitRequestTopic { name: PLAIN.to_owned(), partitions, ..Default::default() }];
         self.send_to_leader(
             coordinator,
@@ -110,6 +114,7 @@ impl Cluster {
             let value = if is_tombstone { None } else { Some(value.as_bytes()) };
             batch.push(&NewRecord { timestamp, key: Some(key.as_bytes()), value, headers: &[] });
         }
+
         let records = Some(Records::Memory(batch.build()));
         let partition_data = vec![PartitionProduceData { index: log.partition.get(), records, ..Default::default() }];
         let topic_data = vec![TopicProduceData { name: topic.to_owned(), partition_data, ..Default::default() }];

@@ -31,23 +31,28 @@ impl Machine {
         self.incarnation += 1;
         self.heal_disk();
         self.forget_damaged_metadata();
+
         if self.plan.changes_policy {
             self.remove_cleaner_checkpoints();
         }
+
         let startup_failure = |why: String| Some(Anomaly { name: "no-start", detail: why });
         let manager = match self.open_log_dirs() {
             Ok(manager) => manager,
             Err(error) => return startup_failure(error.to_string()),
         };
+
         let incarnation_id = self.ids.uuid();
         let found = match self.scan_with_read_errors(|| manager.scan()) {
             Ok(found) => found,
             Err(error) => return startup_failure(error.to_string()),
         };
+
         let config = match NodeConfig::from_properties(self.properties(manager.cluster_id())) {
             Ok(config) => config,
             Err(errors) => return startup_failure(format!("{errors:?}")),
         };
+
         let seed = ((self.at as u128) << 96) | (u128::from(self.seed) << 32) | u128::from(self.incarnation);
         let node =
             Node::new(NodeSetup { config: config.clone(), incarnation_id, seed, pool: manager.memory_pool().clone() });
@@ -72,6 +77,7 @@ impl Machine {
             opened: OrdMap::new(),
             hit_disk_full: OrdSet::new(),
         });
+
         self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
         self.step(now, epoch_ms, [Input::Start(found.into())]);
         None
@@ -111,9 +117,11 @@ impl Machine {
         set("node.id", &self.node_id().to_string());
         set("ottla.cluster.id", cluster_id);
         set("log.dirs", &self.plan.log_dirs.join(","));
+
         if self.plan.is_cluster() {
             self.set_cluster_properties(&mut set);
         }
+
         if self.plan.has_clients() {
             self.shorten_timeouts(&mut set);
             if let Some(rack) = self.plan.rack_of(self.node_id()) {
@@ -121,19 +129,23 @@ impl Machine {
                 set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
             }
         }
+
         if self.plan.fills_memory {
             set("ottla.state.memory.max.bytes", &SMALL_POOL_BYTES.to_string());
         }
+
         if self.plan.has_acls {
             set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
             set("super.users", &format!("User:{ADMIN}"));
             set("allow.everyone.if.no.acl.found", "true");
         }
+
         if self.plan.is_manual {
             properties.entry("ottla.log.scrub.bytes.per.second".to_owned()).or_insert_with(|| "0".to_owned());
             // The explorer teaches that leadership stays where it is until the periodic check.
             properties.entry("ottla.leader.return.delay.ms".to_owned()).or_insert_with(|| "-1".to_owned());
         }
+
         properties
     }
 
@@ -147,11 +159,13 @@ impl Machine {
         set("group.min.session.timeout.ms", "100");
         set("group.consumer.session.timeout.ms", &SESSION_MS.to_string());
         set("group.consumer.heartbeat.interval.ms", "300");
+
         if self.plan.transactions.is_some() {
             set("transaction.state.log.num.partitions", "2");
             set("transaction.state.log.replication.factor", &self.plan.replication_factor().to_string());
             set("transaction.state.log.min.isr", "1");
         }
+
         if self.plan.share_group.is_some() {
             set("group.share.min.session.timeout.ms", "100");
             set("group.share.session.timeout.ms", &SESSION_MS.to_string());
@@ -159,6 +173,7 @@ impl Machine {
             set("group.share.heartbeat.interval.ms", "300");
             set("group.share.assignment.interval.ms", "100");
             set("group.share.min.record.lock.duration.ms", "1000");
+
             set("share.coordinator.state.topic.num.partitions", "2");
             set("share.coordinator.state.topic.replication.factor", &self.plan.replication_factor().to_string());
             set("share.coordinator.state.topic.min.isr", "1");
@@ -166,6 +181,7 @@ impl Machine {
             set("share.coordinator.state.topic.prune.interval.ms", "2000");
             set("share.coordinator.cold.partition.snapshot.interval.ms", "3000");
         }
+
         if self.plan.has_streams_group {
             set("group.streams.min.session.timeout.ms", "100");
             set("group.streams.session.timeout.ms", &SESSION_MS.to_string());
@@ -175,45 +191,56 @@ impl Machine {
             set("group.streams.initial.rebalance.delay.ms", "200");
             set("group.streams.num.standby.replicas", "1");
         }
+
         if let Some(tiering) = self.plan.tiering() {
             let roll_ms = Random::stream(self.seed, &format!("rolls of machine {}", self.at)).between(150, 1_500);
             tiering.configure(self.plan.replication_factor(), roll_ms, set);
         }
+
         if self.plan.bug == InjectedBug::VerificationIsSkipped {
             set("transaction.partition.verification.enable", "false");
         }
+
         if self.seed.is_multiple_of(4) {
             // Make the buffer too small for all keys, so that cleaning rounds stop before the end of the dirty range.
             set("log.cleaner.dedupe.buffer.size", "1000");
         }
+
         if self.plan.damages_logs || self.seed.is_multiple_of(3) {
             set("ottla.log.scrub.interval.ms", &Random::stream(self.seed, "scrubber").between(1000, 3000).to_string());
             set("ottla.log.scrub.bytes.per.second", "67108864");
         }
+
         if self.plan.heals {
             set("ottla.balancer.mode", "on");
             set("ottla.balancer.interval.ms", &HEALING_INTERVAL_MS.to_string());
             set("ottla.balancer.node.timeout.ms", &NODE_TIMEOUT_MS.to_string());
+
             if self.seed.is_multiple_of(2) {
                 set("ottla.balancer.throttle.bytes.per.second", "1000000");
             }
         }
+
         if let Some(rate) = self.plan.log_move_rate {
             set("replica.alter.log.dirs.io.max.bytes.per.second", &rate.to_string());
         }
+
         if self.plan.damages_metadata || self.plan.changes_voters {
             set("metadata.log.max.record.bytes.between.snapshots", &(1000 + self.seed % 7 * 1000).to_string());
             set("internal.metadata.log.segment.bytes", "3000");
             set("ottla.metadata.log.verify.interval.ms", &VERIFY_METADATA_MS.to_string());
         }
+
         if self.plan.is_cluster() {
             set("offsets.topic.replication.factor", &self.plan.replication_factor().to_string());
         }
+
         // The bound of the liveness check is the one that is promised for the defaults.
         if !self.plan.checks_liveness {
             set("ottla.stall.timeout.ms", "800");
             set("ottla.crash.backoff.ms", "1600");
         }
+
         if self.plan.is_cluster() && !self.plan.checks_liveness {
             set("broker.heartbeat.interval.ms", "300");
             set("broker.session.timeout.ms", "1500");
@@ -226,6 +253,7 @@ impl Machine {
         let address = |listener: Listener, at| format!("{}:{}", host(at), listener.port);
         let local = |listener: Listener| format!("{}://{}", listener.name, address(listener, self.at));
         set("controller.listener.names", CONTROLLER.name);
+
         if !self.plan.is_broker(self.at) {
             set("process.roles", "controller");
             set("listeners", &local(CONTROLLER));
@@ -236,7 +264,9 @@ impl Machine {
             set("process.roles", "broker");
             set("listeners", &local(CLIENTS));
         }
+
         let controllers = (0..self.plan.voters).map(|at| address(CONTROLLER, at));
+
         // The first controller founds a dynamic quorum. By its next start, it may no longer be a voter.
         let is_founder = self.at == 0 && (self.incarnation <= 1 || !self.plan.changes_voters);
         if (self.plan.voters > 1 && !self.plan.changes_voters) || self.plan.is_manual {

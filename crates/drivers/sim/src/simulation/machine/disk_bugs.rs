@@ -101,6 +101,7 @@ impl Machine {
                     InjectedBug::LogDirFailureIsIgnored => error.kind != StorageErrorKind::Full,
                     _ => false,
                 };
+
                 if bug == InjectedBug::FreeSpaceIsNotSeen && error.kind == StorageErrorKind::Full {
                     process.hit_disk_full.insert(*log);
                 }
@@ -178,6 +179,7 @@ fn rebuild(batch: &mut PendingBatch, is_transactional: bool, alter_key: impl Fn(
     }
     let Ok(view) = BatchView::parse(&batch.bytes) else { return };
     let header = *view.header();
+
     let body = view.decompressed(u64::MAX);
     let (Ok(body), Ok(mut builder)) = (body, BatchBuilder::from_header(&header, None)) else { return };
     for record in RecordIter::new(&header, &body).map_while(Result::ok) {
@@ -186,6 +188,7 @@ fn rebuild(batch: &mut PendingBatch, is_transactional: bool, alter_key: impl Fn(
         let Record { timestamp, value, .. } = record;
         builder.push(&NewRecord { timestamp, key: Some(&key), value, headers: &[] });
     }
+
     let bytes = builder.transactional(is_transactional).build();
     if let Some(summary) = BatchView::parse(&bytes).ok().and_then(|view| view.header().to_summary().ok()) {
         *batch = PendingBatch { bytes, summary, ..batch.clone() };

@@ -16,12 +16,15 @@ impl Machine {
         if self.plan.transactions.is_some() || self.plan.has_bucket() {
             self.batches.on_job(&job);
         }
+
         if self.plan.bug != InjectedBug::None
             && let Some(fake_report) = self.tamper_with_job(&mut job)
         {
             return fake_report;
         }
+
         self.track_job(&job);
+
         let original = self.log_aliases.redirect(&mut job);
         let mut report = match job {
             DiskJob::Clean(clean) => self.clean(&clean, original.unwrap_or(clean.log))?,
@@ -30,14 +33,17 @@ impl Machine {
         if let Some(original) = original {
             LogAliases::restore(&mut report, original);
         }
+
         self.track_report(&requested, &report);
         self.batches.on_report(&report);
+
         if self.plan.tiering().is_some() {
             self.track_tiered_log(&requested, &report);
         }
         if self.plan.has_workload() && self.plan.bug != InjectedBug::None {
             self.tamper_with_report(&requested, &mut report);
         }
+
         self.observe_job(requested, &report);
         Some(report)
     }
@@ -76,6 +82,7 @@ impl Machine {
             (DiskJob::Open(open), DiskReport::Opened(log, Ok(state))) => {
                 let path = process.manager.log_dir_path(state.log_dir).unwrap_or_default();
                 let path = path.join(format!("{}-{}", open.topic, log.partition));
+
                 let start = state.log_start_offset;
                 let end = state.log_end_offset;
                 let opened = OpenedLog {
@@ -88,6 +95,7 @@ impl Machine {
                     node_high_watermark: Offset::ZERO,
                     index_interval_bytes: open.config.index_interval_bytes,
                 };
+
                 // Opening a log that is already open only queries its end offset.
                 if let Entry::Vacant(entry) = process.opened.entry(*log) {
                     entry.insert(opened);
@@ -111,14 +119,17 @@ impl Machine {
                     opened.end = state.log_end_offset;
                     opened.local_start = state.local_log_start_offset;
                     opened.high_watermark = opened.high_watermark.min(state.log_end_offset);
+
                     if matches!(job, DiskJob::Restart(_)) {
                         opened.high_watermark = opened.end;
                     }
+
                     // The node sends no update for a log that starts over.
                     if !matches!(job, DiskJob::Truncate(..)) {
                         opened.node_high_watermark = opened.end;
                     }
                 }
+
                 // A restart after remote records is no reset, because the log keeps their producer state.
                 if let DiskJob::TruncateFully(_, at) = job {
                     self.resets.push((*log, at.get()));
@@ -170,12 +181,14 @@ impl Machine {
                 let ends = dump::headers(clean.log, before).0.into_iter().map(|header| header.next_offset());
                 ends.chain([Default::default()]).any(|offset| self.read_error(clean.log, offset).is_some())
             });
+
         let done = process.manager.clean(clean);
         if done.is_err() {
             self.log_history.half_cleaned.insert(original);
         } else {
             self.log_history.half_cleaned.remove(&original);
         }
+
         if let Ok(CleanReport { cleaned: Some(round), .. }) = &done {
             self.log_history.cleaned.insert(original);
             let after = dump::load(&process.manager, clean.log);
@@ -184,6 +197,7 @@ impl Machine {
                     // Only the topics and clocks of a disaster let tombstones expire.
                     let expires = self.plan.is_in_disaster();
                     let wrong = compaction::compare(original, &before, &after, round.first_dirty_offset, expires);
+
                     // The contents lack a damaged batch, which may be a key's latest record or a marker.
                     if !self.exemptions.exempts(
                         "newest-record-compacted",
@@ -196,6 +210,7 @@ impl Machine {
                 None => self.observe([Observation::Cleaned(self.at, original, round.first_dirty_offset, after)]),
             }
         }
+
         Some(DiskReport::Cleaned(original, done))
     }
 }

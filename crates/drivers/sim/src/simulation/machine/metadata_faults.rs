@@ -56,9 +56,11 @@ impl Machine {
         let position = (place / 8).checked_rem(len).unwrap_or(0);
         self.log_fault(now, format_args!("{damage:?}: {} at byte {position} of {len}", path.display()));
         self.metadata_faults.is_damaged |= !path.ends_with("quorum-state");
+
         let sector = position - position % SECTOR_BYTES;
         let zeros = vec![0; usize::try_from(SECTOR_BYTES.min(len - sector)).unwrap_or(0)];
         let file = self.disk.open(path, FileMode::Write);
+
         // The damage has no effect on an empty file, or if the disk is full.
         let _ = match damage {
             FileDamage::FlippedBit => self.disk.flip_bit(path, position, u8::try_from(place % 8).unwrap_or(0)),
@@ -76,6 +78,7 @@ impl Machine {
     pub(crate) fn restore_old_disk(&mut self, now: u64) -> bool {
         let Some((old_disk, damaged)) = self.metadata_faults.old_disk.take() else { return false };
         self.log_fault(now, format_args!("the disk is outdated"));
+
         let cleaned = std::mem::take(&mut self.log_history.cleaned);
         self.replace_disk();
         self.disk = old_disk;
@@ -119,11 +122,13 @@ impl Machine {
         if !is_verification && !is_read {
             return manager.execute(job);
         }
+
         let report = self.with_read_errors(|| manager.execute(job))?;
         if is_verification || matches!(report, DiskReport::SnapshotRead(Err(_)) | DiskReport::RecordsLoaded(_, Err(_)))
         {
             self.metadata_faults.unreadable = None;
         }
+
         Some(report)
     }
 
@@ -132,6 +137,7 @@ impl Machine {
         let mut faults = self.disk_faults.clone();
         faults.failing.push((Operation::Read, path.clone()));
         self.disk.set_faults(faults);
+
         let result = read();
         self.disk.set_faults(self.disk_faults.clone());
         result

@@ -325,6 +325,7 @@ impl Machine {
         if kind != CrashKind::Process {
             self.log_history.lose_page_cache();
         }
+
         self.process = None;
         self.incarnation += 1;
         self.disk = self.disk.crash(kind);
@@ -477,6 +478,7 @@ impl Machine {
         let Some(task) = (if self.plan.has_workload() { self.hold_if_stalled(now, task) } else { Some(task) }) else {
             return;
         };
+
         match task {
             Task::Job(job) => self.execute(*job).into_iter().for_each(|it| self.schedule_report(now, Input::Disk(it))),
             Task::Queue(owner) => self.run_queue(now, epoch_ms, owner),
@@ -564,13 +566,16 @@ impl Machine {
                         self.batches.on_job(&job);
                     }
                 }
+
                 if let DiskJob::Delete(log) = job {
                     self.deleted_replicas.push((self.at, log, now));
                 }
+
                 if let DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) = &job {
                     let shared = reads.iter().filter(|read| matches!(read.verification, Verification::Shared { .. }));
                     self.backlog_read_at.extend(shared.map(|read| (read.log, now)));
                 }
+
                 self.queue_job(now, job);
             }
         }

@@ -72,6 +72,7 @@ impl Machine {
         if !self.plan.is_manual {
             return;
         }
+
         match (job, report) {
             (DiskJob::Append(write), DiskReport::Appended(log, Ok(_))) => {
                 self.observe([Observation::Appended(self.at, *log, write.batches)]);
@@ -79,6 +80,7 @@ impl Machine {
             (_, DiskReport::Opened(log, Ok(state))) => {
                 let flushed = self.log_history.flushed.entry(*log).or_default();
                 *flushed = state.recovery_point.max(*flushed).min(state.log_end_offset);
+
                 let flushed = Observation::Flushed(self.at, *log, *flushed);
                 self.observe([
                     Observation::Opened(self.at, *log, state.log_start_offset..state.log_end_offset),

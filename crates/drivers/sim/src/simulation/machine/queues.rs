@@ -51,6 +51,7 @@ impl Machine {
                 let Some(Task::Queue(free)) = self.hold_if_stalled(now, Task::Queue(owner)) else { return };
                 owner = free;
             }
+
             let Some(process) = &mut self.process else { return };
             match owner.jobs.pop_front() {
                 Some(DiskJob::Flush(log, up_to)) => {

@@ -53,9 +53,11 @@ impl LogHistory {
             let first = self.unsafe_truncations.entry(log).or_insert(state.log_end_offset);
             *first = state.log_end_offset.min(*first);
         }
+
         if let Ok(state) = done {
             self.truncate_suspect(log, state.log_end_offset);
         }
+
         let flushed = self.flushed.entry(log).or_default();
         match done {
             Ok(state) => *flushed = (*flushed).min(state.log_end_offset),
@@ -105,12 +107,14 @@ impl LogHistory {
             let first = self.fsync_losses.entry(log).or_insert(from);
             *first = from.min(*first);
             self.flushed.entry(log).and_modify(|flushed| *flushed = from.min(*flushed));
+
             let suspect_from = self.suspect.get(&log).map_or(from, |suspect| from.min(suspect.start));
             if from < end {
                 self.suspect.insert(log, suspect_from..end);
             }
             self.losses.push((log, from, end));
         }
+
         self.truncate_suspect(log, end);
     }
 
@@ -149,9 +153,11 @@ impl Machine {
     pub(super) fn snapshot_logs(&mut self, unflushed: Unflushed) {
         // Read from a copy of the disk, which has no faults.
         let disk = self.disk.copy();
+
         // Starting a log manager replays the journals into the segment files.
         let replayed = LogManager::start(Arc::new(disk.clone()), self.setup(), &mut || Uuid::from_u128(1 << 64));
         drop(replayed);
+
         let Some(process) = &self.process else { return };
         for (log, opened) in &process.opened {
             let flushed = self.log_history.flushed.get(log).copied().unwrap_or_default();

@@ -91,11 +91,13 @@ impl Machine {
         let registry = &mut process.registry;
         let effects = registry.service.poll(clock, &metadata);
         registry.poll_at.take_if(|at| *at <= now);
+
         let deadline = registry.service.next_deadline().map(|at| process.started_at + at.as_micros());
         if let Some(at) = deadline.filter(|at| registry.poll_at.is_none_or(|set| *at < set)) {
             registry.poll_at = Some(at);
             self.tasks.push((at, Task::PollRegistry));
         }
+
         effects.into_iter().for_each(|effect| self.execute_registry_effect(now, effect));
     }
 

@@ -41,6 +41,7 @@ impl Machine {
         if !self.plan.has_workload() {
             return None;
         }
+
         let bucket = self.remote.bucket.as_ref()?;
         let futures = Futures::new(Random::stream(self.seed, &format!("remote jobs {} {}", self.at, self.incarnation)));
         let config = self.remote_config(config, logs);
@@ -69,8 +70,10 @@ impl Machine {
     pub(super) fn wake_remote_job(&mut self, now: u64, waker: &Waker) {
         let Some(jobs) = self.remote_jobs() else { return };
         waker.wake_by_ref();
+
         let (reports, timers) = jobs.futures.run(now);
         self.tasks.extend(timers.into_iter().map(|(at, waker)| (at, Task::Wake(waker))));
+
         for report in reports {
             if let Err(error) = &report.result {
                 self.log_fault(now, format_args!("remote job {} fails: {error}", report.ticket.0));
@@ -89,12 +92,14 @@ impl Machine {
 
     pub(super) fn track_tiered_log(&mut self, job: &DiskJob, report: &DiskReport) {
         use DiskReport::{LogStartAdvanced, Opened, RetentionApplied};
+
         if let Opened(log, _) | LogStartAdvanced(log, _) | RetentionApplied(log, _) = report
             && let Some(start) = self.start_of(*log)
         {
             let highest = self.remote.highest_starts.entry(*log).or_default();
             *highest = start.max(*highest);
         }
+
         if let Opened(log, Ok(state)) = report
             && state.log_start_offset < state.local_log_start_offset
             && (matches!(job, DiskJob::Restart(_)) || !self.log_history.damaged.contains_key(log))

@@ -59,6 +59,7 @@ impl Facts<'_> {
                 topic: topic.clone(),
                 last_seen_ms: 0,
             });
+
             client.errors.push(ClientError {
                 error: "CORRUPT_MESSAGE".to_owned(),
                 api: "Produce".to_owned(),
@@ -67,6 +68,7 @@ impl Facts<'_> {
                 ..ClientError::default()
             });
         }
+
         client
     }
 }
@@ -120,6 +122,7 @@ impl ReportSource for Facts<'_> {
     fn problems(&self) -> Vec<NodeProblem> {
         let mut problems = Vec::from_iter(self.node.problems());
         problems.push(NodeProblem::LogDirFull(PROBLEM_CAUSE.into()));
+
         for name in self.partitions() {
             let replica =
                 ReplicaProblem { name: name.clone(), is_leader: false, reason: PROBLEM_CAUSE.into(), awaited: None };
@@ -134,6 +137,7 @@ impl ReportSource for Facts<'_> {
             };
             problems.push(NodeProblem::DeadLettersFailing(share));
         }
+
         problems
     }
 

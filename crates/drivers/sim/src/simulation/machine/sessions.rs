@@ -69,8 +69,10 @@ impl Machine {
     pub(crate) fn on_request(&mut self, now: u64, epoch_ms: i64, received: Received) {
         let report = self.build_report(now, &received.request);
         let Some(process) = &mut self.process else { return };
+
         let connection = received.request.origin.connection;
         let mono = process.mono(now);
+
         let session = process.sessions.entry(connection).or_default();
         let Admitted { head, meter, split } = process.admission.admit(received, &session.throttle, || mono);
         let (start, parts) = match split {
@@ -79,6 +81,7 @@ impl Machine {
             Split::Rejected(body) => (Err(Response::Body(Box::new(body))), None),
         };
         process.requests.insert(head.id, (connection, session.pipeline.push(head, (meter, parts, report))));
+
         match start {
             Ok(request) => self.step(now, epoch_ms, [Input::Request(request)]),
             Err(response) => self.on_response(now, head.id, response),
@@ -116,23 +119,28 @@ impl Machine {
                 *parts = Some(rest);
                 return self.schedule_report(now, Input::Request(part));
             }
+
             response = rest.into_response();
         }
+
         if let Some(report) = report.take() {
             report.add_to(&mut response);
         }
         if let Some(meter) = meter.take() {
             meter.finish(throttle, &mut response, mono);
         }
+
         process.requests.remove(&id);
         pipeline.complete(number, Outcome::Response(response));
         self.unblocked.push(connection);
+
         while let Some((head, outcome)) = pipeline.pop() {
             let body = match outcome {
                 Outcome::Response(Response::Body(body)) => Some(*body),
                 Outcome::Response(Response::Close(_)) => None,
                 Outcome::Response(Response::Silent) | Outcome::Frame(_) => continue,
             };
+
             let correlation_id = head.correlation_id;
             let version = head.version;
             self.responses.push(OutgoingResponse { connection, correlation_id, version, body });

@@ -51,6 +51,7 @@ impl Machine {
             Some(period_us) => now.next_multiple_of(period_us),
             None => now + POLL_US,
         };
+
         let is_affected = match &task {
             Task::Job(job) => self.affects(stall, job),
             Task::Queue(owner) => owner.next_job().is_some_and(|job| self.affects(stall, job)),
@@ -58,18 +59,22 @@ impl Machine {
             Task::Housekeeping => stall.calls != Calls::Reads,
             _ => false,
         };
+
         if !is_affected {
             return Some(task);
         }
+
         if let Task::Job(job) = &mut task {
             require_verification(job);
         }
+
         self.tasks.push((retry_at.min(stall.until), task));
         None
     }
 
     fn affects(&self, stall: DiskStall, job: &DiskJob) -> bool {
         let Some(process) = &self.process else { return false };
+
         let calls: &[Calls] = match job {
             DiskJob::Flush(..) | DiskJob::UpdateHighWatermark(..) | DiskJob::Configure(..) => &[],
             DiskJob::DescribeLogDirs(_) => &[Calls::All],
@@ -87,6 +92,7 @@ impl Machine {
             DiskJob::ApplyRetention { .. } => &[Calls::All],
             _ => &[Calls::All, Calls::WritesAndFlushes, Calls::Flushes],
         };
+
         let is_in_log_dir = |job: &DiskJob| process.manager.log_dir_of(job).is_none_or(|it| Some(it) == stall.log_dir);
         let is_on_disk = match job {
             _ if stall.log_dir.is_none() => true,

@@ -30,12 +30,14 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         let is_scheduled = !process.inbox.is_empty();
         process.inbox.extend(inputs);
+
         if is_scheduled || process.inbox.is_empty() {
             return;
         }
         if now < process.busy_until {
             return self.tasks.push((process.busy_until, Task::Step));
         }
+
         self.step_inbox(now, epoch_ms);
     }
 
@@ -44,23 +46,29 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         let stretch = if self.step_times.chance(1, SLOW_STEP_ONE_IN) { SLOW_STEP_FACTOR } else { 1 };
         process.busy_until = now + self.step_times.below(self.plan.max_step_us + 1) * stretch;
+
         let clock = process.now(now, epoch_ms + self.clock_error_ms);
         self.disk.set_now(clock.wall);
         process.inbox.iter().for_each(|input| process.log_queues.on_input(input));
+
         let mut effects = Vec::new();
         let mut events: Vec<Event> = Vec::new();
+
         // Scan for lost wakeups only on ticks and requests. That is enough, because a lost wakeup remains detectable
         // until the partition changes again.
         let scans = process.inbox.iter().any(|input| matches!(input, Input::Tick | Input::Request(_)));
         process.node.step_all(clock, &mut process.inbox.drain(..), &mut effects, &mut events);
+
         if let Some(detail) = scans.then(|| process.node.find_lost_wakeup()).flatten() {
             self.on_event(&EventKind::InvariantViolated { name: "lost-wakeup", detail });
         }
         events.iter().for_each(|event| self.on_event(&event.kind));
+
         if self.plan.keeps_events {
             let node = self.plan.is_cluster().then(|| self.node_id());
             self.events.extend(events.iter().map(|event| crate::events::line(node, self.incarnation, now, event)));
         }
+
         self.observe(events.into_iter().map(|event| Observation::Event(Box::new(event))));
         for effect in effects {
             self.execute_effect(now, effect);

@@ -120,14 +120,17 @@ impl Simulation {
         if log == LogId::METADATA || self.tiering.committed.contains_key(&(log, batch.base_offset)) {
             return;
         }
+
         let mut bytes = batch.bytes.to_vec();
         bytes[..8].copy_from_slice(&batch.base_offset.get().to_be_bytes());
         bytes[12..16].copy_from_slice(&batch.leader_epoch.get().to_be_bytes());
+
         if self.metadata.topic_of(log) == Some(REMOTE_LOG_METADATA_TOPIC) {
             let records = BatchView::parse(&bytes).ok().and_then(|view| view.records()).into_iter().flatten();
             let values = records.filter_map(|record| Some(Bytes::copy_from_slice(record.ok()?.value?)));
             values.filter_map(|value| RemoteRecord::from_value(value).ok()?).for_each(|it| self.tiering.apply(it));
         }
+
         self.tiering.committed.insert((log, batch.base_offset), bytes.into());
         self.tiering.commit_times.insert((log, batch.base_offset), self.wall());
     }
@@ -137,6 +140,7 @@ impl Simulation {
         for (log, state) in std::mem::take(&mut self.machines[at].remote.opened) {
             self.check_state_after_remote_records(at, log, &state);
         }
+
         for report in std::mem::take(&mut self.machines[at].remote.failures) {
             let windows = &self.history.excuses.record().fault_windows;
             let has_had_fault = windows.iter().any(|window| !matches!(window.kind, MachineFault::RemoteReadFailed(_)));
@@ -162,6 +166,7 @@ impl Simulation {
             }
             _ => return None,
         };
+
         let has_fault = match report.result.as_ref().err()?.kind {
             // Without its leader, a node cannot load `__remote_log_metadata`, so any fault may be the cause.
             StorageErrorKind::Remote => self.tiering.bucket.store().fault.is_some() || has_had_machine_fault,
@@ -180,13 +185,16 @@ impl Simulation {
     pub(super) fn on_tiering_timer(&mut self) {
         let Some(planned) = self.plan.tiering() else { return };
         self.queue.push(self.now + self.tiering.random.below(2 * CHECK_INTERVAL_US), ScheduledEvent::Tiering);
+
         let has_backups = planned.backup_interval_ms > 0;
         let restores = has_backups && !self.is_draining && self.tiering.random.chance(1, 16);
         let wrong_restore = restores.then(|| self.check_restores()).flatten();
         let wrong_time = (has_backups && self.tiering.random.chance(1, 3)).then(|| self.check_coverage()).flatten();
+
         if has_backups {
             self.operate_backups();
         }
+
         for anomaly in [self.check_caches(planned.cache_bytes), self.find_remote_gap(), wrong_restore, wrong_time]
             .into_iter()
             .flatten()
@@ -195,6 +203,7 @@ impl Simulation {
                 self.anomalies.push(anomaly);
             }
         }
+
         let is_healthy = self.tiering.bucket.store().fault.is_none_or(|(.., until)| until <= self.now);
         let random = &mut self.tiering.random;
         if self.plan.has_faults && !self.is_draining && is_healthy && random.chance(1, 12) {
@@ -213,6 +222,7 @@ impl Simulation {
             1..4 => self.tiering.requests.request_backup(self.now),
             _ => {}
         }
+
         self.send_backup_requests();
     }
 

@@ -23,17 +23,20 @@ impl Simulation {
         if !self.has_backups() {
             return;
         }
+
         self.anomalies.extend(self.check_restores());
         if self.find_deleted_batch().is_some() {
             self.tiering.requests.request_purge();
             self.await_remote_work();
             self.anomalies.extend(self.find_deleted_batch().map(behind));
         }
+
         if self.retains_garbage() {
             self.plan.tiering.iter_mut().for_each(|planned| planned.backup_retention_ms = 0);
             self.tiering.requests.configs.insert(RETENTION_MS, 0);
             self.await_remote_work();
         }
+
         let wrong_time = self.check_coverage();
         self.anomalies.extend(wrong_time);
     }
@@ -50,6 +53,7 @@ impl Simulation {
                 self.anomalies.push(work);
                 return;
             }
+
             let due = self.garbage();
             self.await_absence(|sim| sim.find_work_with(sim.garbage().iter().find(|key| due.contains(*key))));
         }
@@ -63,12 +67,14 @@ impl Simulation {
     pub(in crate::simulation) fn find_deleted_batch(&self) -> Option<String> {
         let deleted = self.tiering.committed.iter().filter(|((log, _), _)| !self.metadata.has_topic(log.topic_id));
         let mut deleted: OrdSet<&[u8]> = deleted.map(|(_, batch)| &batch[..]).collect();
+
         // A producer's retry can add the same batch to a re-created topic.
         for ((log, _), batch) in &self.tiering.committed {
             if self.metadata.has_topic(log.topic_id) {
                 deleted.remove(&batch[..]);
             }
         }
+
         let store = self.tiering.bucket.store();
         let mut packs = store.below("ottla").filter(|(key, _)| key.contains("/logs/"));
         let (key, _) = packs.find(|(_, pack)| batches(pack).flatten().any(|batch| deleted.contains(batch.bytes())))?;
@@ -109,6 +115,7 @@ impl Simulation {
                     NodeProblem::RemoteStorageFailing(_) | NodeProblem::Tiering(_) | NodeProblem::BackupOverdue(_)
                 )
             };
+
             let lag = node.remote_storage().partitions.into_iter().find(|it| it.lag_segments > 0);
             let report = node.problems().find(is_remote).map(|it| format!("{it:?}"));
             Some(format!("node {} reports {}", machine.node_id(), report.or_else(|| Some(format!("{:?}", lag?)))?))
@@ -120,6 +127,7 @@ impl Simulation {
         if self.retains_garbage() {
             return OrdSet::new();
         }
+
         // Only its writer knows of a segment that has overtaken its deletion.
         let is_forgotten = |key: &String| {
             let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
@@ -129,6 +137,7 @@ impl Simulation {
                     && listed.is_none_or(|listed| self.has_restarted_since(&listed.segment, circumstances))
             })
         };
+
         let store = self.tiering.bucket.store();
         store.objects.keys().filter(|key| !is_forgotten(key) && self.is_being_deleted(key)).cloned().collect()
     }
@@ -147,12 +156,14 @@ impl Simulation {
         if !self.has_backups() {
             return None;
         }
+
         let summary = self.latest_point().map(|point| point.summary()).unwrap_or_default();
         let interval_ms = self.plan.tiering?.backup_interval_ms.cast_signed();
         let is_current = summary.complete.is_some_and(|it| it.wall.get() >= self.wall() - 2 * interval_ms);
         if !is_current || !self.tiering.requests.are_fulfilled(&summary) {
             return Some(format!("the backup is not confirmed: {summary:?} for {:?}", self.tiering.requests));
         }
+
         let store = self.tiering.bucket.store();
         let objects = store.below("ottla").filter(|(key, _)| key.contains("/logs/") || key.contains("/metadata/"));
         let stored_bytes: u64 = objects.map(|(_, content)| content.len() as u64).sum();
@@ -163,6 +174,7 @@ impl Simulation {
     fn find_retention_work(&self, log: LogId, topic: &PlannedTopic, start: Offset) -> Option<String> {
         let oldest_ms = topic.setting("retention.ms").map_or(i64::MIN, |ms| self.wall() - ms - EXPIRED_WITHIN_MS);
         let mut listed = self.tiering.segments.iter().filter(|(_, it)| it.segment.log == log);
+
         // Retention deletes only from the start, so it stops at a record that a broker has dated in the future.
         let finished = listed.clone().filter(|(_, it)| it.state == SegmentState::CopyFinished);
         let postdated = finished.map(|(_, it)| &it.segment).filter(|it| it.max_timestamp.get() > self.wall());
@@ -176,6 +188,7 @@ impl Simulation {
                 |_| is_kept,
             )
         };
+
         let stale = listed.find(|(_, listed)| match listed.state {
             SegmentState::CopyStarted | SegmentState::DeleteStarted => true,
             SegmentState::CopyFinished => listed.segment.offsets.end <= start || is_expired(&listed.segment),
@@ -184,9 +197,11 @@ impl Simulation {
         if let Some((stem, listed)) = stale {
             return Some(format!("the log starts at {start}, and {stem} is still {:?}", listed.state));
         }
+
         // No record has been written for a while, so only `local.retention.bytes` may keep a segment.
         let kept_bytes =
             topic.setting("local.retention.bytes").or_else(|| topic.setting("local.retention.ms").and(Some(0)))?;
+
         // A broker whose clock was ahead has dated its markers and its files in the future.
         let is_postdated = |timestamp: Option<i64>| self.plan.has_wrong_clocks && timestamp > Some(self.wall());
         let leader = self.leader_of(log.topic_id, log.partition.get())?;

@@ -25,6 +25,7 @@ impl Simulation {
     pub(in crate::simulation) fn check_restores(&self) -> Option<Anomaly> {
         let backup = self.backup()?;
         let retention_ms = self.plan.tiering?.backup_retention_ms;
+
         let mut points = Vec::from_iter(self.latest_point());
         let is_retained = |seen: &&SeenPoint| self.tiering.requests.retains(**seen, retention_ms, self.now);
         if let Some(seen) = self.tiering.seen_points.iter().find(is_retained) {
@@ -36,6 +37,7 @@ impl Simulation {
                 }
             }
         }
+
         points.iter().find_map(|point| self.restore_point(&backup, point).err().map(|why| self.wrong(point, &why)))
     }
 
@@ -49,6 +51,7 @@ impl Simulation {
         let shown_at = summary.complete?.wall.get();
         let complete_at = shown_at.max(requested_at);
         self.tiering.seen_points.push(SeenPoint::new(&summary, self.now));
+
         for (log, ..) in self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some()) {
             let plan = at_once(backup.plan(&point, log)).expect("no request fails");
             if !plan.losses.is_empty() {
@@ -66,6 +69,7 @@ impl Simulation {
                 }
             }
         }
+
         None
     }
 
@@ -97,12 +101,14 @@ impl Simulation {
         if let Some(damage) = point.damage.clone().or(commit_point.damage) {
             return Err(damage);
         }
+
         at_once(backup.read_metadata(point)).map_err(|error| error.to_string())?;
         for (log, _) in point.leader_epochs() {
             let Some(topic) = point.topic_of(log).and_then(|name| self.plan.topic(name)) else { continue };
             let plan = at_once(backup.plan(point, log)).expect("no request fails");
             self.restore(backup, &plan, topic).map_err(|why| format!("{:?} of {log} {why}", plan.offsets))?;
         }
+
         Ok(())
     }
 
@@ -114,25 +120,30 @@ impl Simulation {
         if plan.offsets.start > self.highest_start(log) {
             return Err("omits records that no replica has deleted".to_owned());
         }
+
         let disk = Arc::new(MemDisk::new(0));
         let setup = self.machines[0].setup();
         let mut ids = (1..).map(|id| Uuid::from_u128(id << 64));
         let logs = LogManager::start(disk, setup, &mut || ids.next().unwrap_or_default());
         let logs = Arc::new(logs.expect("a node starts on an empty disk"));
+
         let (key_prefix, cluster_id) = Default::default();
         let config =
             RemoteConfig { key_prefix, cluster_id, node_id: NodeId::new(1), chunk_bytes: 1, cache_bytes: 1 << 30 };
         let storage =
             RemoteStorage::new(config, Arc::new(self.tiering.bucket.clone()), Arc::new(Inline), Arc::clone(&logs));
+
         let config = Arc::new(LogConfig {
             cleanup_policy: CleanupPolicy { delete: !topic.is_compacted(), compact: topic.is_compacted() },
             tiering: topic.is_tiered().then(Tiering::default),
             ..LogConfig::default()
         });
+
         let open = LogOpen { log, topic: Arc::clone(&topic.name), config, log_dir: None, has_remote_leader: false };
         let leader = (LeaderEpoch::new(i32::MAX), Timestamp::new(self.wall()));
         let restored = storage.restore(backup, plan, open.clone(), leader, &|batch| batch);
         let restored = at_once(restored).map_err(|error| format!("fails: {error}"))?;
+
         let state = logs.open(&open).map_err(|error| format!("cannot be opened: {error}"))?;
         let data_end = Offset::new(state.log_end_offset.get() - restored.aborted_transactions.cast_signed() as i64);
         if (state.log_start_offset..data_end) != plan.offsets || restored.loss.is_some() {
@@ -141,6 +152,7 @@ impl Simulation {
         if let Some(open) = state.derived.producers().first_open_transaction() {
             return Err(format!("leaves the transaction {open:?} open"));
         }
+
         let mut records = Vec::new();
         let mut from = plan.offsets.start;
         while from < plan.offsets.end {
@@ -155,6 +167,7 @@ impl Simulation {
                 with_aborted: true,
                 verification: Verification::Required,
             };
+
             let slice = if from < state.local_log_start_offset {
                 let job = Arc::clone(&storage).execute(RemoteJob::Read(read, plan.lineage.clone()));
                 let found = at_once(job);
@@ -164,13 +177,16 @@ impl Simulation {
                 let Some(DiskReport::Read(_, mut results)) = report else { unreachable!("a read") };
                 results.remove(0)
             };
+
             let slice = slice.map_err(|error| format!("cannot be read at {from}: {error}"))?;
             if slice.next_offset <= from {
                 return Err(format!("has nothing at {from}"));
             }
+
             records.extend(visible(&slice).into_iter().filter(|record| record.offset >= from.get()));
             from = slice.next_offset;
         }
+
         compare(&records, &self.committed_records(plan), topic.is_compacted())
     }
 
@@ -187,6 +203,7 @@ impl Simulation {
                 records.extend(value::read(batch.bytes()).0.into_iter().rev());
             }
         }
+
         records.into_iter().rev().filter(|record| record.offset >= plan.offsets.start.get()).collect()
     }
 }
@@ -210,6 +227,7 @@ fn compare(restored: &[ReadRecord], committed: &[ReadRecord], is_compacted: bool
         Ok(value) if is_compacted => value::key_of(value.id),
         _ => record.offset.unsigned_abs(),
     };
+
     let required: OrdMap<_, _> = committed.iter().map(|it| (key(it), it)).collect();
     match (restored.iter().find(|it| !has(committed, it)), required.values().find(|it| !has(restored, it))) {
         (Some(extra), _) => Err(format!("shows {extra:?}, which was not committed")),

@@ -33,16 +33,20 @@ impl Simulation {
         if old.zip(new).is_some_and(|(old, new)| old != new) && !key.ends_with("/heartbeat") {
             return anomaly("unsafe-write", "was overwritten with other bytes");
         }
+
         // `wrong-restore` checks the objects of the backup.
         if key.starts_with("ottla/") {
             return None;
         }
+
         let (stem, suffix) = key.rsplit_once('.')?;
         let Some(listed) = self.tiering.segments.get(stem) else {
             return anomaly("unsafe-write", "belongs to no segment in __remote_log_metadata");
         };
+
         let log = listed.segment.log;
         let offsets = listed.segment.offsets.clone();
+
         // An upload may finish just after a later leader has uploaded the same records, and has decided to delete it.
         let is_needed = || {
             let others = self.tiering.finished(log).filter(|(other, _)| *other != stem).map(|(_, it)| &it.offsets);
@@ -50,6 +54,7 @@ impl Simulation {
             let end = others.fold(from, |end, other| if other.contains(&end) { other.end } else { end });
             self.metadata.has_topic(log.topic_id) && end < offsets.end
         };
+
         match new {
             None if listed.was_finished && is_needed() => {
                 anomaly("unsafe-write", "was deleted, but has the only remote copy of records in the log")
@@ -90,6 +95,7 @@ impl Simulation {
                 from = segment.offsets.end;
             }
         }
+
         (from < end).then(|| {
             let detail = format!("{log}: a replica's files start at {end}, but no remote segment has offset {from}");
             Anomaly { name: "remote-gap", detail }
@@ -102,6 +108,7 @@ impl Simulation {
         let Some((start, end)) = machine.start_of(log).zip(machine.local_start_of(log)).filter(|it| it.0 < it.1) else {
             return local;
         };
+
         let store = self.tiering.bucket.store();
         let mut all = Vec::new();
         let mut next = Offset::ZERO;
@@ -113,6 +120,7 @@ impl Simulation {
                 }
             }
         }
+
         [all.into(), local].concat().into()
     }
 
@@ -121,6 +129,7 @@ impl Simulation {
         let remote = self.tiering.committed(log, Offset::ZERO..state.local_log_start_offset);
         let bytes = [remote, self.machines[at].dump(log.topic_id, log.partition.get())].concat().into();
         let (headers, _) = dump::headers(log, &bytes);
+
         // The disk may have failed, or the node may have stopped, since the log was opened.
         if headers.last().is_some_and(|last| last.next_offset() == state.log_end_offset) {
             let node = self.machines[at].node_id();
