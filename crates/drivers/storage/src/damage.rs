@@ -47,6 +47,7 @@ pub fn give_up(
     let len = file.len().context("stat", &path)?;
     let copy = write_copy(disk, &path, &*file, len, &damage.bytes, &filler)?;
     disk.open(&dir.join(REBUILD_MARKER), FileMode::Create).context("create a file in", dir)?;
+
     if let Some((log, mut recorded)) = bounds::read_with_id(disk, dir)
         && let Some(extent) = recorded.sealed.iter_mut().find(|extent| extent.base == base)
     {
@@ -54,6 +55,7 @@ pub fn give_up(
         extent.size_bytes = extent.size_bytes.saturating_sub(removed_bytes);
         bounds::write(disk, dir, log, &recorded).context("write", &dir.join(bounds::NAME))?;
     }
+
     remove_indexes(disk, dir, base)?;
     install_copy(disk, dir, &copy, &path).map(|()| kept)
 }
@@ -81,13 +83,16 @@ pub(crate) fn is_torn_write(
         Ok(Step::Batch { header, .. }) => Some(header.size_bytes),
         Ok(Step::Corrupt { .. } | Step::End) | Err(_) => None,
     };
+
     let base_offset = base_offset.get().to_be_bytes();
     let batch_end = damaged.end.min(damaged.start + batch_bytes.map_or(HEADER_BYTES as u64, u64::from));
+
     let mut sector = [0; SECTOR_BYTES];
     let mut start = damaged.start;
     while start < batch_end {
         let end = (start + 1).next_multiple_of(SECTOR_BYTES as u64).min(batch_end);
         let bytes = sector.get_mut(..usize::try_from(end - start).unwrap_or(0)).unwrap_or_default();
+
         // An intact batch starts with the high bytes of its base offset, and usually ends with a few zeros.
         let is_telling = if start == damaged.start
             && let Some(expected) = base_offset.get(..bytes.len())
@@ -96,11 +101,14 @@ pub(crate) fn is_torn_write(
         } else {
             bytes.len() >= size_of::<u32>() || is_only_tail_wrong(file.as_ref(), damaged.start..end, bytes.len())
         };
+
         if is_telling && file.read_exact_at(start, bytes).is_ok() && bytes.iter().all(|byte| *byte == 0) {
             return true;
         }
+
         start = end;
     }
+
     damaged.is_empty()
 }
 
@@ -109,14 +117,17 @@ pub(crate) fn is_torn_write(
 fn is_only_tail_wrong(file: &dyn DiskFile, range: Range<u64>, tail_bytes: usize) -> bool {
     /// The reversed polynomial of CRC-32C.
     const POLYNOMIAL: u32 = 0x82f6_3b78;
+
     let mut bytes = vec![0; usize::try_from(range.end - range.start).unwrap_or(0)];
     let header = file.read_exact_at(range.start, &mut bytes).ok().and_then(|()| parse_header(&bytes).ok());
     let Some((header, checksummed)) = header.zip(bytes.get(CHECKSUMMED_FROM..)) else { return false };
+
     // A CRC is linear, so running it backward turns the difference of the checksums into that of the tails.
     let mut difference = crc32c(checksummed) ^ header.crc;
     for _ in 0..8 * tail_bytes {
         difference = if difference >> 31 == 1 { ((difference ^ POLYNOMIAL) << 1) | 1 } else { difference << 1 };
     }
+
     difference != 0 && difference >> (8 * tail_bytes) == 0
 }
 
@@ -158,6 +169,7 @@ pub(crate) fn write_copy(
         to.write_at(range.start, &[IoSlice::new(replacement)])?;
         copy(file, range.end..len, to, range.start + replacement.len() as u64)
     })?;
+
     Ok(copy_path)
 }
 
@@ -194,9 +206,11 @@ fn copy(from: &dyn DiskFile, range: Range<u64>, to: &dyn DiskFile, position: u64
         if from.read_at(start, &mut buffer).is_err() {
             // Fail if the whole device has stopped working, instead of replacing the file with zeros.
             from.len()?;
+
             let first =
                 usize::try_from((start + 1).next_multiple_of(SECTOR_BYTES as u64) - start).map_err(io::Error::other)?;
             let (head, rest) = buffer.split_at_mut(first.min(usize::try_from(end - start).unwrap_or(first)));
+
             let mut at = start;
             for sector in [head].into_iter().chain(rest.chunks_mut(SECTOR_BYTES)) {
                 if from.read_at(at, sector).is_err() {
@@ -205,9 +219,11 @@ fn copy(from: &dyn DiskFile, range: Range<u64>, to: &dyn DiskFile, position: u64
                 at += sector.len() as u64;
             }
         }
+
         to.write_at(position + (start - range.start), &[IoSlice::new(&buffer)])?;
         start = end;
     }
+
     Ok(())
 }
 

@@ -58,6 +58,7 @@ pub(crate) fn failed_midway(error: StorageError) -> StorageError {
     if error.kind == StorageErrorKind::Io {
         return error;
     }
+
     let reason =
         "The operation was only partially applied, so the log directory is offline until the node is restarted.";
     StorageError { kind: StorageErrorKind::Io, detail: format!("{} {reason}", error.detail), ..error }

@@ -84,11 +84,13 @@ impl LazyFile {
         if let Some(cached) = &*self.slot.lock() {
             return Ok(Arc::clone(&cached.file));
         }
+
         let file = self.shared.disk.open(&self.path, self.mode);
         // Check again, because another thread may have pinned and replaced the file just before it was opened here.
         if let Some(file) = self.pinned.get() {
             return Ok(Arc::clone(file));
         }
+
         Ok(self.shared.open_files.cache(&self.slot, self.opened(file?)))
     }
 

@@ -108,9 +108,11 @@ impl OpenFiles {
             if let Some(other) = &*slot {
                 return Arc::clone(&other.file);
             }
+
             self.cached.fetch_add(1, Ordering::Relaxed);
             *slot = Some(CountedFile { file: Arc::clone(&file), count: Arc::clone(&self.cached) });
         }
+
         self.enqueue(slot);
         self.evict_down_to(self.limits.cached);
         file
@@ -149,6 +151,7 @@ impl OpenFiles {
             let live = slots.len();
             slots.reserve(live);
         }
+
         slots.push_back(Arc::downgrade(slot));
     }
 
@@ -157,6 +160,7 @@ impl OpenFiles {
         let excess = slots.len().saturating_sub(len);
         let evicted: Vec<_> = slots.drain(..excess).filter_map(|slot| slot.upgrade()).collect();
         drop(slots);
+
         for slot in evicted {
             let file = slot.lock().take();
             self.evictions.fetch_add(u64::from(file.is_some()), Ordering::Relaxed);

@@ -82,6 +82,7 @@ impl StoppedLogs {
     pub fn open(disk: &dyn Disk, path: &Path, options: OpenOptions) -> io::Result<Self> {
         let exists = |path: &Path| disk.file_len(path).is_ok();
         let log_dir = path.ancestors().take(3).find(|dir| exists(&dir.join("meta.properties")));
+
         // Do not create the lock file only to read. It would belong to this user, who may not be the node's.
         let lock_file = log_dir.map(|dir| dir.join(".lock")).filter(|file| options.is_writable || exists(file));
         let lock = match lock_file.map(|file| disk.lock(&file)).transpose() {
@@ -107,6 +108,7 @@ impl StoppedLogs {
         } else {
             logs.add_log(disk, path, &checkpoints)?;
         }
+
         Ok(logs)
     }
 
@@ -128,25 +130,31 @@ impl StoppedLogs {
             DirName::Partition(topic, index) => Some((Arc::from(topic), index)),
             DirName::Deleted | DirName::Stray | DirName::Other => None,
         };
+
         let lookup = |offsets: &Offsets| offsets.get(key.as_ref()?).copied();
         let is_metadata = key.as_ref().is_some_and(|(topic, _)| &**topic == METADATA_TOPIC);
+
         let checkpointed =
             lookup(&known.starts).unwrap_or_default()..lookup(&known.recovery_points).unwrap_or_default();
         let bounds = match bounds::read_with_id(disk, dir) {
             Some((_, bounds)) if !bounds::is_old_copy(disk, dir, &bounds, checkpointed.clone()) => bounds,
             Some(_) | None => Bounds { start: checkpointed.start, gaps: Gaps::UNKNOWN, ..Bounds::default() },
         };
+
         let start = bounds.start.max(bounds.first_base.unwrap_or_default());
         let recovery_point = checkpointed.end.max(bounds.sealed_end().unwrap_or_default());
         let epochs_path = dir.join(LEADER_EPOCHS);
         let epochs = EpochCache::from_entries(self.or_warn(checkpoint::read_epochs(disk, &epochs_path), &epochs_path));
+
         // The checkpoint has no checksum and may be outdated, so it is no evidence against a partition's batches.
         let verified_epochs = if is_metadata { &epochs } else { &bounds.epochs };
         let epochs_end = if verified_epochs.entries().is_empty() { Offset::ZERO } else { recovery_point };
         let files = OrdSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));
+
         let segment = |path: PathBuf, base: Offset, end: Option<Offset>, tail| {
             let size_bytes = disk.file_len(&path);
             let is_marked = disk.file_len(&FileKind::DamageMarker.path(dir, base)).is_ok();
+
             let is_complete = size_bytes.as_ref().is_ok_and(|size| *size >= bounds.size_bytes(base));
             let has_gaps = !is_metadata && bounds.gaps.allows_in(base);
             let expected = Expected {
@@ -158,10 +166,12 @@ impl StoppedLogs {
                 epochs: verified_epochs.clone(),
                 epochs_end,
             };
+
             let first_epoch = verified_epochs.epoch_at(base).or(epochs.epoch_at(base));
             let tail = end.is_none().then_some(tail);
             StoredSegment { path, partition: partition.clone(), is_metadata, base, expected, first_epoch, tail }
         };
+
         let bases = segment_bases(&files, &bounds);
         for (index, base) in bases.iter().enumerate() {
             let end = bases.get(index + 1).copied();
@@ -170,12 +180,14 @@ impl StoppedLogs {
                 self.segments.push(segment(FileKind::Log.path(dir, *base), *base, end, tail));
             }
         }
+
         for name in files.iter().filter(|name| names::parse_metadata_snapshot(name).is_some()) {
             let tail = Tail { recovery_point: Offset::ZERO, may_be_torn: false };
             let mut snapshot = segment(dir.join(name), Offset::ZERO, None, tail);
             snapshot.expected.epochs_end = Offset::ZERO;
             self.segments.push(snapshot);
         }
+
         Ok(())
     }
 }
@@ -204,12 +216,14 @@ impl StoredSegment {
             file => Some(file.context("open", &self.path)?),
         };
         let verifier = file.clone().map(|file| Verifier::new(file, self.expected.clone(), Boundary::new(0, self.base)));
+
         let Expected { size_bytes, end_offset, .. } = self.expected;
         let tail = self.tail;
         let mut next_offset = self.base;
         let required_end = tail.map_or(if verifier.is_some() { self.base } else { end_offset }, |it| it.recovery_point);
         let reason =
             if verifier.is_some() { "the file ends before its flushed records" } else { "the file is missing" };
+
         let mut found = verifier.into_iter().flatten().fuse();
         Ok(std::iter::from_fn(move || {
             let mut item = found.next().or_else(|| {
@@ -218,6 +232,7 @@ impl StoredSegment {
                 let missing = Damage { bytes, offsets, reason: reason.into(), is_unreadable: false };
                 (next_offset < required_end).then_some(Found::Damage(missing))
             })?;
+
             if let (Found::Damage(damage), Some(tail)) = (&mut item, tail)
                 && damage.offsets.end == end_offset
             {
@@ -226,12 +241,15 @@ impl StoredSegment {
                 if is_unflushed && file.as_ref().is_some_and(is_torn) {
                     return None;
                 }
+
                 damage.offsets.end = tail.recovery_point.max(damage.offsets.start);
             }
+
             next_offset = match &item {
                 Found::Batch(batch) => batch.header.next_offset(),
                 Found::Damage(damage) => damage.offsets.end,
             };
+
             Some(item)
         }))
     }
@@ -284,6 +302,7 @@ impl StoredSegment {
                 }
             }
         }
+
         let dir = self.path.parent().unwrap_or(&self.path);
         ranges.iter().rev().map(|(range, epoch)| damage::give_up(disk, dir, self.base, range, *epoch)).collect()
     }

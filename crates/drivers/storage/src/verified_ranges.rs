@@ -195,6 +195,7 @@ impl State {
             if is_recent && self.order.len() < MAX_RANGES {
                 return;
             }
+
             self.entries.remove(oldest);
             self.order.pop_front();
         }

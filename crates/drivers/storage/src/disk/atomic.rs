@@ -14,11 +14,13 @@ pub(crate) fn replace_file(disk: &dyn Disk, path: &Path, content: &[u8]) -> io::
         path.parent().ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path has no parent directory"))?;
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(".tmp");
+
     let temporary = dir.join(name);
     if let Err(error) = write_and_rename(disk, &temporary, path, content) {
         let _ = disk.remove_file(&temporary);
         return Err(error);
     }
+
     disk.sync_dir(dir).map_err(into_fatal)
 }
 
@@ -35,6 +37,7 @@ pub(crate) fn create_dir_durably(disk: &dyn Disk, path: &Path) -> io::Result<()>
     let parent = |path: &Path| {
         path.parent().map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent }.to_owned())
     };
+
     // Always sync the parent: even if the directory exists, the process that created it may have crashed before making
     // its entry durable.
     let mut ancestors: Vec<_> = parent(path).into_iter().collect();
@@ -44,6 +47,7 @@ pub(crate) fn create_dir_durably(disk: &dyn Disk, path: &Path) -> io::Result<()>
     {
         ancestors.push(next);
     }
+
     disk.create_dir_all(path)?;
     ancestors.iter().rev().try_for_each(|dir| disk.sync_dir(dir).map_err(into_fatal))
 }
@@ -55,6 +59,7 @@ pub(crate) fn read_file(disk: &dyn Disk, path: &Path, max_bytes: u64) -> io::Res
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
+
     let len = file.len()?;
     if len > max_bytes {
         return Err(io::Error::new(
@@ -62,6 +67,7 @@ pub(crate) fn read_file(disk: &dyn Disk, path: &Path, max_bytes: u64) -> io::Res
             format!("the file has {len} bytes, more than the limit of {max_bytes}"),
         ));
     }
+
     let mut content = vec![0; usize::try_from(len).map_err(io::Error::other)?];
     file.read_exact_at(0, &mut content)?;
     Ok(Some(content))

@@ -59,6 +59,7 @@ impl Workers {
         loop {
             let Some(Running { jobs, threads }) = self.running.lock().take() else { return };
             drop(jobs);
+
             for thread in threads {
                 // The thread has already printed its panic, if any.
                 let _ = thread.join();
@@ -96,6 +97,7 @@ pub(super) fn run_all(count: usize, job: &(dyn Fn(usize) + Sync)) {
             job(index);
         }
     };
+
     let assist = || {
         if count >= LOW_PRIORITY_JOBS {
             platform::lower_thread_priority();
@@ -108,6 +110,7 @@ pub(super) fn run_all(count: usize, job: &(dyn Fn(usize) + Sync)) {
                 break;
             }
         }
+
         work();
     });
 }

@@ -32,6 +32,7 @@ mod linux {
         // SAFETY: `flock` consists of integers. A zero start and length select the whole file.
         let mut whole_file: libc::flock = unsafe { std::mem::zeroed() };
         whole_file.l_type = libc::F_WRLCK.try_into().map_err(io::Error::other)?;
+
         // SAFETY: the call only reads `whole_file`, and the descriptor stays open while `file` is borrowed.
         match unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const whole_file) } {
             0 => Ok(()),

@@ -66,6 +66,7 @@ impl Disk for RealDisk {
                 entries.push(Entry { name, is_dir: kind.is_dir() || (kind.is_symlink() && entry.path().is_dir()) });
             }
         }
+
         entries.sort_unstable();
         Ok(entries)
     }
@@ -73,14 +74,17 @@ impl Disk for RealDisk {
     fn open(&self, path: &Path, mode: FileMode) -> io::Result<Arc<dyn DiskFile>> {
         let mut options = OpenOptions::new();
         options.read(true);
+
         match mode {
             FileMode::Read | FileMode::Uncached => &mut options,
             FileMode::Write => options.write(true),
             FileMode::Create => options.write(true).create(true).truncate(false),
             FileMode::CreateEmpty => options.write(true).create(true).truncate(true),
         };
+
         let file = options.open(path)?;
         let is_direct = mode == FileMode::Uncached && platform::bypass_cache(&file);
+
         // A fetch is verified before any of it is sent. The disk would be idle while it is sent, unless the kernel is
         // already reading the next one.
         platform::read_further_ahead(&file);
@@ -148,6 +152,7 @@ impl DiskFile for RealFile {
         if self.is_direct {
             return uncached::read_at(&self.file, position, buffer);
         }
+
         let mut done = 0;
         while let Some(rest) = buffer.get_mut(done..)
             && !rest.is_empty()
@@ -159,11 +164,13 @@ impl DiskFile for RealFile {
                 Err(error) => return Err(error),
             }
         }
+
         Ok(done)
     }
 
     fn write_at(&self, position: u64, bufs: &[IoSlice<'_>]) -> io::Result<()> {
         let mut position = position;
+
         // Try a single system call first, so that the common case does not copy the buffer list.
         let total: u64 = bufs.iter().map(|buf| buf.len() as u64).sum();
         if bufs.len() <= MAX_IO_SLICES {
@@ -171,13 +178,16 @@ impl DiskFile for RealFile {
             if written as u64 != total {
                 self.write_rest(position, bufs, written)?;
             }
+
             writeback::on_write(&self.writeback, &self.file, position..position + total);
             return Ok(());
         }
+
         for chunk in bufs.chunks(MAX_IO_SLICES) {
             self.write_at(position, chunk)?;
             position += chunk.iter().map(|buf| buf.len() as u64).sum::<u64>();
         }
+
         Ok(())
     }
 
@@ -204,12 +214,14 @@ impl RealFile {
         let mut rest: Vec<IoSlice<'_>> = bufs.to_vec();
         let mut rest = rest.as_mut_slice();
         IoSlice::advance_slices(&mut rest, done);
+
         let mut position = position + done as u64;
         while !rest.is_empty() {
             let written = write_some(&self.file, rest, position)?;
             IoSlice::advance_slices(&mut rest, written);
             position += written as u64;
         }
+
         Ok(())
     }
 }

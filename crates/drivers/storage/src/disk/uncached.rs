@@ -18,6 +18,7 @@ pub(super) fn read_at(file: &File, position: u64, buffer: &mut [u8]) -> io::Resu
     let padding = memory.as_ptr().addr().wrapping_neg() % ALIGNMENT;
     let aligned = memory.get_mut(padding..padding + len).expect("the padding is less than the alignment");
     let mut done = 0;
+
     // Only the end of the file makes a read end between two blocks.
     while let Some(rest) = aligned.get_mut(done..).filter(|rest| !rest.is_empty() && done.is_multiple_of(ALIGNMENT)) {
         match file.read_at(rest, position - skipped as u64 + done as u64) {
@@ -27,6 +28,7 @@ pub(super) fn read_at(file: &File, position: u64, buffer: &mut [u8]) -> io::Resu
             Err(error) => return Err(error),
         }
     }
+
     let read = aligned.get(skipped..done.min(skipped + buffer.len())).unwrap_or_default();
     buffer.get_mut(..read.len()).unwrap_or_default().copy_from_slice(read);
     Ok(read.len())

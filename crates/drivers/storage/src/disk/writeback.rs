@@ -26,6 +26,7 @@ pub(super) fn on_write(worker: &Workers, file: &Arc<File>, written: Range<u64>) 
     if complete.is_empty() || worker.queued() >= MAX_QUEUED {
         return;
     }
+
     // A queued chunk must not keep its file open.
     let file = Arc::downgrade(file);
     worker.run(Box::new(move || {

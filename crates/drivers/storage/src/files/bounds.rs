@@ -103,13 +103,16 @@ impl Bounds {
         if new.end <= first_base {
             return;
         }
+
         let from = self.sealed.partition_point(|extent| extent.base < new.base);
         let to = self.sealed.partition_point(|extent| extent.base < new.end);
         self.sealed.drain(from..to);
+
         // After a failed compaction, the previous extent may still cover several segments.
         if let Some(previous) = self.sealed.get_mut(..from).and_then(<[_]>::last_mut) {
             previous.end = previous.end.min(new.base);
         }
+
         self.sealed.insert(from, new);
         self.first_base = Some(first_base.min(new.base));
         self.remove_below_start();
@@ -129,20 +132,25 @@ impl Bounds {
         content.put_u8(self.gaps.is_compacted.into());
         content.put_i64(self.gaps.inherited_end.get());
         content.put_u32(checksum(log, &content));
+
         if let Some(first_base) = self.first_base {
             content.put_i64(first_base.get());
             content.put_u64(self.epochs.entries().len() as u64);
+
             for (epoch, start) in self.epochs.entries() {
                 content.put_i32(epoch.get());
                 content.put_i64(start.get());
             }
+
             for extent in &self.sealed {
                 content.put_i64(extent.base.get());
                 content.put_i64(extent.end.get());
                 content.put_u64(extent.size_bytes);
             }
+
             content.put_u32(checksum(log, &content));
         }
+
         content
     }
 
@@ -170,6 +178,7 @@ impl Bounds {
                 let epoch = LeaderEpoch::new(body.try_get_i32().ok()?);
                 bounds.epochs.assign(epoch, Offset::new(body.try_get_i64().ok()?));
             }
+
             while !body.is_empty() {
                 let base = Offset::new(body.try_get_i64().ok()?);
                 let end = Offset::new(body.try_get_i64().ok()?);
@@ -212,8 +221,10 @@ pub(crate) fn is_old_copy(disk: &dyn Disk, dir: &Path, bounds: &Bounds, checkpoi
     if checkpointed.start <= bounds.start {
         return false;
     }
+
     let epochs = checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)).unwrap_or_default();
     let Some(&(_, first)) = epochs.first() else { return false };
+
     // An empty log keeps the epoch of its last deleted record.
     let is_emptied = checkpointed.start == checkpointed.end && first.next() == checkpointed.start;
     first > bounds.start && (first == checkpointed.start || is_emptied)

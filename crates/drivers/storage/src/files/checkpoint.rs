@@ -32,6 +32,7 @@ pub(crate) type Offsets = OrdMap<(Arc<str>, PartitionId), Offset>;
 /// Reads an offset checkpoint. Returns an empty map if the file does not exist.
 pub(crate) fn read_offsets(disk: &dyn Disk, path: &Path) -> io::Result<Offsets> {
     let mut entries = Vec::new();
+
     // Reuse one allocation of the topic name for consecutive entries of the same topic.
     let mut name: Arc<str> = Arc::from("");
     for line in read_file(disk, path, MAX_BYTES)?.map_or(Ok(Vec::new()), |content| decode_lines(&content))? {
@@ -40,11 +41,13 @@ pub(crate) fn read_offsets(disk: &dyn Disk, path: &Path) -> io::Result<Offsets> 
             return Err(malformed(&line));
         };
         let (Ok(offset), Ok(partition)) = (offset.parse(), partition.parse()) else { return Err(malformed(&line)) };
+
         if *name != *topic {
             name = Arc::from(topic);
         }
         entries.push(((Arc::clone(&name), PartitionId::new(partition)), Offset::new(offset)));
     }
+
     Ok(entries.into_iter().collect())
 }
 
@@ -96,12 +99,14 @@ fn decode_lines(content: &[u8]) -> io::Result<Vec<String>> {
     if lines.next() != Some("0") {
         return Err(malformed("the version is not 0"));
     }
+
     let count: usize =
         lines.next().and_then(|line| line.parse().ok()).ok_or_else(|| malformed("the entry count is missing"))?;
     let entries: Vec<String> = lines.map(str::to_owned).collect();
     if entries.len() != count || !text.ends_with('\n') {
         return Err(malformed("the entry count does not match the entries"));
     }
+
     Ok(entries)
 }
 

@@ -134,9 +134,11 @@ pub(crate) fn parse_dir(name: &str) -> DirName {
     {
         return DirName::Deleted;
     }
+
     if name.strip_suffix("-stray").is_some_and(|rest| rest.contains('.')) {
         return DirName::Stray;
     }
+
     let Some((topic, digits)) = name.rsplit_once('-') else { return DirName::Other };
     let plain = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     match digits.parse() {
@@ -183,6 +185,7 @@ fn with_suffix(dir: &str, id: Uuid, suffix: &str) -> String {
     let tail = format!(".{:032x}-{suffix}", id.as_u128());
     let (topic, partition) = dir.rsplit_once('-').unwrap_or((dir, "0"));
     let max_bytes = MAX_NAME_BYTES.saturating_sub(tail.len() + partition.len() + 1);
+
     // Valid topic names are ASCII, but truncate at a character boundary in case this name is not.
     let topic: String = topic
         .chars()

@@ -19,6 +19,7 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> io::Result<Option<TopicId>> {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => return Ok(None),
         Err(error) => return Err(error),
     };
+
     let text = String::from_utf8(content).unwrap_or_default();
     let field = |key: &str| text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(": "));
     Ok(if field("version") == Some("0") { field("topic_id").and_then(Uuid::parse) } else { None })

@@ -62,10 +62,12 @@ impl Snapshot {
         let last = state.batches.last();
         let delta = last.map_or(0, |batch| i32::try_from(batch.offset_delta).unwrap_or(i32::MAX));
         self.count = self.count.saturating_add(1);
+
         let out = &mut self.bytes;
         out.extend(id.get().to_be_bytes());
         out.extend(state.epoch.get().to_be_bytes());
         out.extend(last.map_or(-1, |batch| batch.last_sequence.get()).to_be_bytes());
+
         out.extend(last.map_or(-1, |batch| batch.last_offset.get()).to_be_bytes());
         out.extend(delta.to_be_bytes());
         out.extend(state.last_timestamp.get().to_be_bytes());
@@ -133,22 +135,26 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
     if u32::from_be_bytes(fields.take()?) != crc32c(bytes.get(CRC_FROM..)?) {
         return None;
     }
+
     let count = usize::try_from(u32::from_be_bytes(fields.take()?)).ok()?;
     let (_, trailer) = fields.0.split_at_checked(count.checked_mul(ENTRY_BYTES)?)?;
     if !trailer.is_empty() && trailer.len() != count * TRAILER_ENTRY_BYTES {
         return None;
     }
+
     let mut trailer = Fields(trailer);
     let mut table = ProducerTable::default();
     for _ in 0..count {
         let id = ProducerId::new(i64::from_be_bytes(fields.take()?));
         let epoch = ProducerEpoch::new(i16::from_be_bytes(fields.take()?));
+
         let last_sequence = Sequence::from_wire(i32::from_be_bytes(fields.take()?));
         let last_offset = Offset::from_wire(i64::from_be_bytes(fields.take()?));
         let offset_delta = u32::try_from(i32::from_be_bytes(fields.take()?)).ok()?;
         let timestamp = Timestamp::new(i64::from_be_bytes(fields.take()?));
         let coordinator_epoch = i32::from_be_bytes(fields.take()?);
         let coordinator_epoch = (coordinator_epoch >= 0).then_some(coordinator_epoch);
+
         let current_txn_first_offset = Offset::from_wire(i64::from_be_bytes(fields.take()?));
         let batch = last_sequence.zip(last_offset);
         let batch = batch.map(|(last_sequence, last_offset)| AppendedBatch {
@@ -157,6 +163,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
             offset_delta,
             timestamp,
         });
+
         let batches = batch.into_iter().collect();
         table.insert(
             id,
@@ -170,6 +177,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
             },
         );
     }
+
     Some(table)
 }
 

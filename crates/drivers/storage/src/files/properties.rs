@@ -29,12 +29,14 @@ pub(crate) fn read(disk: &dyn Disk, log_dir: &Path) -> io::Result<Option<MetaPro
     let malformed = |message: &str| io::Error::new(io::ErrorKind::InvalidData, format!("{NAME} {message}"));
     let entries = properties::parse(content).map_err(|error| malformed(&error.to_string()))?;
     let field = |key: &str| entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim().to_owned());
+
     if entries.is_empty() {
         return Err(malformed("is empty"));
     }
     if field("version").as_deref() != Some("1") {
         return Err(malformed("is not version 1; log directories of ZooKeeper clusters are not supported"));
     }
+
     let node_id = field("node.id").and_then(|id| id.parse().ok()).ok_or_else(|| malformed("has no node.id"))?;
     let cluster_id = field("cluster.id").ok_or_else(|| malformed("has no cluster.id"))?;
     let directory_id = match field("directory.id") {

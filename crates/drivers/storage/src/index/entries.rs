@@ -63,6 +63,7 @@ impl<const N: usize> EntryFile<N> {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(error),
         };
+
         let entries = Self::new(shared, path);
         {
             let mut state = entries.state.lock();
@@ -71,6 +72,7 @@ impl<const N: usize> EntryFile<N> {
             // Treat the file as dirty, because the previous process may not have synced it.
             state.changes = 1;
         }
+
         Ok(Some(entries))
     }
 
@@ -89,9 +91,11 @@ impl<const N: usize> EntryFile<N> {
     pub(crate) fn push(&self, entry: [u8; N]) -> io::Result<()> {
         let mut state = self.state.lock();
         state.buffered.push(entry);
+
         if state.buffered.len() * N < BUFFER_BYTES {
             return Ok(());
         }
+
         match self.write_buffered(&mut state) {
             Err(error) if !is_disk_full(&error) => Err(error),
             Ok(_) | Err(_) => Ok(()),
@@ -103,6 +107,7 @@ impl<const N: usize> EntryFile<N> {
         let mut state = self.state.lock();
         let kept_buffered = count.saturating_sub(state.written);
         state.buffered.truncate(kept_buffered);
+
         if count < state.written || state.has_partial_entry {
             let count = count.min(state.written);
             self.file.get()?.set_len((count * N) as u64)?;
@@ -110,6 +115,7 @@ impl<const N: usize> EntryFile<N> {
             state.has_partial_entry = false;
             state.changes += 1;
         }
+
         Ok(())
     }
 
@@ -119,6 +125,7 @@ impl<const N: usize> EntryFile<N> {
         state.buffered.clear();
         state.written = 0;
         state.has_partial_entry = false;
+
         let file = self.file.get()?;
         file.set_len(0)?;
         file.sync_data().map_err(into_fatal)?;
@@ -132,6 +139,7 @@ impl<const N: usize> EntryFile<N> {
         if !state.buffered.is_empty() || (create && state.written == 0) {
             self.write_buffered(&mut state)?;
         }
+
         // A rolled segment gets no more entries, but may be retained for years.
         state.buffered.shrink_to_fit();
         Ok(())
@@ -147,6 +155,7 @@ impl<const N: usize> EntryFile<N> {
             (self.write_buffered(&mut state)?, state.changes)
         };
         file.sync_data().map_err(into_fatal)?;
+
         let mut state = self.state.lock();
         state.synced = state.synced.max(changes);
         Ok(())
@@ -204,6 +213,7 @@ impl<const N: usize> EntryFile<N> {
         mut is_valid: impl FnMut(Option<&[u8; N]>, &[u8; N]) -> bool,
     ) -> io::Result<usize> {
         self.save(false)?;
+
         let entries = self.snapshot()?;
         let mut previous: Option<[u8; N]> = None;
         let mut valid = 0;
@@ -213,16 +223,19 @@ impl<const N: usize> EntryFile<N> {
                     self.truncate(valid)?;
                     return Ok(valid);
                 }
+
                 previous = Some(entry);
                 valid += 1;
             }
         }
+
         Ok(valid)
     }
 
     fn write_buffered(&self, state: &mut State<N>) -> io::Result<Arc<dyn DiskFile>> {
         let file = self.file.get()?;
         state.changes += 1;
+
         if !state.buffered.is_empty() {
             let end = (state.written * N) as u64;
             if let Err(error) = file.write_at(end, &[IoSlice::new(state.buffered.as_flattened())]) {
@@ -234,10 +247,12 @@ impl<const N: usize> EntryFile<N> {
                 }
                 return Err(error);
             }
+
             state.written += state.buffered.len();
             state.has_partial_entry = false;
             state.buffered.clear();
         }
+
         Ok(file)
     }
 }
@@ -251,6 +266,7 @@ impl<const N: usize> Entries<N> {
         if let Some(entry) = at.checked_sub(self.written).and_then(|at| self.buffered.get(at)) {
             return Ok(*entry);
         }
+
         let mut entry = [0; N];
         let file = self.file.as_ref().ok_or(io::ErrorKind::UnexpectedEof)?;
         file.read_exact_at((at * N) as u64, &mut entry)?;
@@ -263,6 +279,7 @@ impl<const N: usize> Entries<N> {
         if let Some(from) = from.checked_sub(self.written) {
             return Ok(self.buffered.get(from..).unwrap_or_default().to_vec());
         }
+
         let mut chunk = vec![[0; N]; (max_bytes / N).clamp(1, self.written - from)];
         let file = self.file.as_ref().ok_or(io::ErrorKind::UnexpectedEof)?;
         file.read_exact_at((from * N) as u64, chunk.as_flattened_mut())?;

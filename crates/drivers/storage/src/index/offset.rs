@@ -102,6 +102,7 @@ impl OffsetIndex {
                 let (last, position) = decode(entry);
                 (i64::from(last), position)
             });
+
             // The first batch of a segment is never indexed, so position 0 is invalid.
             i64::from(last) > last_before && position > position_before && last <= i32::MAX as u32
         })?;

@@ -56,12 +56,14 @@ impl TimeIndex {
         if last.is_some_and(|last| last.timestamp >= entry.timestamp || last.offset > entry.offset) {
             return Ok(());
         }
+
         let relative = i32::try_from(entry.offset.get() - self.base.get()).map_err(|_| io::ErrorKind::InvalidData)?;
         let mut bytes = [0; ENTRY_BYTES];
         bytes
             .iter_mut()
             .zip(entry.timestamp.get().to_be_bytes().into_iter().chain(relative.to_be_bytes()))
             .for_each(|(to, from)| *to = from);
+
         self.entries.push(bytes)
     }
 

@@ -73,12 +73,15 @@ impl TransactionIndex {
                 if entry.first_offset < upper {
                     found.push(entry);
                 }
+
                 if entry.last_stable_offset >= upper {
                     return Ok(true);
                 }
+
                 at += 1;
             }
         }
+
         Ok(false)
     }
 
@@ -100,6 +103,7 @@ impl TransactionIndex {
                     && entry.first_offset <= entry.last_offset
             })
         })?;
+
         Ok(())
     }
 }
@@ -136,6 +140,7 @@ fn decode(entry: &[u8; ENTRY_BYTES]) -> Option<AbortedEntry> {
     if i16::from_be_bytes(*version) != VERSION {
         return None;
     }
+
     let (fields, _) = rest.as_chunks();
     let [producer_id, first_offset, last_offset, last_stable_offset] =
         fields.try_into().ok().map(|fields: [[u8; 8]; 4]| fields.map(i64::from_be_bytes))?;

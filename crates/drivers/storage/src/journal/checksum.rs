@@ -16,6 +16,7 @@ const LENGTH_AT: usize = 8;
 /// Computes the CRC-32C of the first 21 bytes of each batch. Buffers may be split at any position.
 pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
     let mut crc = 0;
+
     // `seen` counts the prefix bytes collected so far. `remaining` counts the bytes to skip before the next batch.
     let mut prefix: [u8; UNCOVERED_BYTES] = [0; UNCOVERED_BYTES];
     let mut seen: usize = 0;
@@ -29,11 +30,13 @@ pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
                 remaining = (step < skipped).then_some(skipped - step);
                 continue;
             }
+
             let step = rest.len().min(UNCOVERED_BYTES - seen);
             let (taken, after) = rest.split_at(step);
             prefix.iter_mut().skip(seen).zip(taken).for_each(|(to, from)| *to = *from);
             seen += step;
             rest = after;
+
             if seen == UNCOVERED_BYTES {
                 crc = crc32c_append(crc, &prefix);
                 remaining = covered_bytes(&prefix);
@@ -41,6 +44,7 @@ pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
             }
         }
     }
+
     crc
 }
 
@@ -52,13 +56,16 @@ pub(super) fn verify(bytes: &[u8], expected: u32) -> bool {
     while !rest.is_empty() {
         let Some((prefix, after)) = rest.split_at_checked(UNCOVERED_BYTES) else { return false };
         let Some(covered) = covered_bytes(prefix).and_then(|len| after.get(..len)) else { return false };
+
         let stored = prefix.last_chunk().copied().map(u32::from_be_bytes);
         if stored != Some(crc32c(covered)) {
             return false;
         }
+
         crc = crc32c_append(crc, prefix);
         rest = after.get(covered.len()..).unwrap_or_default();
     }
+
     crc == expected
 }
 

@@ -89,12 +89,14 @@ impl<'a> Entry<'a> {
         covered.extend(ENTRY_MAGIC);
         covered.extend([0; 4]);
         covered.extend(self.generation.to_be_bytes());
+
         covered.push(u8::from(self.kind == Kind::Invalidation));
         covered.extend(self.position.to_be_bytes());
         covered.extend(self.len_bytes.to_be_bytes());
         covered.extend(self.crc.to_be_bytes());
         covered.extend(path_bytes.to_be_bytes());
         covered.extend(self.path.as_bytes());
+
         let crc = crc32c_append(salt, covered.get(8..).unwrap_or_default());
         covered.iter_mut().skip(4).zip(crc.to_be_bytes()).for_each(|(to, from)| *to = from);
         covered
@@ -105,19 +107,23 @@ impl<'a> Entry<'a> {
         let mut fields = bytes.strip_prefix(&ENTRY_MAGIC)?;
         let crc_of_entry = fields.try_get_u32().ok()?;
         let generation = fields.try_get_u64().ok()?;
+
         let kind = match fields.try_get_u8().ok()? {
             0 => Kind::Data,
             1 => Kind::Invalidation,
             _ => return None,
         };
+
         let position = fields.try_get_u64().ok()?;
         let len_bytes = fields.try_get_u32().ok()?;
+
         let crc = fields.try_get_u32().ok()?;
         let path_bytes = usize::from(fields.try_get_u16().ok()?);
         let size = FIXED_BYTES + path_bytes;
         if crc_of_entry != crc32c_append(salt, bytes.get(8..size)?) {
             return None;
         }
+
         let path = std::str::from_utf8(fields.get(..path_bytes)?).ok()?;
         let is_inside_log_dir =
             !path.is_empty() && Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));

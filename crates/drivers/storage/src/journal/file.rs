@@ -68,11 +68,14 @@ impl DiskFile for JournaledFile {
                     self.file.read_at(at, rest.get_mut(..len).unwrap_or_default())?
                 }
             };
+
             if read == 0 {
                 break;
             }
+
             done += read;
         }
+
         Ok(done)
     }
 
@@ -91,15 +94,18 @@ impl DiskFile for JournaledFile {
             return self.write_at(position, bufs);
         };
         self.invalidate_from(position)?;
+
         // The segment file must stay open for as long as it has journal entries. If the open file limit does not allow
         // that, bypass the journal.
         let Some(file) = self.tail.file().or_else(|| self.open_files.retain(&self.file)) else {
             return self.write_at(position, bufs);
         };
+
         let append = Append { position, len_bytes, bufs };
         if !self.journal.write(&self.tail, &file, &append)? {
             return self.write_at(position, bufs);
         }
+
         self.maybe_schedule_drain();
         Ok(())
     }
@@ -117,8 +123,10 @@ impl DiskFile for JournaledFile {
     fn set_len(&self, len_bytes: u64) -> io::Result<()> {
         self.invalidate_from(len_bytes)?;
         self.drain()?;
+
         // Reset the reservation, because `set_len` frees the unused preallocated space.
         self.tail.take_reserved();
+
         let truncated = self.file.set_len(len_bytes);
         self.tail.unsynced.mark_dirty();
         truncated

@@ -190,9 +190,11 @@ impl Journal {
         if self.config.areas == 0 {
             return Ok(false);
         }
+
         let path = tail.path.strip_prefix(&self.log_dir).ok().and_then(Path::to_str);
         let Some(path) = path else { return Ok(false) };
         let Some(reserved) = self.reserve(tail, &**file, append)? else { return Ok(false) };
+
         let mut state = self.state.lock();
         let Lifecycle::Ready(journal) = &state.lifecycle else {
             let should_create = matches!(state.lifecycle, Lifecycle::Absent);
@@ -204,11 +206,13 @@ impl Journal {
             }
             return Ok(false);
         };
+
         let journal = Arc::clone(journal);
         let is_at_file_limit = state.files.get(state.area).is_some_and(|files| files.len() >= MAX_FILES_PER_AREA);
         if is_at_file_limit && !tail.is_in_generation(state.generation) {
             return Ok(false);
         }
+
         let entry = Entry {
             generation: state.generation,
             kind: Kind::Data,
@@ -217,22 +221,27 @@ impl Journal {
             crc: 0,
             path,
         };
+
         let Some((journal_position, has_rotated)) = self.write_entry(&mut state, &*journal, entry, append.bufs)? else {
             return Ok(false);
         };
+
         let area = state.area;
         let generation = state.generation;
         if !tail.is_in_generation(generation) {
             state.files.get_mut(area).expect("there is one file list per area").push(Arc::clone(tail));
         }
+
         let extent = Extent { position: append.position, len_bytes: append.len_bytes, journal_position };
         tail.push(extent, generation, reserved, [file, &journal]);
         drop(state);
         tail.last_entry.store(self.entries.mark_dirty(), Ordering::Release);
+
         if has_rotated {
             let this = Arc::clone(self);
             self.disk.spawn(Box::new(move || this.evict_next_area()));
         }
+
         Ok(true)
     }
 
@@ -244,6 +253,7 @@ impl Journal {
         if end <= reserved {
             return Ok(Some(reserved));
         }
+
         let [min_step, max_step] = RESERVED_BYTES.map(|bytes| bytes.min(u64::from(self.config.block_bytes) * 4));
         let target = end.next_multiple_of(end.next_power_of_two().clamp(min_step, max_step));
         match file.reserve(target) {
@@ -269,13 +279,16 @@ impl Journal {
         if size > area_bytes {
             return Ok(None);
         }
+
         self.check_not_failed()?;
         let has_rotated = state.next + size > self.layout().start(state.area) + area_bytes;
         if has_rotated {
             self.rotate(state)?;
             entry.generation = state.generation;
         }
+
         entry.crc = checksum(bufs);
+
         let head = entry.to_bytes(self.salt);
         let journal_position = state.next + head.len() as u64;
         let mut all = Vec::with_capacity(bufs.len() + 1);
@@ -283,11 +296,13 @@ impl Journal {
         all.extend_from_slice(bufs);
         journal.write_at(state.next, &all)?;
         state.next += size;
+
         if entry.kind == Kind::Invalidation
             && let Some(has_invalidation) = state.has_invalidation.get_mut(state.area)
         {
             *has_invalidation = true;
         }
+
         Ok(Some((journal_position, has_rotated)))
     }
 
@@ -322,11 +337,13 @@ impl Journal {
         else {
             return Ok(());
         };
+
         if let Lifecycle::Ready(journal) = &state.lifecycle {
             self.sync(&**journal)?;
             journal.write_at(self.layout().start(area), &[IoSlice::new(&[0; ENTRY_MAGIC.len()])])?;
             self.sync(&**journal)?;
         }
+
         *has_invalidation = false;
         Ok(())
     }
@@ -353,6 +370,7 @@ impl Journal {
             let next = (state.area + 1) % state.files.len();
             (next, state.oldest_generation(), state.generation, state.files.get(next).cloned().unwrap_or_default())
         };
+
         // Errors can be ignored here. The writer retries a failed write when it rotates, and a failed fsync sets
         // `has_failed`, which the next append or housekeeping reports.
         if self.evict_area(next, oldest_generation, &files).is_ok() {
@@ -380,12 +398,15 @@ impl Journal {
     /// Drains a file and durably invalidates its entries, before the file is truncated, renamed or removed.
     fn invalidate(&self, tail: &Tail) -> io::Result<()> {
         tail.drain(&DrainScope::All, &self.scratch)?;
+
         // Mark the file dirty before checking for acknowledged flushes, so that any later flush syncs the segment file
         // itself.
         tail.unsynced.mark_dirty();
+
         if let Some(file) = tail.file_if_acked_via_journal() {
             self.sync(&*file)?;
         }
+
         let path = tail.path.strip_prefix(&self.log_dir).ok().and_then(Path::to_str).unwrap_or_default();
         let mut state = self.state.lock();
         if let Lifecycle::Ready(journal) = &state.lifecycle {
@@ -394,6 +415,7 @@ impl Journal {
             let entry = Entry { generation, kind: Kind::Invalidation, position: 0, len_bytes: 0, crc: 0, path };
             self.write_entry(&mut state, &*journal, entry, &[])?;
         }
+
         drop(state);
         tail.last_entry.store(self.entries.mark_dirty(), Ordering::Release);
         self.flush(tail)?;
@@ -411,6 +433,7 @@ impl Journal {
         if !matches!(self.state.lock().lifecycle, Lifecycle::Creating) {
             return;
         }
+
         let created = self.try_create();
         let mut state = self.state.lock();
         state.lifecycle = match created {
@@ -422,6 +445,7 @@ impl Journal {
                 Lifecycle::Unavailable
             }
         };
+
         state.area = 0;
         state.next = FILE_HEADER_BYTES;
         state.generation = 1;
@@ -432,16 +456,19 @@ impl Journal {
         if self.disk.space(&self.log_dir)?.usable_bytes / FREE_SPACE_SHARE < end {
             return Err(io::ErrorKind::StorageFull.into());
         }
+
         let tmp_path = self.log_dir.join(TMP_NAME);
         let final_path = self.log_dir.join(NAME);
         let file = self.disk.open(&tmp_path, FileMode::CreateEmpty)?;
         file.reserve(end)?;
+
         let zeros = vec![0; FILL_BYTES.min(self.config.area_bytes) as usize];
         let mut at = FILE_HEADER_BYTES;
         while at < end {
             file.write_at(at, &[IoSlice::new(&zeros)])?;
             at += zeros.len() as u64;
         }
+
         file.write_at(0, &[IoSlice::new(&self.layout().to_bytes())])?;
         file.sync_data()?;
         self.disk.rename(&tmp_path, &final_path)?;
@@ -464,6 +491,7 @@ impl Journal {
     /// Any I/O error, including that of an earlier fsync in the background, which has no caller to report it to.
     pub(crate) fn drain_idle(&self) -> io::Result<()> {
         self.check_not_failed()?;
+
         let files: Vec<Arc<Tail>> = {
             let mut state = self.state.lock();
             if matches!(state.lifecycle, Lifecycle::Unavailable) {
@@ -471,22 +499,27 @@ impl Journal {
             }
             state.files.iter().flatten().cloned().collect()
         };
+
         let mut is_busy = false;
+
         // A file is listed once per area that holds its entries. On a second visit, a busy file would look idle.
         let mut visited = OrdSet::new();
         for tail in &files {
             if tail.end().is_none() || !visited.insert(Arc::as_ptr(tail)) {
                 continue;
             }
+
             if tail.take_appended_bytes() < u64::from(self.config.block_bytes) {
                 tail.drain(&DrainScope::All, &self.scratch)?;
             } else {
                 is_busy = true;
             }
         }
+
         if !is_busy {
             self.scratch.clear();
         }
+
         Ok(())
     }
 
@@ -499,14 +532,17 @@ impl Journal {
             state.lifecycle = Lifecycle::Absent;
             return Ok(());
         }
+
         for tail in state.files.iter().flatten() {
             tail.drain(&DrainScope::All, &self.scratch)?;
             if let Some(file) = tail.file_if_acked_via_journal() {
                 self.sync(&*file)?;
             }
+
             tail.unsynced.mark_dirty();
             tail.clear();
         }
+
         state.files.iter_mut().for_each(Vec::clear);
         state.lifecycle = Lifecycle::Absent;
         self.disk.remove_file(&self.log_dir.join(NAME))?;

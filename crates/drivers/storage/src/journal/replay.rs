@@ -32,6 +32,7 @@ pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         other => other?,
     };
+
     if clean_shutdown::exists(disk, log_dir)? {
         let reason = format!(
             "{} was left by a crash, but another program (possibly Apache Kafka) has since used this log directory \
@@ -41,14 +42,17 @@ pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
     }
+
     let mut areas = read_areas(&*journal, path)?;
     areas.sort_unstable_by_key(|area| area.generation);
+
     let mut invalidated: OrdMap<&str, u64> = OrdMap::new();
     for (index, (entry, _)) in areas.iter().flat_map(Area::entries).enumerate() {
         if entry.kind == Kind::Invalidation {
             invalidated.insert(entry.path, index as u64);
         }
     }
+
     let mut writer = SegmentWriter { disk, log_dir, written: OrdSet::new(), run: None };
     for (index, (entry, bytes)) in areas.iter().flat_map(Area::entries).enumerate() {
         let is_invalidated = invalidated.get(entry.path).is_some_and(|last| (index as u64) <= *last);
@@ -56,6 +60,7 @@ pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io
             writer.write(entry.path, entry.position, bytes)?;
         }
     }
+
     writer.finish()?;
     disk.remove_file(path)?;
     disk.sync_dir(log_dir)
@@ -72,6 +77,7 @@ fn read_areas(journal: &dyn DiskFile, path: &Path) -> io::Result<Vec<Area>> {
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
     };
+
     let len = journal.len()?;
     let mut areas = Vec::new();
     for area in 0..layout.areas as usize {
@@ -79,10 +85,12 @@ fn read_areas(journal: &dyn DiskFile, path: &Path) -> io::Result<Vec<Area>> {
         let used = u64::from(layout.area_bytes).min(len.saturating_sub(start));
         let mut content = vec![0; usize::try_from(used).map_err(io::Error::other)?];
         journal.read_exact_at(start, &mut content)?;
+
         if let Some((first, _)) = Entry::parse(&content, layout.salt) {
             areas.push(Area { generation: first.generation, salt: layout.salt, content });
         }
     }
+
     debug_assert!(layout.start(0) == FILE_HEADER_BYTES);
     Ok(areas)
 }
@@ -96,6 +104,7 @@ impl Area {
             if entry.generation != self.generation {
                 return None;
             }
+
             let (bytes, after) = rest.get(size..)?.split_at_checked(entry.len_bytes as usize)?;
             rest = after;
             Some((entry, bytes))
@@ -129,6 +138,7 @@ impl SegmentWriter<'_> {
             run.bytes.extend_from_slice(bytes);
             return Ok(());
         }
+
         self.write_run()?;
         self.run = Some(Run { path: path.to_owned(), position, bytes: bytes.to_vec() });
         Ok(())
@@ -144,6 +154,7 @@ impl SegmentWriter<'_> {
             file.write_at(position, &[IoSlice::new(&bytes)])?;
             self.written.insert(path);
         }
+
         Ok(())
     }
 

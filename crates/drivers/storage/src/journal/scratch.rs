@@ -22,6 +22,7 @@ impl Scratch {
         let pooled = self.free.lock().pop();
         let mut block = pooled.unwrap_or_else(|| vec![0; self.block_bytes as usize]);
         let result = f(block.get_mut(..len).expect("callers request at most one block"));
+
         let mut free = self.free.lock();
         if free.len() < MAX_POOLED {
             free.push(block);

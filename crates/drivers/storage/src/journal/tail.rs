@@ -104,6 +104,7 @@ impl Tail {
         let unsynced = DirtyTracker::default();
         // Start as dirty, because the file may have unsynced data from before it was opened.
         unsynced.mark_dirty();
+
         Self {
             path: path.to_owned(),
             draining: Mutex::new(()),
@@ -162,8 +163,10 @@ impl Tail {
             state.extents.back().is_none_or(|last| last.end() == extent.position),
             "extents must be contiguous"
         );
+
         state.extents.push_back(extent);
         state.appended_bytes += u64::from(extent.len_bytes);
+
         let [file, journal] = files.map(Arc::clone);
         state.binding = Some(Binding { file, journal, generation });
         state.journaled_end = state.journaled_end.max(extent.end());
@@ -190,6 +193,7 @@ impl Tail {
             return Ok(ReadOutcome::File(first.position));
         }
         let Some(binding) = &state.binding else { return Ok(ReadOutcome::File(u64::MAX)) };
+
         let from = state.extents.partition_point(|extent| extent.end() <= position);
         let extents = state.extents.range(from..).copied();
         copy(&*binding.journal, extents, position, buffer).map(ReadOutcome::Copied)
@@ -219,6 +223,7 @@ impl Tail {
             })?;
             self.state.write().drop_below(chunk.range.end);
         }
+
         Ok(())
     }
 
@@ -229,6 +234,7 @@ impl Tail {
         let last = state.extents.back()?;
         let start = first.position;
         let undrained = last.end() - first.position;
+
         let block = u64::from(block_bytes);
         let is_due = match scope {
             DrainScope::FullBlocks => undrained >= block,
@@ -238,6 +244,7 @@ impl Tail {
         if !is_due {
             return None;
         }
+
         // A write that ends inside a batch must end at a sector boundary. Recovery recognizes a torn batch by a sector
         // of zeros, which it would not find if a power loss kept one write to that sector and lost the other.
         let aligned = (start + block) / SECTOR_BYTES as u64 * SECTOR_BYTES as u64;
@@ -266,17 +273,20 @@ impl Tail {
         sync: impl FnOnce(&dyn DiskFile) -> io::Result<()>,
     ) -> io::Result<()> {
         self.drain(&DrainScope::JournalRange(part), scratch)?;
+
         let needs_sync = {
             let mut state = self.state.write();
             if !state.is_acked_via_journal {
                 self.unsynced.mark_dirty();
             }
+
             let needs_sync = state.is_acked_via_journal;
             if !needs_sync && state.has_no_entries_after(generation) {
                 state.binding = None;
             }
             if needs_sync { state.binding.as_ref().map(|binding| Arc::clone(&binding.file)) } else { None }
         };
+
         if let Some(file) = needs_sync {
             sync(&*file)?;
             let mut state = self.state.write();
@@ -285,6 +295,7 @@ impl Tail {
                 state.is_acked_via_journal = false;
             }
         }
+
         Ok(())
     }
 
@@ -326,6 +337,7 @@ impl State {
                 first.len_bytes -= u32::try_from(drained).expect("the drained part is shorter than the extent");
                 return;
             }
+
             self.extents.pop_front();
         }
     }
@@ -347,9 +359,11 @@ fn copy(
         let Some(to) = buffer.get_mut(done..done + remaining.min(free)) else { break };
         journal.read_exact_at(extent.journal_position + skipped, to)?;
         done += to.len();
+
         if done == buffer.len() {
             break;
         }
     }
+
     Ok(done)
 }

@@ -26,10 +26,12 @@ impl Log {
         if writer.rejects_appends {
             return Err(self.append_rejected_error());
         }
+
         let end = self.offsets().end;
         let base_offset = write.batches.first().map_or(end, |batch| batch.base_offset);
         self.check_order(&write.batches, end)?;
         self.mark_modified();
+
         let mut undo_point = None;
         match self.append_all(write, &mut undo_point) {
             Ok(rolled) => {
@@ -79,12 +81,14 @@ impl Log {
                 active = self.roll(&active, next_base(&active, first))?;
                 rolled = true;
             }
+
             active.created_at_or_init(write.now);
             let (fitting, later) = rest.split_at(count_fitting(&active, rest, &config));
             if !later.is_empty() && undo_point.is_none() {
                 active.newest()?;
                 *undo_point = Some(UndoPoint::capture(&active, self.derived(), write));
             }
+
             active.append(fitting, &config)?;
             for batch in fitting {
                 self.update_derived_state(&active, batch)?;
@@ -104,6 +108,7 @@ impl Log {
             }
             next = Offset::new(batch.base_offset.get() + i64::from(batch.summary.offset_count));
         }
+
         Ok(())
     }
 
@@ -119,22 +124,26 @@ impl Log {
             // batch may already overflow the indexes' 31-bit relative offsets.
             return Ok(true);
         }
+
         let size = active.size_bytes();
         if size == 0 {
             return Ok(false);
         }
+
         if size + u64::from(batch.summary.size_bytes) > u64::from(config.segment_bytes)
             || active.offset_index.is_full(config.segment_index_bytes)
             || active.time_index.is_full(config.segment_index_bytes)
         {
             return Ok(self.may_roll(active, Due::BySize, config, now));
         }
+
         let age_ms = match active.first_timestamp()? {
             Some(first) if first.get() >= 0 && batch.summary.max_timestamp >= first => {
                 batch.summary.max_timestamp.get() - first.get()
             }
             _ => now.get() - active.created_at_or_init(now).get(),
         };
+
         let is_due = age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config));
         Ok(is_due && self.may_roll(active, Due::ByAge { age_ms }, config, now))
     }
@@ -145,14 +154,17 @@ impl Log {
         if self.derived.update_epochs(|epochs| epochs.assign(*leader_epoch, *base_offset)) {
             self.epochs_file.mark_dirty();
         }
+
         if summary.producer.is_none() {
             return Ok(());
         }
+
         if summary.is_control {
             let control = ControlBatch::parse(bytes);
             let aborted = self.derived.update_producers(|producers| control.apply(producers, *base_offset));
             return index_aborted(segment, aborted);
         }
+
         self.derived.update_producers(|producers| producers.apply(summary, *base_offset));
         Ok(())
     }
@@ -176,6 +188,7 @@ impl Log {
         active.seal()?;
         self.guard_against_lost_tail(active)?;
         active.complete_indexes()?;
+
         // If the recovery checkpoint has already reached `base`, sync the old segment's indexes now: recovery will
         // trust them, and no later flush would sync them.
         let is_checkpointed = self.checkpoint_offset() >= base;
@@ -183,15 +196,19 @@ impl Log {
             active.sync_indexes()?;
         }
         active.close_indexes();
+
         let snapshot = FileKind::ProducerSnapshot.path(&self.dir, base);
+
         // Recovery deletes the segments below the log start offset. If all earlier segments are below that offset,
         // their producer state survives only in this snapshot, so the snapshot must be durable.
         let is_first = self.offsets().start >= base;
         let is_needed = is_checkpointed || is_first;
         Snapshot::from_state(self.derived()).write(self.disk(), &snapshot, is_needed).context("write", &snapshot)?;
+
         if is_first {
             self.sync_dir(&self.dir)?;
         }
+
         let created = create_segment(&self.shared, &self.dir, base, &self.config());
         let segment = Arc::new(created.inspect_err(|_| {
             // Remove the snapshot: the append may be rolled back, and the log may later reach this offset with
@@ -200,12 +217,15 @@ impl Log {
                 let _ = self.disk().remove_file(&snapshot);
             }
         })?);
+
         self.segments.write().push(Arc::clone(&segment));
         self.dir_entries.mark_dirty();
+
         // Otherwise the next checkpoint records the segment.
         if is_checkpointed {
             self.record_sealed(self.checkpoint_offset())?;
         }
+
         Ok(segment)
     }
 
@@ -262,6 +282,7 @@ fn count_fitting(active: &Segment, batches: &[PendingBatch], config: &LogConfig)
         }
         count += 1;
     }
+
     count
 }
 
@@ -280,6 +301,7 @@ fn jitter_ms(log: LogId, base: Offset, config: &LogConfig) -> i64 {
     if bound <= 0 {
         return 0;
     }
+
     let segment = u128::from(base.get().unsigned_abs()) << 32 | u128::from(log.partition.get().unsigned_abs());
     let spread = (log.topic_id.as_u128() ^ segment).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> 65;
     i64::try_from(spread % u128::from(bound.unsigned_abs())).unwrap_or(0)

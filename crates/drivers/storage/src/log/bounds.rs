@@ -57,13 +57,16 @@ impl Log {
         if stored.is_none() && is_new {
             return Ok(());
         }
+
         let mut recovered = Bounds { epochs, ..self.initial_bounds() };
         recovered.extend(sealed_below(&self.segments.read(), self.checkpoint_offset()));
+
         if let Some(stored) = &stored
             && stored.start == recovered.start
         {
             recovered.epoch_before_start = stored.epoch_before_start;
         }
+
         *self.bounds_file.bounds.lock() = stored.map(Box::new);
         self.shrink_bounds_without_space(&|bounds| bounds.clone_from(&recovered)).map(drop)
     }
@@ -164,6 +167,7 @@ impl Log {
         if bounds::read(self.disk(), &self.dir, self.id).as_ref() == Some(current) {
             return Ok(());
         }
+
         self.bounds_file.is_behind.store(true, Ordering::Release);
         ignore_full_disk(self.write_bounds(current))
     }
@@ -178,9 +182,11 @@ impl Log {
         if self.id == LogId::METADATA {
             return Ok(false);
         }
+
         let mut current = self.bounds_file.bounds.lock();
         let mut changed = current.clone().unwrap_or_else(|| Box::new(self.initial_bounds()));
         change(&mut changed);
+
         if current.as_ref() != Some(&changed) || self.bounds_file.is_behind() {
             match self.write_bounds(&changed) {
                 Err(error) if error.kind == StorageErrorKind::Full => {
@@ -189,8 +195,10 @@ impl Log {
                 }
                 other => other?,
             }
+
             *current = Some(changed);
         }
+
         Ok(!self.bounds_file.is_behind())
     }
 
@@ -200,6 +208,7 @@ impl Log {
             // The directory's name may already belong to another log.
             return Err(missing(self.id));
         }
+
         bounds::write(self.disk(), &self.dir, self.id, bounds).context("write", &self.file(bounds::NAME))?;
         self.bounds_file.is_behind.store(false, Ordering::Release);
         Ok(())

@@ -34,6 +34,7 @@ impl ControlBatch {
         if !summary.is_transactional {
             return None;
         }
+
         let producer = summary.producer?;
         let record = view.records()?.next()?.ok()?;
         let result = match ControlType::from_key(record.key?)? {
@@ -46,6 +47,7 @@ impl ControlBatch {
             | ControlType::KraftVoters
             | ControlType::Unknown(_) => return None,
         };
+
         let end = EndTxn {
             producer_id: producer.id,
             producer_epoch: producer.epoch,

@@ -62,11 +62,13 @@ impl Log {
             };
             let first = segments.first().expect("an open log always has a segment");
             let start = boundary_at(first, query.from)?;
+
             let mut newer_bytes: u64 = segments.iter().map(|segment| segment.size_bytes()).sum();
             let mut backlog =
                 UploadBacklog { size_bytes: newer_bytes.saturating_sub(start.position), ..Default::default() };
             for (segment, next) in segments.iter().zip(segments.iter().skip(1)) {
                 newer_bytes = newer_bytes.saturating_sub(segment.size_bytes());
+
                 let age_ms = query.now.get().saturating_sub(segment.largest_timestamp()?.get());
                 // As in Apache Kafka, a segment that is dated in the future is due, or it would hold back all others.
                 let is_due = tiering.copy_lag_ms.is_some_and(|lag| age_ms < 0 || age_ms >= lag)
@@ -74,15 +76,19 @@ impl Log {
                 if !is_due {
                     break;
                 }
+
                 let start = if backlog.due_segments == 0 { start } else { Boundary::new(0, segment.base) };
                 if backlog.due_segments == 0 && next.base <= query.upper {
                     backlog.next = Some(describe(segment, start, next.base)?);
                 }
+
                 backlog.due_segments += 1;
                 backlog.due_bytes += segment.size_bytes() - start.position;
             }
+
             Ok(backlog)
         })?;
+
         // Otherwise a power loss could leave the log shorter than its remote segments.
         backlog.next.iter().try_for_each(|next| self.flush(next.offsets.end).map(drop))?;
         Ok(backlog)
@@ -95,14 +101,17 @@ impl Log {
         let source = Arc::clone(self.segments_from(from).first().expect("an open log always has a segment"));
         let at = boundary_at(&source, from)?;
         let size_bytes = source.size_bytes() - at.position;
+
         let end = source.state().next_offset;
         if at.next_offset != from || size_bytes != u64::from(remote.size_bytes) || end > remote.offsets.end {
             return Err(self.changed_error());
         }
+
         let producers = match self.producers_at(from)? {
             Some(producers) if self.derived().damage().rebuild_from.is_none() => producers,
             Some(_) | None => return Err(corrupt("upload", self.dir.display(), "damage must be repaired first")),
         };
+
         let indexes = ExportedIndexes::default();
         Ok(Export { remote, source, truncations, at, size_bytes: 0, indexed_at: 0, newest: None, producers, indexes })
     }
@@ -120,17 +129,20 @@ impl Log {
                     break;
                 }
             }
+
             let len_bytes = u32::try_from(verifier.boundary().position - position).unwrap_or(u32::MAX);
             let read = FileSlice { file: source.file()?, position, len_bytes }.read_into_memory();
             Ok((source.check_read(read, source.path())?, verifier.boundary()))
         })?;
         export.at = at;
+
         let interval_bytes = u64::from(self.config().index_interval_bytes) * INDEX_INTERVAL_FACTOR;
         for batch in batches(&bytes) {
             // These are not the bytes that the verifier has seen, and the file may have changed in between.
             let batch = batch.and_then(|batch| batch.check_crc().map(|()| batch));
             export.index(&batch.map_err(|error| source.damaged(position, &error.to_string()))?, interval_bytes);
         }
+
         export.producers.prune_completed_transactions(export.at.next_offset);
         Ok(if bytes.is_empty() { None } else { Some(bytes) })
     }
@@ -140,6 +152,7 @@ impl Log {
         let epochs = self.epochs().slice(&(Offset::ZERO..export.remote.offsets.end));
         self.check_unchanged(export)?;
         export.index_newest();
+
         let Export { remote, source, newest, producers, indexes, size_bytes, .. } = export;
         if epochs.first_difference(&remote.epochs, &remote.offsets) < remote.offsets.end {
             return Err(self.changed_error());
@@ -148,10 +161,12 @@ impl Log {
             source.suspect_anywhere();
             return Err(corrupt("upload", source.path().display(), "its size or its time index is wrong"));
         }
+
         if !indexes.transactions.is_empty() && !remote.has_abort_markers {
             let error = corrupt("upload", source.path().display(), "its transaction index is incomplete");
             return self.on_corrupt_txn_index(source.base, error);
         }
+
         indexes.producer_snapshot = Snapshot::from_table(producers).encode();
         indexes.leader_epochs = encode_epochs(epochs.entries()).into_bytes();
         Ok(std::mem::take(indexes))
@@ -176,12 +191,14 @@ impl Export {
         if header.max_timestamp.get() >= 0 && self.newest.is_none_or(|(newest, ..)| newest < header.max_timestamp) {
             self.newest = Some((header.max_timestamp, header.last_offset(), false));
         }
+
         if self.size_bytes - self.indexed_at > interval_bytes {
             let position = u32::try_from(self.size_bytes).unwrap_or(u32::MAX);
             self.indexes.offsets.extend(self.relative(header.last_offset()).into_iter().chain(position.to_be_bytes()));
             self.indexed_at = self.size_bytes;
             self.index_newest();
         }
+
         self.size_bytes += u64::from(header.size_bytes);
         if header.attributes.is_control() {
             let aborted = ControlBatch::parse(batch.bytes()).apply(&mut self.producers, header.base_offset);
@@ -208,6 +225,7 @@ fn boundary_at(segment: &Segment, offset: Offset) -> Result<Boundary, StorageErr
     if offset <= segment.base {
         return Ok(Boundary::new(0, segment.base));
     }
+
     Ok(match segment.cursor_at(offset)?.1 {
         Some(batch) => Boundary::new(batch.position, batch.header.base_offset.min(offset)),
         None => Boundary::new(segment.size_bytes(), offset),
@@ -226,6 +244,7 @@ fn describe(segment: &Segment, start: Boundary, end: Offset) -> Result<Upload, S
             next = cursor.next_batch()?;
         }
     }
+
     Ok(Upload {
         offsets: start.next_offset..end,
         size_bytes: u32::try_from(segment.size_bytes() - start.position).unwrap_or(u32::MAX),

@@ -90,11 +90,13 @@ impl Log {
             let _writer = self.writer.lock();
             self.active()
         };
+
         let mut moved = false;
         if self.recovery_checkpoint.lock().offset < active.base {
             self.save_epochs()?;
             self.flush_to(self.checkpoint_offset(), active.base)?;
             self.record_checkpoint(active.base)?;
+
             let mut checkpoint = self.recovery_checkpoint.lock();
             *checkpoint =
                 RecoveryCheckpoint { offset: active.base, advanced_at: Some(now), active_bytes: 0, ..*checkpoint };
@@ -103,17 +105,20 @@ impl Log {
         } else if self.bounds_file.is_behind() {
             self.record_sealed(active.base)?;
         }
+
         let checkpoint = *self.recovery_checkpoint.lock();
         // Also treat the checkpoint as due if the clock has moved backwards, so that the jump does not delay it.
         let is_due_by_time = checkpoint
             .advanced_at
             .is_none_or(|at| now < at || now.get().saturating_sub(at.get()) >= CHECKPOINT_INTERVAL_MS);
+
         let is_due_by_size = active.size_bytes().saturating_sub(checkpoint.active_bytes) >= CHECKPOINT_INTERVAL_BYTES;
         let has_flushed = self.offsets().recovery_point > checkpoint.offset;
         if (has_flushed && (is_due_by_time || is_due_by_size)) || self.has_many_expired_producers(&checkpoint) {
             self.advance_checkpoint(now)?;
             moved = true;
         }
+
         Ok(moved)
     }
 
@@ -156,6 +161,7 @@ impl Log {
             let _writer = self.writer.lock();
             (self.active(), self.offsets().end, Snapshot::from_state(self.derived()))
         };
+
         let snapshot = FileKind::ProducerSnapshot.path(&self.dir, end);
         if end > Offset::ZERO && self.segments.read().first().is_some_and(|first| first.base == end) {
             // Without any batch, the snapshot at this offset is the only record of the producers.
@@ -163,13 +169,16 @@ impl Log {
         } else {
             producers.write(self.disk(), &snapshot, true).context("write", &snapshot)?;
         }
+
         let flushed = self.flush_with_indexes(&active, end);
         if flushed.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Full) {
             // Remove the new snapshot to free its space. The next attempt takes another one.
             let kept = self.recovery_checkpoint.lock().snapshot;
             self.drop_snapshot(Some(end), kept.unwrap_or(Offset::ZERO))?;
         }
+
         flushed?;
+
         let last = {
             let mut checkpoint = self.recovery_checkpoint.lock();
             let last = checkpoint.snapshot.replace(end);
@@ -180,8 +189,10 @@ impl Log {
                 expired_producers: 0,
                 ..*checkpoint
             };
+
             last
         };
+
         // An append may have sealed the segment at `end` in the meantime.
         self.record_sealed(end)?;
         self.drop_snapshot(last, end)
@@ -213,6 +224,7 @@ impl Log {
             Err(error) if error.kind == StorageErrorKind::Full => {}
             other => other?,
         }
+
         self.sync_dir_entries()?;
         let mut offsets = self.offsets.lock();
         offsets.recovery_point = offsets.recovery_point.max(to.min(offsets.end));
@@ -227,6 +239,7 @@ impl Log {
             if segment.state().next_offset < from || segment.base >= to {
                 continue;
             }
+
             segment.file()?.sync_data().map_err(into_fatal).context("flush", segment.path())?;
             if let Some(next) = segments.get(at + 1) {
                 segment.sync_sealed_indexes()?;
@@ -234,6 +247,7 @@ impl Log {
                 self.sync_if_exists(&FileKind::ProducerSnapshot.path(&self.dir, next.base))?;
             }
         }
+
         Ok(())
     }
 
@@ -255,6 +269,7 @@ impl Log {
         } else if saved.is_ok_and(|saved| saved == self.epochs().entries()) {
             return Ok(());
         }
+
         self.epochs_file.mark_dirty();
         self.save_epochs()
     }
@@ -288,6 +303,7 @@ impl Log {
     pub(crate) fn close(&self) -> Result<(), StorageError> {
         let _cleaning = self.stop_cleaning();
         let _flushing = self.flushing.read();
+
         let active = self.active();
         let is_modified = self.is_modified.load(Ordering::Acquire);
         if is_modified || (!self.was_closed_cleanly && self.offsets().end > Offset::ZERO) {
@@ -297,6 +313,7 @@ impl Log {
             active.sync_indexes()?;
             self.sync_dir_entries()?;
         }
+
         active.close_indexes();
         Ok(())
     }

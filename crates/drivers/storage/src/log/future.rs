@@ -69,6 +69,7 @@ impl FutureLog {
     pub(crate) fn create(shared: Shared, dir: PathBuf) -> Result<Self, StorageError> {
         let disk = shared.disk.as_ref();
         disk.create_dir_all(&dir).context("create", &dir)?;
+
         for entry in disk.list(&dir).context("list", &dir)?.iter().filter(|entry| !entry.is_dir) {
             remove_if_exists(disk, &dir.join(&entry.name))?;
         }
@@ -82,6 +83,7 @@ impl FutureLog {
             let at = segments.partition_point(|segment| segment.base < *base);
             segments.get(at).is_none_or(|segment| !copied.is_copy_of(segment))
         };
+
         let outdated = self.segments.iter().filter(|(base, copied)| is_outdated(base, copied));
         Vec::from_iter(outdated.map(|(base, _)| *base)).into_iter().try_for_each(|base| self.remove(base))
     }
@@ -100,9 +102,11 @@ impl FutureLog {
         if position == 0 && self.segments.contains_key(&base) {
             self.remove(base)?;
         }
+
         if position == 0 || !bytes.is_empty() {
             self.write_file(&FileKind::Log.path(&self.dir, base), position, &bytes)?;
         }
+
         files.iter().try_for_each(|(kind, content)| self.write_file(&kind.path(&self.dir, base), 0, content))?;
         progress.copied_bytes += bytes.len() as u64;
         progress.end_offset = copied.end_offset;
@@ -128,6 +132,7 @@ impl FutureLog {
         for base in self.segments.keys().filter(|base| snapshots.binary_search(base).is_err()) {
             remove_if_exists(self.shared.disk.as_ref(), &FileKind::ProducerSnapshot.path(&self.dir, *base))?;
         }
+
         let future = log.load_copy(&self.shared, self.dir, log.active().base, None)?;
         future.epochs_file.mark_dirty();
         future.close().map(|()| future)
@@ -149,6 +154,7 @@ impl Log {
         if self.derived().has_damage() || self.needs_examination() {
             return Err(corrupt("copy", self.dir.display(), "the log has damage that must be repaired first"));
         }
+
         let copy_of = |segment: &Arc<Segment>| future.segments.get(&segment.base).filter(|it| it.is_copy_of(segment));
         self.with_segments(|| {
             let segments = self.segments.read().clone();
@@ -156,12 +162,14 @@ impl Log {
             let incomplete = sealed.iter().find(|segment| copy_of(segment).is_none_or(|it| !it.is_complete));
             let segment = incomplete.unwrap_or(active);
             let is_sealed = incomplete.is_some();
+
             let (truncations, position) =
                 copy_of(segment).map_or_else(|| (segment.truncations(), 0), |it| (it.truncations, it.size_bytes));
             let state = segment.state();
             let size_bytes = state.size_bytes.clamp(position, position.saturating_add(max_bytes));
             let mut bytes = vec![0; usize::try_from(size_bytes - position).expect("a segment is smaller than 4 GiB")];
             segment.check_read(segment.file()?.read_exact_at(position, &mut bytes), segment.path())?;
+
             let is_at_end = size_bytes == state.size_bytes;
             let index = &segment.offset_index;
             let end_offset = if is_at_end {
@@ -169,6 +177,7 @@ impl Log {
             } else {
                 segment.check_read(index.floor_offset(size_bytes), index.file().path())?
             };
+
             let source = Arc::downgrade(segment);
             let is_complete = is_at_end && is_sealed;
             Ok(Chunk {
@@ -189,10 +198,12 @@ impl Log {
             (FileKind::OffsetIndex, segment.check_read(offsets.read_whole_entries(), offsets.path())?.into_flattened()),
             (FileKind::TimeIndex, segment.check_read(times.read_whole_entries(), times.path())?.into_flattened()),
         ];
+
         let aborted = segment.txn_index.file();
         let entries = segment.check_read(aborted.read_whole_entries(), aborted.path());
         let entries = entries.or_else(|error| self.on_corrupt_txn_index(segment.base, error))?;
         files.extend((!entries.is_empty()).then(|| (FileKind::TransactionIndex, entries.into_flattened())));
+
         let path = FileKind::ProducerSnapshot.path(&self.dir, segment.base);
         let snapshot = match read_file(self.disk(), &path, producer_snapshot::MAX_BYTES) {
             // Recovery would ignore this snapshot too.
@@ -233,10 +244,12 @@ impl Log {
             copy.restore_state(segment.state());
             Ok(copy)
         };
+
         let segments = self.segments.read().iter().map(load).collect::<Result<_, StorageError>>()?;
         let topic = Arc::clone(&self.topic);
         let config = self.config();
         let derived = Arc::clone(&self.derived);
+
         let offsets = LogOffsets { recovery_point, ..self.offsets() };
         let log = Self {
             bounds_file: self.bounds_file.for_copy(),

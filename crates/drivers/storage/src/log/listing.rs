@@ -56,6 +56,7 @@ impl Listing {
                 _ => {}
             }
         }
+
         Ok(listing)
     }
 
@@ -72,17 +73,20 @@ impl Listing {
     ) -> Result<Option<Offset>, StorageError> {
         let by_indexes = Bounds { first_base: self.first_indexed(), ..Bounds::default() };
         let bounds = self.bounds.as_ref().filter(|bounds| bounds.first_base.is_some()).unwrap_or(&by_indexes);
+
         let create = |kind: FileKind, base| {
             let path = kind.path(dir, base);
             disk.open(&path, FileMode::Create).context("create", &path)?;
             disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)
         };
+
         let mut restored_end = None;
         for base in bounds.bases() {
             let Some(&next_base) = self.bases.range(base.next()..).next() else { break };
             if next_base <= start {
                 continue;
             }
+
             let path = FileKind::Log.path(dir, base);
             if self.bases.insert(base) {
                 coverage::BOUNDS_SHOW_MISSING_SEGMENT.hit();
@@ -96,6 +100,7 @@ impl Listing {
                 create(FileKind::DamageMarker, base)?;
             }
         }
+
         Ok(restored_end)
     }
 

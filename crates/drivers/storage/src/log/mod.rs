@@ -195,9 +195,11 @@ impl Log {
         let changed = offsets.high_watermark != to;
         offsets.high_watermark = to;
         drop(offsets);
+
         if changed {
             self.derived.update_producers(|producers| producers.prune_completed_transactions(to));
         }
+
         changed
     }
 
@@ -210,6 +212,7 @@ impl Log {
             // Once the new log start offset is durable, crash recovery deletes the segments before `first`.
             self.sync_producer_snapshot(first.base)?;
         }
+
         self.shrink_bounds(&|bounds| self.raise_start_in(bounds, start))?;
         Ok(self.advance_start(start))
     }
@@ -231,6 +234,7 @@ impl Log {
     pub(crate) fn advance_start(&self, to: Offset) -> Offset {
         let _writer = self.writer.lock();
         self.mark_modified();
+
         let start = {
             let mut offsets = self.offsets.lock();
             offsets.start = offsets.start.max(to.min(offsets.end));
@@ -290,6 +294,7 @@ impl Log {
                 // may be a flush that already holds `flushing`.
                 drop(self.flushing.read_recursive());
             }
+
             let is_valid = result.is_ok() || self.removals.load(Ordering::Acquire) == removals;
             if is_valid && self.truncations.load(Ordering::Acquire) == truncations {
                 return result;

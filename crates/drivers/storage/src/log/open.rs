@@ -45,6 +45,7 @@ impl Log {
     ) -> Result<OpenedLog, StorageError> {
         shared.disk.create_dir_all(&dir).context("create", &dir)?;
         partition_metadata::write(shared.disk.as_ref(), &dir, id.topic_id).context("write to", &dir)?;
+
         let segment = create_segment(shared, &dir, Offset::ZERO, &config)?;
         let offsets = LogOffsets {
             start: Offset::ZERO,
@@ -52,6 +53,7 @@ impl Log {
             recovery_point: Offset::ZERO,
             end: Offset::ZERO,
         };
+
         let derived = Arc::default();
         let log =
             Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, Gaps::default());
@@ -74,22 +76,27 @@ impl Log {
         let offsets = recovered.offsets;
         let derived = Arc::new(recovered.derived);
         let segments = recovered.segments;
+
         let snapshot = recovered.snapshot;
         let gaps = recovered.gaps;
         let log = Self {
             was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
             ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, gaps)
         };
+
         // Treat the directory as dirty, because the previous process may have crashed before syncing it.
         log.dir_entries.mark_dirty();
+
         if recovered.epochs_changed {
             log.epochs_file.mark_dirty();
         }
+
         if id != LogId::METADATA {
             log.init_bounds(listing.bounds.take(), recovered.all_epochs)?;
             log.restore_epoch_before_start();
             log.restore_damage(&listing)?;
         }
+
         Ok(OpenedLog {
             log,
             created: false,
@@ -105,6 +112,7 @@ impl Log {
         if listing.has_rebuild_marker {
             self.request_rebuild(Offset::ZERO)?;
         }
+
         for segment in self.segments.read().iter().filter(|segment| listing.marked.contains(&segment.base)) {
             segment.suspect_anywhere();
         }
@@ -165,6 +173,7 @@ fn prepare_dir(
 ) -> Result<Listing, StorageError> {
     let disk = shared.disk.as_ref();
     clean::recover_swap_files(disk, dir)?;
+
     let offsets = checkpointed.start.unwrap_or_default()..checkpointed.recovery_point.unwrap_or_default();
     let mut listing = Listing::read(disk, dir, id, &offsets)?;
     if let Some(bounds) = &listing.bounds {
@@ -172,12 +181,14 @@ fn prepare_dir(
         checkpointed.first_base = bounds.first_base;
         checkpointed.recovery_point = checkpointed.recovery_point.max(bounds.sealed_end());
     }
+
     // The quorum verifies the segments of the metadata log.
     if id != LogId::METADATA {
         checkpointed.gaps = listing.bounds.as_ref().map_or(Gaps::UNKNOWN, |bounds| bounds.gaps);
         let restored_end = listing.mark_losses(disk, dir, checkpointed.start.unwrap_or(Offset::ZERO))?;
         checkpointed.recovery_point = checkpointed.recovery_point.max(restored_end);
     }
+
     if is_tiered {
         let first_base = listing.bases.first().copied().max(checkpointed.first_base);
         // Recovery keeps only the leader epochs below the recovery point, and cannot rebuild the remote ones.
@@ -186,6 +197,7 @@ fn prepare_dir(
             checkpointed.start = start_by_epochs(disk, dir, first_base.unwrap_or(Offset::ZERO));
         }
     }
+
     listing.remove_orphans(disk, dir)?;
     Ok(listing)
 }

@@ -156,6 +156,7 @@ impl Log {
             if self.derived().damage().rebuild_from.is_some() {
                 return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
             }
+
             let segments = self.segments_from(from);
             let first = segments.first().expect("an open log always has a segment").base;
             let entries = aborted_in(&segments, from, upper).or_else(|error| self.on_corrupt_txn_index(from, error))?;
@@ -176,6 +177,7 @@ impl Log {
             with_aborted: false,
             verification: Verification::Required,
         };
+
         self.with_segments(|| {
             let (offsets, segments) = self.offsets_and_segments_from(|_| from);
             match self.locate(&read, offsets.end, &segments)? {
@@ -207,6 +209,7 @@ impl Log {
         let uncertain_below = damage.rebuild_from.map_or(Offset::ZERO, |_| last_damage_end);
         let mut verifier = Verifier::new(segment.file()?, self.expected(segment), from);
         verifier.limit_read_ahead(range.end);
+
         let mut end = from;
         while end.position < range.end {
             let checked =
@@ -216,17 +219,21 @@ impl Log {
                 Err(_) if end.position > range.start.position => break,
                 Err(reason) => return Err(segment.damaged(end.position, &reason)),
             };
+
             if let Some(transactions) = &mut transactions {
                 if batch.header.attributes.is_transactional() && batch.header.base_offset < uncertain_below {
                     break;
                 }
                 transactions.observe(segment, &batch)?;
             }
+
             end = verifier.boundary();
         }
+
         if end.position == range.start.position {
             return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
         }
+
         range.end = end.position;
         range.next_offset = end.next_offset;
         Ok(end)
@@ -239,10 +246,12 @@ impl Log {
         if read.from >= upper {
             return Ok(Located::Nothing(None));
         }
+
         for segment in segments {
             if segment.base >= upper {
                 break;
             }
+
             let (cursor, found) = segment.cursor_at(read.from)?;
             let Some(first) = found else {
                 if !cursor.is_at_end() {
@@ -250,9 +259,11 @@ impl Log {
                 }
                 continue;
             };
+
             if first.header.base_offset > read.from.max(segment.base) {
                 self.check_gap(segment, read.from, first.position)?;
             }
+
             if first.header.base_offset >= upper {
                 // Do not report a gap because of a damaged base offset.
                 let mut range = Range::of(&cursor, &first);
@@ -260,22 +271,27 @@ impl Log {
                 self.verify(segment, &mut range, start, None)?;
                 break;
             }
+
             let Some(range) = self.range(segment, cursor, &first, read, upper)? else {
                 // The first batch is too large, and later batches cannot be returned without it.
                 return Ok(Located::Nothing(first.header.first_timestamp()));
             };
+
             debug_assert!(read.from < range.next_offset, "a read must advance the reader");
             return Ok(Located::Batches(Arc::clone(segment), range));
         }
+
         if let Some(first) = segments.first() {
             self.check_gap(first, read.from, first.size_bytes())?;
         }
+
         let is_too_large = !read.at_least_one && (read.max_bytes as usize) < HEADER_BYTES;
         // If retention deleted the offset after the read was issued, return nothing instead of a gap. The next fetch
         // gets `OFFSET_OUT_OF_RANGE`.
         if is_too_large || read.from < self.local_start() {
             return Ok(Located::Nothing(None));
         }
+
         let max_end = read.from.checked_add(MAX_BATCH_OFFSETS).unwrap_or(upper);
         Ok(Located::Gap(upper.min(max_end)))
     }
@@ -296,10 +312,13 @@ impl Log {
         if state.next_offset <= upper && state.size_bytes <= limit {
             return Ok(Some(Range { end: state.size_bytes, next_offset: state.next_offset, ..range }));
         }
+
         if range.end > limit {
             return Ok(read.at_least_one.then_some(range));
         }
+
         cursor.seek_near(limit, upper)?;
+
         // Stop before a corrupt batch. A later read that starts at that batch reports the error.
         while let Some(next) = cursor.next_valid()? {
             let base = next.header.base_offset;
@@ -308,12 +327,15 @@ impl Log {
                 range.end = next.position;
                 range.next_offset = base;
             }
+
             if base >= upper || next.end() > limit || (base > range.next_offset && !self.allows_gaps_in(segment.base)) {
                 break;
             }
+
             range.end = next.end();
             range.next_offset = next.header.next_offset();
         }
+
         Ok(Some(range))
     }
 

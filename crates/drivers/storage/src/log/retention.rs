@@ -70,14 +70,17 @@ impl Log {
             let _writer = self.writer.lock();
             let count = self.derived().producer_count();
             after = self.derived.expire_producers(after, now, expiration);
+
             if self.derived().producer_count() < count {
                 expired += count - self.derived().producer_count();
                 self.mark_modified();
             }
+
             if after.is_none() {
                 break;
             }
         }
+
         self.recovery_checkpoint.lock().expired_producers += expired;
     }
 
@@ -89,27 +92,33 @@ impl Log {
     ) -> Result<(), StorageError> {
         let config = self.config();
         self.remove_below_start(removal)?;
+
         // Older records that are only remote have to expire first, which the leader decides.
         if config.cleanup_policy.delete && (config.tiering.is_none() || self.local_start() == self.offsets().start) {
             let end = self.offsets().end;
             let is_allowed = |next: Option<Offset>| next.unwrap_or(end) <= limits.log_start_offset;
             self.remove_by_size(removal, config.retention_bytes, is_allowed)?;
+
             if let Some(ms) = config.retention_ms {
                 self.remove_while(removal, RemovalReason::Time, |segment, next| {
                     Ok(is_allowed(next) && now.get().saturating_sub(segment.largest_timestamp()?.get()) > ms)
                 })?;
             }
         }
+
         let Some(tiering) = config.tiering else { return Ok(()) };
         removal.is_local = true;
+
         let limit = limits.local_log_start_offset.min(self.checkpoint_offset());
         let is_uploaded = |next: Option<Offset>| next.is_some_and(|next| next <= limit);
         let is_expired = |segment: &Segment| -> Result<bool, StorageError> {
             let Some(retention_ms) = tiering.local_retention_ms else { return Ok(false) };
             Ok(segment.age_ms(segment.largest_timestamp()?, now)? > retention_ms)
         };
+
         self.remove_by_size(removal, tiering.local_retention_bytes, is_uploaded)?;
         self.remove_while(removal, RemovalReason::Time, |segment, next| Ok(is_uploaded(next) && is_expired(segment)?))?;
+
         // Only closed segments are uploaded, and a quiet log has no append that would roll its active segment.
         let active = self.active();
         if let Some(first) = active.first_timestamp()?
@@ -121,6 +130,7 @@ impl Log {
             self.mark_modified();
             self.roll(&active, self.offsets().end)?;
         }
+
         Ok(())
     }
 
@@ -147,6 +157,7 @@ impl Log {
     pub(crate) fn trim(&self) -> Result<Removed, StorageError> {
         let mut paused_round = self.cleaning.lock();
         paused_round.abandon();
+
         let _writer = self.writer.lock();
         let mut removal = Removal::default();
         self.remove_below_start(&mut removal)?;
@@ -157,6 +168,7 @@ impl Log {
     pub(crate) fn trim_including_active(&self) -> Result<Removed, StorageError> {
         let mut paused_round = self.cleaning.lock();
         paused_round.abandon();
+
         let _writer = self.writer.lock();
         let mut removal = Removal::default();
         let LogOffsets { start, end, .. } = self.offsets();
@@ -187,11 +199,14 @@ impl Log {
             if is_empty_active || !is_committed || !should_remove(segment, next)? {
                 break;
             }
+
             count += 1;
         }
+
         if count == 0 {
             return Ok(());
         }
+
         self.mark_modified();
         if count == segments.len() {
             match self.roll(&self.active(), end) {
@@ -201,17 +216,20 @@ impl Log {
                 Err(error) => return Err(error),
             }
         }
+
         self.remove_front(removal, reason, count)
     }
 
     fn remove_front(&self, removal: &mut Removal, reason: RemovalReason, count: usize) -> Result<(), StorageError> {
         let first_base = self.segments.read().get(count).map_or(self.offsets().end, |first| first.base);
         self.sync_producer_snapshot(first_base)?;
+
         let new_start = if removal.is_local { Offset::ZERO } else { first_base };
         let change = |bounds: &mut Bounds| {
             self.raise_start_in(bounds, new_start);
             bounds.remove_front(first_base);
         };
+
         let is_saved = if self.config().tiering.is_some() && new_start > self.offsets().start {
             // Recovery would take the missing segments for remote ones. The caller retries with the reserve.
             self.shrink_bounds(&change)?;
@@ -219,6 +237,7 @@ impl Log {
         } else {
             self.shrink_bounds_without_space(&change)?
         };
+
         // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file
         // missing will retry.
         let removed: Vec<Arc<Segment>> = {
@@ -229,27 +248,33 @@ impl Log {
             offsets.recovery_point = offsets.recovery_point.max(offsets.start).max(first_base);
             removed
         };
+
         self.removals.fetch_add(1, Ordering::AcqRel);
         if self.derived().has_damage() {
             self.publish_damage();
         }
+
         let start = self.offsets().start;
         self.truncate_epochs_from_start(start);
+
         let mut size_bytes = 0;
         for segment in &removed {
             size_bytes += segment.size_bytes();
             segment.close_indexes();
             removal.removed.files.extend(segment.mark_deleted()?);
+
             if !is_saved {
                 // Nothing records that these segments are gone. Sync after each one, so that if a power loss undoes
                 // some of the deletions, the log has no hole.
                 self.sync_dir(&self.dir)?;
             }
         }
+
         if is_saved {
             // Even if the bounds are damaged later, the segments must not reappear.
             self.sync_dir(&self.dir)?;
         }
+
         let segments = u32::try_from(count).unwrap_or(u32::MAX);
         removal.removed.passes.push(RemovedSegments {
             reason,
@@ -258,6 +283,7 @@ impl Log {
             log_start_offset: start,
             local_log_start_offset: start.max(first_base),
         });
+
         Ok(())
     }
 

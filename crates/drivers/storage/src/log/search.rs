@@ -49,6 +49,7 @@ impl Log {
                 }
                 OffsetQuery::MaxTimestamp => (search.first_with_max_timestamp()?, offsets.end),
             };
+
             search.check_not_damaged_below(searched_end)?;
             Ok(found)
         })?;
@@ -62,11 +63,13 @@ impl Search<'_> {
             if segment.newest()?.is_none_or(|newest| newest.timestamp < timestamp) {
                 continue;
             }
+
             // Start at the time index entry, because all earlier batches are older than `timestamp`.
             if let Some(found) = self.first_in(segment, segment.floor_by_time(timestamp)?, timestamp)? {
                 return Ok(Some(found));
             }
         }
+
         Ok(None)
     }
 
@@ -103,12 +106,14 @@ impl Search<'_> {
             if !segment.trust().is_searchable() {
                 return Err(corrupt("search", segment.path().display(), "it has to be scanned for damage first"));
             }
+
             if !self.skips_damage
                 && let Some(damage) = segment.health().damage.iter().find(is_passed)
             {
                 return Err(segment.damaged(damage.bytes.start, &damage.reason));
             }
         }
+
         Ok(())
     }
 

@@ -42,6 +42,7 @@ impl TransactionCheck {
             return Ok(());
         }
         let Some(producer_id) = header.producer_id else { return Ok(()) };
+
         if !header.attributes.is_control() {
             self.open.entry(producer_id).or_insert(header.base_offset);
         } else if let Some(&first_offset) = self.open.get(&producer_id)
@@ -52,6 +53,7 @@ impl TransactionCheck {
             let is_aborted = result == TransactionResult::Abort;
             self.ended.push(Ended { producer_id, first_offset, marker_offset, is_aborted });
         }
+
         Ok(())
     }
 
@@ -69,9 +71,11 @@ impl TransactionCheck {
             if self.open.is_empty() {
                 break;
             }
+
             let start = from.take().unwrap_or(Boundary::new(0, segment.base));
             let mut verifier = Verifier::new(segment.file()?, log.expected(segment), start);
             verifier.limit_read_ahead(0);
+
             loop {
                 let batch = match verifier.next_batch() {
                     Ok(Some(batch)) if batch.header.base_offset < end => batch,
@@ -81,12 +85,14 @@ impl TransactionCheck {
                 if batch.header.attributes.is_control() {
                     self.observe(segment, &batch)?;
                 }
+
                 read_bytes += u64::from(batch.header.size_bytes);
                 if self.open.is_empty() || read_bytes > LOOKAHEAD_BYTES {
                     return Ok(());
                 }
             }
         }
+
         Ok(())
     }
 

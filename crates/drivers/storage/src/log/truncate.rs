@@ -42,6 +42,7 @@ impl Log {
         let LogRestart { log_start_offset: start, prefix, .. } = restart;
         let at = prefix.end_offset;
         let epochs = prefix.epochs.slice(&(*start..prefix.end_offset));
+
         let producers = match producer_snapshot::decode(&prefix.producer_snapshot) {
             Some(producers) if *start < at => producers,
             Some(_) | None => return Err(corrupt("restart", self.dir.display(), "the remote state is invalid")),
@@ -49,8 +50,10 @@ impl Log {
         self.exclusively(|| {
             self.empty_at(*start, save_end)?;
             self.shrink_bounds_without_space(&|bounds| bounds.first_base = None)?;
+
             // Without a segment, recovery discards the files that are written next.
             self.remove_last(&[self.active()]).map_err(failed_midway)?;
+
             let files = [
                 (FileKind::ProducerSnapshot.path(&self.dir, at), prefix.producer_snapshot.to_vec()),
                 (self.file(checkpoint::LEADER_EPOCHS), checkpoint::encode_epochs(epochs.entries()).into_bytes()),
@@ -58,15 +61,18 @@ impl Log {
             for (path, content) in &files {
                 replace_file(self.disk(), path, content).context("write", path).map_err(failed_midway)?;
             }
+
             let created = Arc::new(create_segment(&self.shared, &self.dir, at, &self.config()).map_err(failed_midway)?);
             self.sync_dir(&self.dir)?;
             self.derived.update_producers(|current| *current = producers);
             self.derived.update_epochs(|current| *current = epochs);
+
             let mut segments = self.segments.write();
             *segments = vec![created];
             *self.offsets.lock() = LogOffsets { start: *start, high_watermark: at, recovery_point: at, end: at };
             *self.recovery_checkpoint.lock() = RecoveryCheckpoint::new(at, Some(at));
             drop(segments);
+
             self.grow_bounds(&|bounds| {
                 bounds.first_base = Some(at);
                 bounds.epochs = self.derived().epochs();
@@ -96,16 +102,20 @@ impl Log {
         let _flushing = self.flushing.write();
         let mut writer = self.writer.lock();
         self.mark_modified();
+
         let result = change().and_then(|()| self.limit_inherited(self.offsets().end));
         self.truncations.fetch_add(1, Ordering::AcqRel);
+
         if self.derived().has_damage() {
             self.publish_damage();
         }
+
         match &result {
             Ok(()) => writer.rejects_appends = false,
             // Reject in-flight appends, because their offsets assume that the truncation succeeded.
             Err(error) => writer.rejects_appends |= error.kind == StorageErrorKind::Full,
         }
+
         result
     }
 
@@ -114,12 +124,14 @@ impl Log {
         if to >= end {
             return Ok(());
         }
+
         // The producer state is unknown between the log start offset and the local one. Restarting there would also
         // raise the log start offset.
         if to < self.local_start() {
             coverage::TRUNCATION_BELOW_LOG_START.hit();
             return self.reset_to(to.min(start), save_end);
         }
+
         let segments = self.segments_from(to);
         let (last, removed) = segments.split_first().expect("an open log always has a segment");
         let before = last.state_before(to)?;
@@ -128,12 +140,15 @@ impl Log {
             // The log start offset was inside the truncated batch, so restart the log, empty, at that offset.
             return self.reset_to(start, save_end);
         }
+
         let producers = self.producers_from(last, before.size_bytes, removed)?;
         self.lower_checkpoints(end, save_end, &|bounds| bounds.sealed.retain(|extent| extent.end <= last.base))?;
         self.truncate_in_memory(last, before, LogOffsets { end, ..self.offsets() });
+
         if self.derived.update_epochs(|epochs| epochs.truncate_end(end)) {
             self.epochs_file.mark_dirty();
         }
+
         self.restore_epoch_before_start();
         self.remove_last(removed).map_err(failed_midway)?;
         last.truncate_to(before).map_err(failed_midway)?;
@@ -145,9 +160,11 @@ impl Log {
     fn reset_to(&self, at: Offset, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
         let segments = self.segments.read().clone();
         let first = segments.first().expect("an open log always has a segment");
+
         // `partition.metadata` must be durable before the checkpoints refer to this log.
         self.sync_dir_entries()?;
         *self.pending_start.lock() = Some(at);
+
         let saved = self.lower_checkpoints(at, save_end, &|bounds| {
             *bounds = Bounds { start: at, gaps: bounds.gaps, ..Bounds::default() }
         });
@@ -156,6 +173,7 @@ impl Log {
             self.truncate_in_memory(first, SegmentState::empty(first.base), offsets);
             *self.recovery_checkpoint.lock() = RecoveryCheckpoint::new(at, None);
         }
+
         *self.pending_start.lock() = None;
         saved?;
         self.derived.update_producers(|producers| *producers = ProducerTable::default());
@@ -163,6 +181,7 @@ impl Log {
         self.epochs_file.mark_dirty();
         self.remove_last(&segments).map_err(failed_midway)?;
         remove_derived_state_files(self.disk(), &self.dir).map_err(failed_midway)?;
+
         let created = create_segment(&self.shared, &self.dir, at, &self.config()).map_err(failed_midway)?;
         *self.segments.write() = vec![Arc::new(created)];
         self.sync_dir(&self.dir)?;
@@ -183,11 +202,13 @@ impl Log {
         let recovery_point = offsets.recovery_point.min(end);
         *self.offsets.lock() = LogOffsets { high_watermark, recovery_point, ..offsets };
         self.recovery_checkpoint.lock().lower(end);
+
         let saved = save_end(end).and_then(|()| self.shrink_bounds(change));
         if saved.is_err() {
             *self.offsets.lock() = offsets;
             *self.recovery_checkpoint.lock() = checkpoint;
         }
+
         saved
     }
 
@@ -224,6 +245,7 @@ impl Log {
                 }
             }
         }
+
         Ok(found)
     }
 
@@ -234,6 +256,7 @@ impl Log {
         let config = self.config();
         let mut recovery = Recovery::new(&self.shared, &self.dir, &config, Checkpointed::default(), &bases);
         let states = recovery.states_at(producers, &segments, end)?;
+
         // Make the next flush sync the directory. `states_at` deleted the producer snapshots above `end`, and a crash
         // must not bring them back once the log has grown past their offsets.
         self.dir_entries.mark_dirty();

@@ -43,9 +43,11 @@ impl Log {
             let kept = segments.partition_point(|segment| segment.base <= undo_point.segment.base);
             segments.split_off(kept)
         };
+
         self.removals.fetch_add(1, Ordering::AcqRel);
         self.remove_last(&created)?;
         undo_point.segment.truncate_to(undo_point.state)?;
+
         let end = undo_point.state.next_offset;
         self.derived.update_producers(|producers| producers.undo(end, undo_point.producers));
         self.derived.update_epochs(|epochs| *epochs = undo_point.epochs);

@@ -66,13 +66,16 @@ impl Checkpoints {
                 removed.extend((!is_kept).then_some(dir));
                 is_kept
             });
+
             // The file may be missing or unreadable, so the first write replaces it.
             File { name, offsets, is_dirty: true }
         });
+
         let writes = DirtyTracker::default();
         if !removed.is_empty() {
             writes.mark_dirty();
         }
+
         let files = Files { recovery_points, high_watermarks, starts, removed, being_dropped: OrdSet::new() };
         Self { writes, changed: Mutex::default(), files: Mutex::new(files) }
     }
@@ -115,6 +118,7 @@ impl Checkpoints {
             let key = (Arc::from(topic), partition);
             files.all().into_iter().for_each(|file| file.set(&key, None));
         }
+
         files.removed.insert(name.to_owned());
         self.writes.mark_dirty();
     }
@@ -146,6 +150,7 @@ impl Checkpoints {
                 let path = dir.join(name);
                 replace_file(disk, &path, content.as_bytes()).context("write", &path)
             });
+
             if written.is_ok() {
                 self.files.lock().being_dropped.clear();
             } else {
@@ -154,6 +159,7 @@ impl Checkpoints {
                 self.changed.lock().extend(changed);
                 self.mark_all_files_dirty();
             }
+
             written
         })
     }
@@ -172,6 +178,7 @@ impl Files {
         let key = (Arc::clone(&log.topic), log.partition());
         self.high_watermarks.set(&key, Some(log.offsets().high_watermark));
         self.recovery_points.set(&key, Some(log.checkpoint_offset()));
+
         // Without an entry, a log would start at its first segment.
         let is_tiered = log.config().tiering.is_some();
         let start = log.start_to_save();
@@ -183,6 +190,7 @@ impl Files {
     fn begin_write(&mut self, logs: impl Iterator<Item = Arc<Log>>) -> Vec<(&'static str, String)> {
         self.being_dropped.append(&mut self.removed);
         logs.for_each(|log| self.update(&log));
+
         let encode = |file: &mut File| {
             mem::take(&mut file.is_dirty).then(|| (file.name, checkpoint::encode_offsets(&file.offsets)))
         };

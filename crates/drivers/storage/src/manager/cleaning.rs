@@ -30,18 +30,21 @@ impl LogManager {
             // The metadata log uses snapshots instead of compaction.
             return Ok(CleanReport::default());
         }
+
         self.modify_log(log, |log_dir, log| {
             if self.is_moving(log.id) {
                 // Each round would make the move copy its segments again, so a throttled move might never end.
                 log.abandon_paused_round();
                 return Ok(CleanReport { next_check_in_ms: Some(0), ..CleanReport::default() });
             }
+
             // On error, abandon any paused round. The engine would not resume the round, and a paused round keeps
             // retention from freeing space on a full disk.
             let advanced = self.check_space_for_data(log_dir).and_then(|()| log.maybe_advance_checkpoint(now));
             if advanced.inspect_err(|_| log.abandon_paused_round())? {
                 log_dir.checkpoints.mark_changed(log.id);
             }
+
             let key = (Arc::clone(&log.topic), log.partition());
             let cleaned_to = || log_dir.cleaned.lock().get(&key).copied();
             log.clean(job, cleaned_to, |cleaned_to| {
@@ -77,11 +80,13 @@ impl LogManager {
         if cleaned.get(key).copied() == to {
             return Ok(());
         }
+
         let mut changed = cleaned.clone();
         match to {
             Some(to) => changed.insert(key.clone(), to),
             None => changed.remove(key),
         };
+
         let path = log_dir.path.join(CLEANER_OFFSETS);
         checkpoint::write_offsets(self.disk.as_ref(), &path, &changed).context("write", &path)?;
         *cleaned = changed;

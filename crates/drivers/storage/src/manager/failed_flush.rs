@@ -38,6 +38,7 @@ pub(super) fn rewrite_unflushed_segments(disk: &dyn Disk, log_dir: &Path) -> io:
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         other => drop(other?),
     }
+
     let recovery_points: Offsets = checkpoint::read_offsets(disk, &log_dir.join(RECOVERY_POINTS)).unwrap_or_default();
     for entry in disk.list(log_dir)? {
         if let DirName::Partition(topic, partition) = parse_dir(&entry.name) {
@@ -47,6 +48,7 @@ pub(super) fn rewrite_unflushed_segments(disk: &dyn Disk, log_dir: &Path) -> io:
             }
         }
     }
+
     disk.remove_file(&marker)
 }
 
@@ -62,6 +64,7 @@ fn unflushed_files(disk: &dyn Disk, dir: &Path, recovery_point: Offset) -> io::R
             topic_id = Some(dir.join(&entry.name));
         }
     }
+
     let ends: Vec<Offset> = segments.keys().skip(1).copied().chain([Offset::new(i64::MAX)]).collect();
     let unflushed = segments.into_values().zip(ends).filter(|(_, end)| *end > recovery_point);
     Ok(unflushed.map(|(path, _)| path).chain(topic_id).collect())
@@ -78,6 +81,7 @@ fn rewrite(disk: &dyn Disk, path: &Path) -> io::Result<()> {
             file.write_at(at, &[IoSlice::new(bytes)])?;
             continue;
         }
+
         // A page that cannot be read is not in the page cache. Recovery finds it, and has it repaired.
         for (at, page) in (at..).step_by(PAGE_BYTES).zip(bytes.chunks_mut(PAGE_BYTES)) {
             if file.read_exact_at(at, page).is_ok() {
@@ -85,5 +89,6 @@ fn rewrite(disk: &dyn Disk, path: &Path) -> io::Result<()> {
             }
         }
     }
+
     file.sync_data().map_err(into_fatal)
 }

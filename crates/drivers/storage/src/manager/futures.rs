@@ -26,12 +26,14 @@ impl LogManager {
             let named = futures.iter().filter(|(_, dir)| dir.partition_dir() == name);
             let named: Vec<_> = named.map(|(log, dir)| (*log, dir.clone())).collect();
             drop(futures);
+
             for (log, future) in named {
                 let recovered = if log == open.log && self.must_promote(open, log_dir, &future)? {
                     self.promote_unopened(log_dir, log, name)
                 } else {
                     self.demote_future(log_dir, log)
                 };
+
                 // If the log is in another directory, it stays usable. Otherwise `open` finds this one offline.
                 if let Err(error) = recovered.map_err(|error| self.handle_error(log_dir, error))
                     && (log_dir.is_online() || !self.has_unopened(open.log, name)?)
@@ -40,6 +42,7 @@ impl LogManager {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -48,16 +51,19 @@ impl LogManager {
         if !(future.has_topic_id || is_assigned) || self.has_unopened(open.log, future.partition_dir())? {
             return Ok(false);
         }
+
         for log_dir in self.data_dirs() {
             // The process may have been killed after it renamed the log. A power loss must not bring that log back.
             log_dir.check_online()?;
             self.sync_log_dir(log_dir).map_err(|error| self.handle_error(log_dir, error))?;
         }
+
         // If the assigned directory is no longer configured, it still has the log, which may have grown since.
         let is_known = |id| id == LOST_DIRECTORY || self.data_dirs().any(|log_dir| log_dir.id == id);
         if future.has_topic_id || open.has_remote_leader {
             return Ok(future.has_topic_id && open.log_dir.is_none_or(is_known));
         }
+
         let detail = format!(
             "{} is an incomplete copy of a log whose directory is not in log.dirs: add that directory to log.dirs if \
              it still exists, or remove the copy to continue with an empty log",
@@ -83,6 +89,7 @@ impl LogManager {
         if log_dir.unopened.lock().contains(name) {
             self.rename_to_stray(log_dir, name, log.topic_id)?;
         }
+
         self.promote_future(log_dir, log)?;
         log_dir.unopened.lock().insert(name.to_owned());
         Ok(())
@@ -107,6 +114,7 @@ impl LogManager {
             self.rename_future(log_dir, &future.name, &name)?;
             future.name = name;
         }
+
         let dir = log_dir.path.join(&future.name);
         remove_if_exists(self.disk.as_ref(), &dir.join(partition_metadata::NAME))?;
         self.disk.sync_dir(&dir).map_err(into_fatal).context("flush", &dir)?;
@@ -129,11 +137,14 @@ impl LogManager {
             let mut futures = log_dir.futures.lock();
             let Some(future) = futures.remove(&log) else { continue };
             log_dir.remove_checkpoints_of(&future);
+
             let renamed = self.rename_uniquely(log_dir, &future.name, log.topic_id, names::deleted_future_dir);
             drop(futures);
+
             let durable = renamed.and_then(|path| self.sync_log_dir(log_dir).map(|()| path));
             self.schedule_dir_deletion(durable.map_err(|error| self.handle_error(log_dir, error))?, 0);
         }
+
         Ok(())
     }
 }

@@ -54,8 +54,10 @@ impl LogManager {
                 Ok((_, log)) => logs.push(log),
                 Err(_) => {}
             }
+
             self.checkpoints_behind.lock().remove(&id);
         }
+
         logs
     }
 
@@ -76,9 +78,11 @@ impl LogManager {
                         errors.extend(advanced.err().map(|error| self.handle_error(log_dir, error)));
                     }
                 }
+
                 self.track_recovery_checkpoint(&log);
             }
         }
+
         errors
     }
 
@@ -89,14 +93,17 @@ impl LogManager {
         {
             errors.push(self.handle_error(log_dir, error));
         }
+
         if log_dir.is_online() {
             errors.extend(self.write_checkpoints(log_dir).err().map(|error| self.handle_error(log_dir, error)));
         }
         self.run_due_deletions(log_dir, now);
+
         if log_dir.is_online() {
             self.forget_deleted_strays(log_dir);
             errors.extend(self.replenish_reserve(log_dir).err().map(|error| self.handle_error(log_dir, error)));
         }
+
         errors
     }
 
@@ -126,6 +133,7 @@ impl LogManager {
             }
             keep
         });
+
         for (path, is_dir) in due {
             let _ = if is_dir { self.disk.remove_dir_all(&path) } else { self.disk.remove_file(&path) };
         }
@@ -166,8 +174,10 @@ impl LogManager {
             {
                 *outcome.lock() = Err(error);
             }
+
             self.closed_logs.fetch_add(1, Ordering::Relaxed);
         });
+
         logs.iter().for_each(|log| log_dir.checkpoints.mark_changed(log.id));
         outcome.into_inner()
     }
@@ -185,12 +195,14 @@ impl LogManager {
         log_dir.journal.close().map_err(into_fatal).context("drain the journal in", &log_dir.path)?;
         log_dir.checkpoints.mark_all_files_dirty();
         self.write_checkpoints(log_dir)?;
+
         // Skip the clean shutdown marker if the previous shutdown was unclean and some log is still unopened, because
         // that log still needs recovery.
         if log_dir.clean_shutdown.is_some() || !self.has_unopened_log(log_dir) {
             clean_shutdown::write(self.disk.as_ref(), &log_dir.path, broker_epoch)
                 .context("write the clean shutdown marker in", &log_dir.path)?;
         }
+
         Ok(())
     }
 }

@@ -111,6 +111,7 @@ impl LogManager {
         if self.log_dirs.len() == 1 {
             return Some(0);
         }
+
         let index_of = |id| self.log_dirs.iter().position(|log_dir| log_dir.id == id);
         let of_log = |log| index_of(self.logs.read().get(&log)?.0.id);
         match job {
@@ -133,14 +134,17 @@ impl LogManager {
             if total_bytes > max_bytes || copied_bytes >= MAX_COPIED_BYTES {
                 break;
             }
+
             let result = self.with_log(read.log, |_, log| log.read(read, to));
             let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
             total_bytes += size_bytes.min(read.max_bytes.into());
+
             if let (Destination::Socket, Ok(ReadSlice { records: Records::Memory(bytes), .. })) = (to, &result) {
                 copied_bytes += bytes.len();
             }
             results.push(result);
         }
+
         results
     }
 }

@@ -83,6 +83,7 @@ impl LogManager {
                 opened: None,
             });
         }
+
         Err(missing(deleted.log))
     }
 
@@ -100,6 +101,7 @@ impl LogManager {
             is_complete,
             partition: deleted.partition.as_ref().map(Into::into),
         };
+
         let written =
             self.with_reserve(log_dir, Share::Half, || file.write(self.disk.as_ref(), dir).context("write to", dir));
         ignore_full_disk(written).map_err(|error| self.handle_error(log_dir, error))

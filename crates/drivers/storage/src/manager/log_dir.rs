@@ -92,6 +92,7 @@ impl LogDir {
             LogDirError::Offline(format!("cannot {action} log directory {}: {error}", path.display()))
         };
         create_dir_durably(disk, path).map_err(|e| offline("create", &e))?;
+
         let fatal = |reason: String| LogDirError::Fatal(format!("log directory {} {reason}", path.display()));
         let lock = disk.lock(&path.join(LOCK)).map_err(|error| {
             if error.kind() == io::ErrorKind::WouldBlock {
@@ -103,6 +104,7 @@ impl LogDir {
                 offline("lock", &error)
             }
         })?;
+
         let found = properties::read(disk, path).map_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 fatal(format!("cannot be used: {error}; repair the file or configure a different directory"))
@@ -110,6 +112,7 @@ impl LogDir {
                 offline("read meta.properties of", &error)
             }
         })?;
+
         if let Some(found) = &found
             && found.node_id != node_id
         {
@@ -119,6 +122,7 @@ impl LogDir {
                  cluster; otherwise set node.id={owner} or configure a different directory for this node"
             )));
         }
+
         // Never format a directory that has a `quorum-state` file, which shows that the directory was formatted before.
         // Formatting it again would give a voter a new directory id, and could change the cluster id.
         let quorum_state =
@@ -128,6 +132,7 @@ impl LogDir {
                  start without its data";
             return Err(fatal(reason.to_owned()));
         }
+
         Ok((lock, found))
     }
 
@@ -142,19 +147,23 @@ impl LogDir {
     ) -> io::Result<Self> {
         // Before any log is read, rewrite the segments that a failed fsync may have affected, and replay the journal.
         failed_flush::rewrite_unflushed_segments(disk.as_ref(), path)?;
+
         let journal = Journal::start(disk, path, config.journal, salt)?;
         let disk = disk.as_ref();
         let reserve = Reserve::open(disk, path, config.reserve_bytes)?;
+
         let clean_shutdown = clean_shutdown::take(disk, path)?;
         let entries = disk.list(path)?;
         let futures = find_futures(disk, path, &entries)?;
         let promotable: OrdSet<_> =
             futures.values().filter(|it| it.has_topic_id).map(FutureDir::partition_dir).collect();
+
         let unopened: OrdSet<String> = entries
             .into_iter()
             .filter(|entry| entry.is_dir && matches!(names::parse_dir(&entry.name), names::DirName::Partition(..)))
             .map(|entry| entry.name)
             .collect();
+
         // Treat an unreadable checkpoint as empty. Without recovery points, recovery after an unclean shutdown scans
         // each log from the start.
         let read = |name: &str| checkpoint::read_offsets(disk, &path.join(name)).unwrap_or_default();
@@ -232,6 +241,7 @@ impl LogDir {
             }
             StorageErrorKind::Full => {
                 self.reserve.mark_short();
+
                 let free = disk.space(&self.path).map_or_else(
                     |_| "free space unknown".to_owned(),
                     |space| format!("{} bytes are free", space.usable_bytes),
@@ -249,6 +259,7 @@ impl LogDir {
             | StorageErrorKind::Remote
             | StorageErrorKind::RemoteCorrupt => {}
         }
+
         error
     }
 
@@ -275,5 +286,6 @@ fn find_futures(disk: &dyn Disk, log_dir: &Path, entries: &[Entry]) -> io::Resul
             futures.insert(LogId { topic_id: topic_id.unwrap_or(id), partition }, future);
         }
     }
+
     Ok(futures)
 }

@@ -53,6 +53,7 @@ impl LogManager {
     ) -> Result<SnapshotBytes, StorageError> {
         let log_dir = self.metadata_log_dir();
         log_dir.check_online()?;
+
         let path = self.metadata_path().join(names::metadata_snapshot(end_offset, epoch));
         let file = match self.disk.open(&path, FileMode::Read) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -61,6 +62,7 @@ impl LogManager {
             }
             other => other,
         };
+
         let part = file.and_then(|file| read_part(&*file, position, max_bytes));
         let verified =
             if position == 0 || part.is_err() { self.verify_snapshot(end_offset, epoch) } else { Ok(Ok(())) };
@@ -133,13 +135,16 @@ impl LogManager {
     fn trim_metadata_below(&self, below: Offset) -> Result<(), StorageError> {
         let mut snapshots = self.snapshots()?;
         snapshots.pop();
+
         for (end_offset, epoch) in snapshots.into_iter().filter(|(end, _)| *end < below) {
             let path = self.metadata_path().join(names::metadata_snapshot(end_offset, epoch));
             crate::segment::remove_if_exists(self.disk.as_ref(), &path)?;
         }
+
         let (log_dir, log) = self.find(LogId::METADATA)?;
         log.advance_start(below);
         ignore_full_disk(self.checkpoint_log(&log_dir, &log))?;
+
         let removed = log.trim()?;
         self.track_recovery_checkpoint(&log);
         self.schedule_file_deletion(removed.files, log.delete_delay_ms());

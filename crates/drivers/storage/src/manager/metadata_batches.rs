@@ -57,6 +57,7 @@ impl Segments {
         for (at, base) in bases.iter().copied().enumerate() {
             let path = FileKind::Log.path(dir, base);
             let next_base = bases.get(at + 1).copied().unwrap_or(UNBOUNDED);
+
             let indexed = if at == 0 { find_indexed(disk, dir, base, from) } else { None };
             let (position, first) = indexed.unwrap_or((0, base));
             match read_from(disk, &path, position)? {
@@ -67,6 +68,7 @@ impl Segments {
                 Err(error) => found.add_hole(&path, &format!("cannot be read ({error})"), base..next_base, false),
             }
         }
+
         Ok(found)
     }
 
@@ -94,23 +96,28 @@ impl Segments {
                     bytes: bytes.slice_ref(view.bytes()),
                     position,
                 });
+
                 continue;
             }
+
             let (resume_at, end) = find_intact(bytes, at + 1, next, offsets.end).unwrap_or((bytes.len(), offsets.end));
             // The scan leaves a torn tail to log recovery, so it must not take more for torn than recovery does.
             let damaged = position..start + resume_at as u64;
             let may_be_torn =
                 is_torn_write(file, start + bytes.len() as u64, &damaged, next) && !has_corrupt_length(rest);
+
             if view.is_some()
                 && let Some(suspect) = self.take_unconfirmed_epoch()
             {
                 position = suspect.position;
                 next = suspect.header.base_offset;
             }
+
             self.add_hole(path, &format!("is corrupt at byte {position}"), next..end, may_be_torn);
             at = resume_at;
             next = end;
         }
+
         if next != offsets.end && offsets.end != UNBOUNDED {
             self.add_hole(path, "is not continued by the next segment", next..offsets.end, true);
         }
@@ -151,6 +158,7 @@ pub(super) fn check_snapshot(bytes: &[u8]) -> Result<(), String> {
         position += view.bytes().len();
         is_complete = has_control(&view, ControlType::SnapshotFooter);
     }
+
     if is_complete { Ok(()) } else { Err(format!("ends at byte {position} without a footer")) }
 }
 
@@ -181,6 +189,7 @@ fn find_indexed(disk: &dyn Disk, dir: &Path, base: Offset, from: Offset) -> Opti
     let (last_offset, position) = entries.filter(|(offset, _)| *offset < from.get()).max()?;
     let mut header = [0; HEADER_BYTES];
     disk.open(&FileKind::Log.path(dir, base), FileMode::Read).ok()?.read_exact_at(position, &mut header).ok()?;
+
     let header = parse_header(&header).ok().filter(|header| header.last_offset().get() == last_offset)?;
     Some((position, header.base_offset))
 }

@@ -48,14 +48,17 @@ impl LogManager {
     /// Fills in the fields of the startup scan that describe the metadata log's directory.
     pub(super) fn scan_metadata(&self, found: &mut StartupScan) -> Result<(), StorageError> {
         self.finish_rebuild()?;
+
         let dir = self.metadata_path();
         let if_present = |content: std::io::Result<Bytes>| match content {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             content => Some(content.unwrap_or_default()),
         };
         found.quorum_state = if_present(self.read_in_metadata(QUORUM_STATE)?);
+
         let bootstrap = self.metadata_log_dir().path.join("bootstrap.checkpoint");
         found.bootstrap = if_present(read_from(self.disk.as_ref(), &bootstrap, 0)?);
+
         let mut details = Vec::new();
         let mut lost_end = LogEnd::default();
         for (end_offset, epoch) in self.snapshots()?.into_iter().rev() {
@@ -70,23 +73,29 @@ impl LogManager {
                 }
             }
         }
+
         let snapshot = match found.snapshot {
             Some((offset, epoch, _)) => LogEnd { epoch, offset },
             None => LogEnd::default(),
         };
+
         let checkpointed = self.metadata_log_dir().checkpointed(&(Arc::from(METADATA_TOPIC), PartitionId::new(0)));
         let (segments, start) = self.read_segments_at_startup(checkpointed, snapshot.offset)?;
         details.extend(self.check_derived_files(&segments, checkpointed, start));
+
         if start > snapshot.offset && details.is_empty() {
             details.push(format!("{} has no snapshot that reaches its log start offset, {start}", dir.display()));
         }
+
         found.has_metadata_checkpoint = checkpointed.recovery_point.is_some_and(|flushed| flushed > Offset::ZERO);
         found.has_metadata_records = snapshot.offset > Offset::ZERO || !segments.batches.is_empty();
         lost_end.offset = lost_end.offset.max(start);
         (found.metadata_damage, found.salvaged_batches) = assess(segments, snapshot, checkpointed, lost_end, details);
+
         if found.salvaged_batches.is_empty() {
             found.salvaged_batches = intact_prefix(&self.read_in_metadata(SALVAGED)?.unwrap_or_default());
         }
+
         found.salvaged_snapshot = self.read_damaged_snapshot_header(snapshot.offset);
         Ok(())
     }
@@ -101,10 +110,12 @@ impl LogManager {
         let bases = self.bases_of(FileKind::Log)?;
         let start = checkpointed.start.max(bases.first().copied()).unwrap_or_default();
         let from = start.min(snapshot_end);
+
         let flushed = checkpointed.recovery_point.unwrap_or_default();
         let needed = segments_from(&bases, from);
         let mut segments = Segments::read(self.disk.as_ref(), &dir, needed, from.min(flushed))?;
         let end = segments.batches.last().map(|last| last.header.next_offset()).max(bases.last().copied());
+
         match needed.first() {
             Some(first) if *first > snapshot_end => {
                 segments.add_hole(&dir, "lacks a snapshot or a segment", snapshot_end..*first, false);
@@ -113,6 +124,7 @@ impl LogManager {
             None if start != snapshot_end => segments.add_hole(&dir, "has no segment", snapshot_end..UNBOUNDED, false),
             Some(_) | None => {}
         }
+
         let end = end.unwrap_or_default();
         if segments.holes.iter().all(|hole| hole.offsets.end != UNBOUNDED) {
             if end.max(start) < flushed {
@@ -124,11 +136,13 @@ impl LogManager {
             }
             return Ok((segments, start));
         }
+
         // A torn write at the very end is normal after a power loss, and log recovery removes it.
         segments.holes.retain(|hole| {
             let is_torn_tail = hole.may_be_torn && hole.offsets == (end..UNBOUNDED);
             !is_torn_tail || end < flushed || checkpointed.is_clean
         });
+
         Ok((segments, start))
     }
 
@@ -140,6 +154,7 @@ impl LogManager {
         if topic_id.is_ok_and(|id| id.is_some_and(|id| id != LogId::METADATA.topic_id)) {
             return Some(format!("{} has a wrong topic id", dir.join(partition_metadata::NAME).display()));
         }
+
         let path = dir.join(checkpoint::LEADER_EPOCHS);
         let epochs = checkpoint::read_epochs(disk, &path).ok().filter(|epochs| !epochs.is_empty())?;
         let flushed = checkpointed.recovery_point?;
@@ -148,11 +163,13 @@ impl LogManager {
             if base_offset < start || batch.header.next_offset() > flushed {
                 continue;
             }
+
             let (started, _) = epochs.split_at(epochs.partition_point(|(_, from)| *from <= base_offset));
             if started.last().is_none_or(|(epoch, _)| epoch.get() != batch.epoch()) {
                 return Some(format!("{} disagrees with the batch at offset {base_offset}", path.display()));
             }
         }
+
         None
     }
 
@@ -162,6 +179,7 @@ impl LogManager {
             let original = name.split_once(DAMAGED).map_or(name.as_str(), |(original, _)| original);
             names::parse_metadata_snapshot(original).is_some_and(|(end_offset, _)| end_offset > offset)
         };
+
         let names = self.metadata_names().unwrap_or_default();
         let content = names.iter().rfind(is_later).and_then(|name| self.read_in_metadata(name).ok()?.ok());
         let content = content.unwrap_or_default();
@@ -181,6 +199,7 @@ impl LogManager {
         self.with_log(LogId::METADATA, |_, log| {
             let dir = self.metadata_path();
             let offsets = log.offsets();
+
             let bases = self.bases_of(FileKind::Log)?;
             let needed = segments_from(&bases, offsets.start);
             let mut segments = Segments::read(self.disk.as_ref(), &dir, needed, offsets.start)?;
@@ -188,20 +207,24 @@ impl LogManager {
             if needed.first().is_none_or(|first| *first > offsets.start) || end != Some(offsets.end) {
                 segments.add_hole(&dir, "lacks a segment or the end of one", offsets.start..offsets.end, false);
             }
+
             let mut damaged = Vec::new();
             if let Some(hole) = segments.holes.into_iter().next() {
                 damaged.push((MetadataFile::Segment, hole.detail));
             }
+
             if let Some((end_offset, epoch)) = snapshot
                 && let Err(detail) = self.verify_snapshot(end_offset, epoch)?
             {
                 damaged.push((MetadataFile::Snapshot, detail));
             }
+
             if !self.read_in_metadata(QUORUM_STATE)?.is_ok_and(|content| content == quorum_state) {
                 self.set_aside(QUORUM_STATE)?;
                 let detail = format!("{} is missing or corrupt", dir.join(QUORUM_STATE).display());
                 damaged.push((MetadataFile::QuorumState, detail));
             }
+
             Ok(damaged)
         })
     }
@@ -240,15 +263,18 @@ impl LogManager {
     pub fn rebuild_metadata_log(&self, rebuild: &MetadataRebuild) -> Result<LogState, StorageError> {
         let log_dir = self.metadata_log_dir();
         log_dir.check_online()?;
+
         let replace = || {
             if !rebuild.salvaged.is_empty() {
                 self.replace_in_metadata(SALVAGED, &rebuild.salvaged)?;
             }
             self.replace_in_metadata(&format!("{:020}.log{REBUILT}", rebuild.start.get()), &rebuild.batches)?;
+
             if let Some((_, log)) = self.logs.write().remove(&LogId::METADATA) {
                 log_dir.open_logs.fetch_sub(1, Ordering::Relaxed);
                 log.mark_deleted();
             }
+
             log_dir.unopened.lock().insert(names::partition_dir(METADATA_TOPIC, PartitionId::new(0)));
             self.finish_rebuild().and_then(|()| self.open(&rebuild.open)).map_err(failed_midway)
         };
@@ -261,6 +287,7 @@ impl LogManager {
         let dir = self.metadata_path();
         let names = self.metadata_names()?;
         let Some(segment) = names.iter().find_map(|name| name.strip_suffix(REBUILT)) else { return Ok(()) };
+
         for name in &names {
             match names::parse_segment_file(name) {
                 Some((_, FileKind::Log, "")) => self.set_aside(name)?,
@@ -268,16 +295,21 @@ impl LogManager {
                 Some(_) | None => {}
             }
         }
+
         remove_if_exists(disk, &dir.join(checkpoint::LEADER_EPOCHS))?;
         remove_if_exists(disk, &dir.join(partition_metadata::NAME))?;
+
         for (end_offset, epoch) in self.snapshots()? {
             let _ = self.verify_snapshot(end_offset, epoch)?;
         }
+
         let log_dir = self.metadata_log_dir();
         log_dir.checkpoints.remove(&names::partition_dir(METADATA_TOPIC, PartitionId::new(0)));
         self.write_checkpoints(log_dir)?;
+
         let sync = || disk.sync_dir(&dir).map_err(into_fatal).context("flush", &dir);
         sync()?;
+
         let path = dir.join(segment);
         disk.rename(&names::append_suffix(&path, REBUILT), &path).context("rename", &path)?;
         sync()
@@ -287,6 +319,7 @@ impl LogManager {
     fn set_aside(&self, name: &str) -> Result<(), StorageError> {
         let dir = self.metadata_path();
         let names = self.metadata_names()?;
+
         let mut candidates = (1..).map(|number| format!("{name}{DAMAGED}-{number}"));
         let unused = candidates.find(|candidate| !names.contains(candidate)).unwrap_or_default();
         match self.disk.rename(&dir.join(name), &dir.join(unused)) {
@@ -327,12 +360,14 @@ fn assess(
     if details.is_empty() {
         return (None, Bytes::new());
     }
+
     let (covered, later) = batches.split_at(batches.partition_point(|it| it.header.next_offset() <= snapshot.offset));
     // The log diverges from a fetched snapshot if the node crashed before it could reset the log.
     let is_stale = covered
         .last()
         .map(LogEnd::after)
         .is_some_and(|last| last.offset == snapshot.offset && last.epoch != snapshot.epoch);
+
     let mut end = snapshot;
     let mut count = 0;
     if !is_stale {
@@ -344,18 +379,22 @@ fn assess(
             count += 1;
         }
     }
+
     let (intact, salvaged) = later.split_at(count);
     let flushed = checkpointed.recovery_point.unwrap_or_default();
+
     // After a clean shutdown, the recovery point is the log end offset.
     let is_whole = checkpointed.is_clean
         && salvaged.is_empty()
         && checkpointed.recovery_point.is_some()
         && flushed.max(snapshot.offset) == end.offset;
+
     let hole = if is_whole {
         None
     } else {
         holes.iter().filter(|hole| hole.offsets.end > end.offset).min_by_key(|hole| hole.offsets.start)
     };
+
     let is_certain = hole.is_some_and(|hole| !hole.may_be_torn || checkpointed.is_clean);
     let loss = if is_certain || end.offset < flushed.max(known_end.offset) {
         let last = salvaged.last().map_or(end, LogEnd::after);
@@ -367,6 +406,7 @@ fn assess(
     } else {
         MetadataLoss::None
     };
+
     let join =
         |batches: &[IntactBatch]| Bytes::from(batches.iter().map(|it| &it.bytes[..]).collect::<Vec<_>>().concat());
     let start = intact.first().map_or(snapshot.offset, |first| first.header.base_offset);

@@ -231,6 +231,7 @@ impl LogManager {
         loop {
             let (log_dir, log) = self.find(id)?;
             log_dir.check_online()?;
+
             let error = match job(&log_dir, &log) {
                 Ok(result) => return Ok(result),
                 Err(_) if log.has_moved() => continue,
@@ -239,6 +240,7 @@ impl LogManager {
             if error.kind == StorageErrorKind::Corrupt {
                 self.track_suspicion(&log);
             }
+
             return Err(if log.is_deleted() { missing(id) } else { self.handle_error(&log_dir, error) });
         }
     }
@@ -264,6 +266,7 @@ impl LogManager {
         self.with_log(log, |log_dir, log| {
             let result = job(log_dir, log);
             self.track_recovery_checkpoint(log);
+
             // The job may have removed the last damaged range, which a rebuild was waiting for.
             if log.derived().has_damage() {
                 self.track_suspicion(log);
@@ -302,6 +305,7 @@ impl LogManager {
                     log.append(write)
                 });
             }
+
             log.append(write)
         })
     }
@@ -361,8 +365,10 @@ impl LogManager {
         self.modify_log(log, |log_dir, log| {
             // Flush first: a durable log start offset must not be beyond the durable end of the log.
             log.flush(to.min(log.offsets().end))?;
+
             let advanced = self.with_reserve(log_dir, Share::All, || log.advance_start_durably(to));
             log_dir.checkpoints.mark_changed(log.id);
+
             if advanced.is_ok() && log_dir.reserve.is_short() {
                 match self.with_reserve(log_dir, Share::All, || log.trim_including_active()) {
                     Ok(removed) => self.schedule_file_deletion(removed.files, log.delete_delay_ms()),
@@ -370,6 +376,7 @@ impl LogManager {
                     Err(error) => return Err(error),
                 }
             }
+
             advanced
         })
     }
@@ -426,6 +433,7 @@ impl LogManager {
             if !removed.passes.is_empty() {
                 log_dir.checkpoints.mark_changed(log.id);
             }
+
             self.schedule_file_deletion(removed.files, log.delete_delay_ms());
             Ok(removed.passes)
         })
@@ -451,6 +459,7 @@ impl LogManager {
             }
             return self.rename_scanned(log, names::deleted_dir).map(|path| self.schedule_dir_deletion(path, 0));
         };
+
         let renamed = self.close_and_rename(&log_dir, &open, names::deleted_dir)?;
         self.schedule_dir_deletion(renamed, open.delete_delay_ms());
         Ok(())
@@ -460,14 +469,18 @@ impl LogManager {
     fn close_and_rename(&self, log_dir: &LogDir, open: &Log, new_name: NewName) -> Result<PathBuf, StorageError> {
         let log = open.id;
         log_dir.check_online()?;
+
         if self.logs.write().remove(&log).is_some() {
             log_dir.open_logs.fetch_sub(1, Ordering::Relaxed);
         }
+
         // Mark the log first, so that concurrent jobs that find files missing do not take the log directory offline.
         open.mark_deleted();
+
         // A new log may reuse the name, so neither compaction nor the journal may write to the old paths afterwards.
         let _cleaning = open.stop_cleaning();
         open.detach_from_journal().map_err(|error| self.handle_error(log_dir, error))?;
+
         let name = names::partition_dir(&open.topic, log.partition);
         let renamed = self.rename_uniquely(log_dir, &name, log.topic_id, new_name);
         if renamed.is_err() {
@@ -476,6 +489,7 @@ impl LogManager {
             log_dir.scanned.lock().insert(log, name.clone());
             log_dir.unopened.lock().insert(name.clone());
         }
+
         let durable = renamed.and_then(|path| self.sync_log_dir(log_dir).map(|()| path));
         let path = durable.map_err(|error| self.handle_error(log_dir, error))?;
         log_dir.checkpoints.remove(&name);

@@ -16,6 +16,7 @@ pub(super) fn carry_over_checkpoints(disk: &dyn Disk, log_dirs: &[PathBuf]) -> R
     if log_dirs.len() < 2 {
         return Ok(());
     }
+
     let clean = |dir| Some((dir, clean_shutdown::read(disk, dir).ok()???, read(disk, dir, RECOVERY_POINTS)));
     let clean: Vec<_> = log_dirs.iter().map(PathBuf::as_path).filter_map(clean).collect();
     let has_log = |dir: &Path, name: &str| disk.file_len(&dir.join(name).join(partition_metadata::NAME)).is_ok();
@@ -24,6 +25,7 @@ pub(super) fn carry_over_checkpoints(disk: &dyn Disk, log_dirs: &[PathBuf]) -> R
             names::DirName::Partition(topic, partition) => Some(((topic.into(), partition), entry.name)),
             names::DirName::Deleted | names::DirName::Stray | names::DirName::Other => None,
         });
+
         let unknown: Vec<_> = listed.filter(|(key, _)| !known.contains_key(key)).collect();
         for (from, _, left) in clean.iter().filter(|(_, other, _)| other == epoch) {
             let moved = unknown.iter().filter(|(key, name)| left.contains_key(key) && !has_log(from, name));
@@ -31,6 +33,7 @@ pub(super) fn carry_over_checkpoints(disk: &dyn Disk, log_dirs: &[PathBuf]) -> R
             if moved.is_empty() {
                 continue;
             }
+
             // The recovery points come last, so that the next start repeats an interrupted copy.
             for name in [CLEANER_OFFSETS, LOG_STARTS, HIGH_WATERMARKS, RECOVERY_POINTS] {
                 let source = read(disk, from, name);
@@ -42,6 +45,7 @@ pub(super) fn carry_over_checkpoints(disk: &dyn Disk, log_dirs: &[PathBuf]) -> R
             }
         }
     }
+
     Ok(())
 }
 

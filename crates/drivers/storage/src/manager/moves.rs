@@ -35,10 +35,12 @@ impl LogManager {
         if job.step == MoveStep::Discard {
             return self.discard_futures(job.log, None).map(|()| MoveReport::Discarded);
         }
+
         let (source, log) = self.find(job.log)?;
         let target = self.data_dirs().find(|log_dir| log_dir.id == job.target && log_dir.id != source.id);
         let target = target.ok_or_else(|| missing(job.log))?;
         source.check_online().and_then(|()| target.check_online())?;
+
         let known = self.future_logs.lock().remove(&job.log).filter(|it| it.dir.parent() == Some(&target.path));
         let mut future = known.map_or_else(|| self.create_future(&log, target), Ok)?;
         let frozen = (job.step == MoveStep::Swap).then(|| log.interrupt_cleaning());
@@ -63,6 +65,7 @@ impl LogManager {
         // The next start recognizes the log by its topic id, which a power loss must therefore not remove.
         self.with_log(log.id, |_, log| log.sync_dir_entries())?;
         self.discard_futures(log.id, Some(target.id))?;
+
         let name = names::partition_dir(&log.topic, log.partition());
         let future_name = names::future_dir(&name, log.id.topic_id);
         let create = || {
@@ -70,15 +73,18 @@ impl LogManager {
                 self.check_no_case_collision(&target.path.join(&name), &log.topic, log.id.topic_id)?;
             }
             self.check_space_for_data(target)?;
+
             let future = FutureLog::create(self.shared(target), target.path.join(&future_name))?;
             let dir = FutureDir { name: future_name.clone(), has_topic_id: false, pending_bytes: 0 };
             target.futures.lock().insert(log.id, dir);
             self.sync_log_dir(target)?;
             Ok((future, self.disk.space(&target.path).context("stat", &target.path)?.usable_bytes))
         };
+
         let (future, usable_bytes) = create().map_err(|error| self.handle_error(target, error))?;
         let size_bytes = log.size_bytes();
         let path = target.path.display();
+
         let mut futures = target.futures.lock();
         let free_bytes = usable_bytes.saturating_sub(futures.values().map(|dir| dir.pending_bytes).sum());
         if free_bytes < size_bytes {
@@ -87,6 +93,7 @@ impl LogManager {
                 format!("the log has {size_bytes} bytes, but only {free_bytes} are free in {path} after other moves.");
             return Err(StorageError { kind: StorageErrorKind::Full, log_dir: None, detail });
         }
+
         futures.entry(log.id).and_modify(|dir| dir.pending_bytes = size_bytes);
         Ok(future)
     }
@@ -100,16 +107,19 @@ impl LogManager {
     ) -> Result<MoveProgress, StorageError> {
         let in_target = |error| self.handle_error(target, error);
         future.remove_outdated(log).and_then(|()| self.check_space_for_data(target)).map_err(in_target)?;
+
         let mut progress = MoveProgress::default();
         for _ in 0..MAX_SEGMENTS_PER_STEP {
             let max_bytes = job.max_bytes - progress.copied_bytes;
             let is_frozen = job.step == MoveStep::Swap;
             let chunk = self.with_log(job.log, |_, log| log.read_chunk(future, max_bytes, is_frozen))?;
             future.write(chunk, &mut progress).map_err(in_target)?;
+
             if progress.is_caught_up || progress.copied_bytes == job.max_bytes {
                 break;
             }
         }
+
         let pending_bytes = log.size_bytes().saturating_sub(progress.size_bytes);
         target.futures.lock().entry(job.log).and_modify(|dir| dir.pending_bytes = pending_bytes);
         Ok(progress)
@@ -177,12 +187,15 @@ impl LogManager {
         if target.unopened.lock().contains(&name) {
             self.rename_to_stray(target, &name, future.id.topic_id)?;
         }
+
         drop(renaming);
         target.futures.lock().entry(future.id).and_modify(|dir| dir.has_topic_id = true);
+
         let cleaned_to = source.cleaned.lock().get(&key).copied();
         self.update_cleaner_checkpoint(target, &key, cleaned_to)?;
         target.checkpoints.insert(&future);
         self.write_checkpoints(target)?;
+
         let path = future.dir.join(partition_metadata::NAME);
         let content = partition_metadata::encode(future.id.topic_id);
         replace_file(self.disk.as_ref(), &path, content.as_bytes()).context("write", &path)?;

@@ -28,11 +28,13 @@ impl LogManager {
         self.check_metadata_log_dir()?;
         let mut found = StartupScan { clean_broker_epoch: self.clean_broker_epoch(), ..StartupScan::default() };
         self.scan_metadata(&mut found)?;
+
         for log_dir in self.data_dirs() {
             if let Err(error) = self.scan_log_dir(log_dir, &mut found) {
                 self.handle_error(log_dir, error);
             }
             found.log_dirs.push((log_dir.id, log_dir.is_online()));
+
             let future = |log: &LogId| ScannedFuture {
                 log: *log,
                 log_dir: log_dir.id,
@@ -40,11 +42,13 @@ impl LogManager {
             };
             found.futures.extend(log_dir.futures.lock().keys().map(future));
         }
+
         // A future log that is promoted without its log may lack the last records.
         let logs: OrdSet<LogId> = found.logs.iter().map(|found| found.log).collect();
         if found.futures.iter().any(|future| !logs.contains(&future.log)) {
             found.clean_broker_epoch = None;
         }
+
         found.has_strays = !self.strays.lock().is_empty();
         self.metadata_log_dir().check_online()?;
         Ok(found)
@@ -60,6 +64,7 @@ impl LogManager {
         };
         let Some(other) = self.log_dirs.iter().find(has_metadata_log) else { return Ok(()) };
         let actual = other.path.display();
+
         let configured = configured.path.display();
         Err(corrupt(
             "start",
@@ -75,6 +80,7 @@ impl LogManager {
         if !log_dir.is_online() {
             return Ok(());
         }
+
         let mut partitions = Vec::new();
         for entry in self.disk.list(&log_dir.path).context("list", &log_dir.path)? {
             let path = log_dir.path.join(&entry.name);
@@ -92,6 +98,7 @@ impl LogManager {
                 DirName::Partition(..) | DirName::Deleted | DirName::Stray | DirName::Other => {}
             }
         }
+
         // Read the topic ids in parallel. After a reboot nothing is cached, and each id takes several sequential disk
         // reads.
         self.disk.run_parallel(partitions.len(), &|at| {
@@ -100,6 +107,7 @@ impl LogManager {
                 id.get_or_init(|| partition_metadata::read(self.disk.as_ref(), &path).context("read", &path));
             }
         });
+
         for (name, topic, partition, id) in partitions {
             // A directory without a topic id is not reported. When a log with the same name is opened, the directory is
             // deleted or becomes a stray.
@@ -110,6 +118,7 @@ impl LogManager {
                 log_dir.scanned.lock().insert(log, name);
             }
         }
+
         Ok(())
     }
 
@@ -135,8 +144,10 @@ impl LogManager {
             log.resume_appends();
             return Ok(state_of(&log_dir, &log));
         }
+
         let name = names::partition_dir(&open.topic, open.log.partition);
         self.recover_move(open, &name)?;
+
         let log_dir = self.select_log_dir(open, &name)?;
         let opened = log_dir.check_online().and_then(|()| {
             let share = if open.log == LogId::METADATA { Share::All } else { Share::Half };
@@ -145,6 +156,7 @@ impl LogManager {
             }
             self.check_space_for_data(&log_dir).and_then(|()| self.open_in(&log_dir, open, &name))
         });
+
         let opened = opened.map_err(|error| self.handle_error(&log_dir, error))?;
         let log = Arc::new(opened.log);
         let state = LogState {
@@ -154,17 +166,22 @@ impl LogManager {
             lost_below: opened.lost_below,
             ..state_of(&log_dir, &log)
         };
+
         if self.logs.write().insert(open.log, (Arc::clone(&log_dir), Arc::clone(&log))).is_none() {
             log_dir.open_logs.fetch_add(1, Ordering::Relaxed);
         }
+
         log_dir.unopened.lock().remove(&name);
         log_dir.scanned.lock().remove(&open.log);
+
         if open.log_dir == Some(log_dir.id) {
             self.mark_duplicates_stray(open.log);
         }
+
         log_dir.checkpoints.mark_changed(open.log);
         self.track_recovery_checkpoint(&log);
         self.track_suspicion(&log);
+
         let checkpointed = log_dir.checkpointed(&(Arc::clone(&open.topic), open.log.partition));
         let is_stale = state.lost_below.is_some()
             || checkpointed.recovery_point < log.recovery_point_beyond_bounds()
@@ -177,6 +194,7 @@ impl LogManager {
                 return Err(error);
             }
         }
+
         Ok(state)
     }
 
@@ -187,6 +205,7 @@ impl LogManager {
         if open.log == LogId::METADATA {
             return Ok(Arc::clone(self.metadata_log_dir()));
         }
+
         let candidates: Vec<_> = self.data_dirs().filter(|log_dir| log_dir.unopened.lock().contains(name)).collect();
         let requested = open.log_dir.and_then(|id| self.data_dirs().find(|log_dir| log_dir.id == id));
         let found = match (candidates.as_slice(), requested) {
@@ -200,18 +219,22 @@ impl LogManager {
                     // A read error in the assigned directory must not cause another copy to be opened.
                     found.map_or(open.log_dir == Some(log_dir.id), |id| id == Some(open.log.topic_id))
                 };
+
                 // A log that was re-created while its directory was absent exists twice. The assigned copy is current.
                 let copies = candidates.iter().filter(has_topic_id);
                 let current = copies.min_by_key(|log_dir| open.log_dir != Some(log_dir.id));
                 current.copied().or(requested).or(candidates.first().copied())
             }
         };
+
         if let Some(found) = found {
             return Ok(Arc::clone(found));
         }
+
         if let Some(missing) = open.log_dir {
             self.check_may_recreate(missing, open)?;
         }
+
         let online = self.data_dirs().filter(|log_dir| log_dir.is_online());
         online
             .min_by_key(|log_dir| log_dir.open_logs.load(Ordering::Relaxed))
@@ -225,9 +248,11 @@ impl LogManager {
     fn check_may_recreate(&self, log_dir: Uuid, open: &LogOpen) -> Result<(), StorageError> {
         // Fail while any log directory is offline: its id may have been unreadable, so it could be the assigned one.
         self.log_dirs.iter().try_for_each(|log_dir| log_dir.check_online())?;
+
         if open.has_remote_leader {
             return Ok(());
         }
+
         let log = open.log;
         let detail = if log_dir == LOST_DIRECTORY {
             format!("log {log} was withdrawn and is not on this node: it is created once another replica leads")
@@ -246,6 +271,7 @@ impl LogManager {
         let config = Arc::clone(&open.config);
         let key = (Arc::clone(&open.topic), open.log.partition);
         let renaming = log_dir.renaming.lock();
+
         let mut exists = log_dir.unopened.lock().contains(name);
         let mut lost_below = None;
         if exists {
@@ -272,15 +298,18 @@ impl LogManager {
                 // must not be served. If a recovery point was checkpointed for it, report the flushed data as lost.
                 None => {
                     lost_below = log_dir.checkpointed(&key).recovery_point.filter(|reached| *reached > Offset::ZERO);
+
                     // After a clean shutdown the file is damaged, and this directory may hold the only copy.
                     if lost_below.is_some() && log_dir.clean_shutdown.is_some() && !open.has_remote_leader {
                         return Err(unidentified(&path, open));
                     }
+
                     self.clear_dir_without_topic_id(log_dir, name)?;
                     exists = false;
                 }
             }
         }
+
         drop(renaming);
         if exists {
             let checkpointed = log_dir.checkpointed(&key);
@@ -292,6 +321,7 @@ impl LogManager {
             if creation.is_some() {
                 self.check_no_case_collision(&path, &open.topic, open.log.topic_id)?;
             }
+
             if log_dir.checkpoints.has_stale_entry(name) {
                 // Rewrite the checkpoints now, or the new log would inherit the deleted log's offsets after a crash. On
                 // a full disk, housekeeping retries the write.
@@ -300,8 +330,10 @@ impl LogManager {
                     other => other?,
                 }
             }
+
             // Drop the cleaner checkpoint of a deleted log with the same name.
             self.update_cleaner_checkpoint(log_dir, &key, None)?;
+
             let created = Log::create(&self.shared(log_dir), open.log, topic, path, config)?;
             Ok(OpenedLog { lost_below, ..created })
         }
@@ -313,6 +345,7 @@ impl LogManager {
         if owner.is_none_or(|owner| owner == id) {
             return Ok(());
         }
+
         let detail = format!(
             "cannot create {}: the file system ignores case, and another topic's name differs from {topic} only in \
              case. Delete this topic and choose a different name",

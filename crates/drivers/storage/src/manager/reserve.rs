@@ -45,6 +45,7 @@ impl Reserve {
         if max_bytes == 0 {
             return Ok(Self::default());
         }
+
         let size_bytes = max_bytes.min(disk.space(log_dir)?.total_bytes / VOLUME_DIVISOR);
         let held_bytes = Mutex::new(disk.file_len(&log_dir.join(NAME)).unwrap_or(0));
         let reserve = Self { log_dir: log_dir.to_owned(), size_bytes, held_bytes, is_short: AtomicBool::new(true) };
@@ -74,6 +75,7 @@ impl Reserve {
     pub(super) fn release(&self, disk: &dyn Disk, share: Share) -> bool {
         let mut held_bytes = self.held_bytes.lock();
         self.mark_short();
+
         let kept_bytes = if share == Share::Half { self.size_bytes / 2 } else { 0 };
         let next = held_bytes.saturating_sub(self.size_bytes.div_ceil(STEPS)).max(kept_bytes);
         let shrink = || disk.open(&self.log_dir.join(NAME), FileMode::Write)?.set_len(next);
@@ -81,6 +83,7 @@ impl Reserve {
         if is_released {
             *held_bytes = next;
         }
+
         is_released
     }
 
@@ -90,11 +93,13 @@ impl Reserve {
         if !self.is_short() || disk.space(&self.log_dir)?.usable_bytes < self.needed_bytes(*held_bytes) {
             return Ok(());
         }
+
         let grown = disk.open(&self.log_dir.join(NAME), FileMode::Create).and_then(|file| {
             // A quota may allow only part of the allocation. Give that part back.
             let allocated = file.reserve(self.size_bytes).inspect_err(|_| drop(file.set_len(*held_bytes)));
             allocated.and_then(|()| file.set_len(self.size_bytes))
         });
+
         match grown {
             Ok(()) => {
                 *held_bytes = self.size_bytes;

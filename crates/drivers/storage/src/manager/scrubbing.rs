@@ -121,6 +121,7 @@ impl LogManager {
         ignore_closed(self.modify_log(log, |log_dir, log| {
             let rebuilt = log.examine(&|| self.checkpoint_log(log_dir, log));
             self.track_suspicion(log);
+
             // The producer snapshot of a checkpoint must not use up the reserve.
             if rebuilt.is_ok() && !log_dir.reserve.is_short() && log.checkpoint_damage()? {
                 self.checkpoint_log(log_dir, log)?;
@@ -140,14 +141,17 @@ impl LogManager {
                 let next_pass_in_ms = Some(due.get().saturating_sub(job.now.get()));
                 return Ok(ScrubReport { next_pass_in_ms, ..ScrubReport::default() });
             }
+
             position = Position::START;
         }
+
         let mut report = ScrubReport::default();
         let mut scrubbed = Ok(0);
         position = match self.next_scrubber(position, pass.current.take()) {
             Some((log, mut scrubber)) => {
                 scrubbed = ignore_closed(self.with_log(log.id, |_, _| scrubber.advance(&log, job.max_bytes)));
                 self.track_suspicion(&log);
+
                 // Leave a log after an error, or it could keep the scrubber from ever reaching the others.
                 let is_left = scrubber.is_done() || scrubbed.is_err();
                 let next = Position::At(log.id, if is_left { Offset::new(i64::MAX) } else { scrubber.next_offset });
@@ -160,12 +164,14 @@ impl LogManager {
             }
         };
         pass.position = Some(position);
+
         if report.next_pass_in_ms.is_some()
             || job.now.get().abs_diff(pass.saved_at.get()) >= SAVE_INTERVAL_MS.unsigned_abs()
         {
             pass.saved_at = job.now;
             self.write_position(position)?;
         }
+
         Ok(ScrubReport { scrubbed_bytes: scrubbed?.max(MIN_STEP_BYTES), ..report })
     }
 
@@ -182,6 +188,7 @@ impl LogManager {
             let from = if **at == id { offset.max(offsets.start) } else { offsets.start };
             **at != LogId::METADATA && from < offsets.end && log_dir.is_online()
         })?;
+
         let from = if log.id == id { offset } else { Offset::ZERO };
         let current = current.filter(|(current, _)| Arc::ptr_eq(current, log));
         current.or_else(|| Some((Arc::clone(log), LogScrubber::new(log, from.max(log.offsets().start)))))

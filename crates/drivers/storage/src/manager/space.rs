@@ -31,13 +31,16 @@ impl LogManager {
         if short().next().is_none() {
             return Ok(());
         }
+
         self.replenish_reserve(log_dir)?;
+
         let shortfall_bytes: u64 = short().map(|it| it.reserve.shortfall_bytes()).sum();
         let usable_bytes = self.disk.space(&log_dir.path).context("stat", &log_dir.path)?.usable_bytes;
         if log_dir.reserve.is_short() || usable_bytes < shortfall_bytes {
             let detail = format!("writes resume when {shortfall_bytes} bytes are free, which metadata may need.");
             return Err(StorageError { kind: StorageErrorKind::Full, log_dir: None, detail });
         }
+
         Ok(())
     }
 

@@ -39,6 +39,7 @@ pub fn log_dir_owner(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Result<Option<Log
             Ok(None) | Err(_) => {}
         }
     }
+
     Ok(None)
 }
 
@@ -56,8 +57,10 @@ pub(super) fn start(
             Err(LogDirError::Offline(reason)) => locked.push((path, Err(reason))),
         }
     }
+
     let cluster_id = cluster_id(&config, &locked, new_id)?;
     moved::carry_over_checkpoints(disk.as_ref(), &config.log_dirs)?;
+
     let mut log_dirs = Vec::new();
     for (path, outcome) in locked {
         log_dirs.push(match outcome {
@@ -71,6 +74,7 @@ pub(super) fn start(
                 } else {
                     properties::write(disk.as_ref(), path, &properties)
                 };
+
                 let salt = u32::try_from(new_id().as_u128() >> 96).expect("the shift leaves 32 bits");
                 match written.and_then(|()| LogDir::load(&disk, path, id, lock, &config, salt)) {
                     Ok(log_dir) => log_dir,
@@ -84,7 +88,9 @@ pub(super) fn start(
             }
         });
     }
+
     check_ids(&log_dirs)?;
+
     let data_dirs = config.log_dirs.len();
     let metadata = config.all_dirs().position(|path| Some(path) == config.metadata_dir()).unwrap_or_default();
     let online = if data_dirs > 0 { log_dirs.get(metadata).map(LogDir::check_online) } else { None };
@@ -118,6 +124,7 @@ fn cluster_id(
             None => known = Some((found.cluster_id.clone(), source)),
         }
     }
+
     Ok(known.map_or_else(|| new_id().to_string(), |(id, _)| id))
 }
 
@@ -133,5 +140,6 @@ fn check_ids(log_dirs: &[LogDir]) -> Result<(), StartError> {
             )));
         }
     }
+
     Ok(())
 }

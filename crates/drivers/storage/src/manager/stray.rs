@@ -63,6 +63,7 @@ impl LogManager {
     ) -> Result<Option<PathBuf>, StorageError> {
         let _renaming = log_dir.renaming.lock();
         let name = log_dir.scanned.lock().get(&log).cloned();
+
         // Skip the directory if it was already renamed when the log of a re-created topic was opened.
         let Some(name) = name.filter(|name| log_dir.unopened.lock().contains(name)) else { return Ok(None) };
         let renamed = self.rename_unopened(log_dir, &name, log.topic_id, new_name);
@@ -103,6 +104,7 @@ impl LogManager {
         new_name: NewName,
     ) -> Result<PathBuf, StorageError> {
         let from = log_dir.path.join(name);
+
         // POSIX allows `rename` to return either error if the target is a non-empty directory.
         let is_taken =
             |error: &io::Error| matches!(error.kind(), io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists);
@@ -123,6 +125,7 @@ impl LogManager {
         if self.has_data(&path).context("read", &path)? {
             return self.rename_to_stray(log_dir, name, Uuid::from_u128(0));
         }
+
         self.disk.remove_dir_all(&path).context("remove", &path)?;
         log_dir.unopened.lock().remove(name);
         log_dir.checkpoints.remove(name);
@@ -141,6 +144,7 @@ impl LogManager {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 }

@@ -183,6 +183,7 @@ fn segments_with_data(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<Offset>> {
             bases.push(base);
         }
     }
+
     bases.sort_unstable();
     Ok(bases)
 }

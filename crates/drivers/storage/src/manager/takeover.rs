@@ -27,10 +27,12 @@ pub fn inspect_takeover(disk: &dyn Disk, config: &LogManagerConfig) -> Result<Op
     for log_dir in &taken_over {
         check_partitions(disk, log_dir)?;
     }
+
     if taken_over.is_empty() {
         return Ok(None);
     }
     let Some(log_dir) = config.metadata_dir() else { return Ok(None) };
+
     let mut stored = StoredMetadata::default();
     let dir = log_dir.join(names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0)));
     let _ = read_metadata(disk, &dir, &mut stored);
@@ -47,6 +49,7 @@ fn check_partitions(disk: &dyn Disk, log_dir: &Path) -> Result<(), StartError> {
     for entry in disk.list(log_dir).into_iter().flatten().filter(|entry| entry.is_dir) {
         let path = log_dir.join(&entry.name);
         let DirName::Partition(topic, _) = names::parse_dir(&entry.name) else { continue };
+
         let mut segments = segment_paths(disk, &path).into_iter().flatten();
         if let Some(segment) = segments.find(|path| starts_with_legacy_message(disk, path).unwrap_or(false)) {
             return Err(StartError(format!(
@@ -56,6 +59,7 @@ fn check_partitions(disk: &dyn Disk, log_dir: &Path) -> Result<(), StartError> {
             )));
         }
     }
+
     Ok(())
 }
 
@@ -70,10 +74,12 @@ fn starts_with_legacy_message(disk: &dyn Disk, segment: &Path) -> io::Result<boo
     let file = disk.open(segment, FileMode::Read)?;
     let mut header = [0; HEADER_BYTES];
     file.read_at(0, &mut header)?;
+
     let Some(size_bytes) = legacy_message_bytes(&header) else { return Ok(false) };
     if size_bytes as u64 > file.len()? {
         return Ok(false);
     }
+
     let mut message = vec![0; size_bytes];
     file.read_exact_at(0, &mut message)?;
     Ok(is_legacy_message(&message))
@@ -86,6 +92,7 @@ pub(crate) fn read_metadata(disk: &dyn Disk, dir: &Path, stored: &mut StoredMeta
         let content = read_file(disk, &dir.join(names::metadata_snapshot(end_offset, epoch)), MAX_SNAPSHOT_BYTES)?;
         stored.snapshot = content.map(|content| (end_offset, epoch, Bytes::from(content)));
     }
+
     let from = newest.map_or(Offset::ZERO, |(end_offset, _)| end_offset);
     for path in segment_paths(disk, dir)? {
         let mut scanner = BatchScanner::new(disk.open(&path, FileMode::Read)?, 0, disk.file_len(&path)?);
@@ -95,5 +102,6 @@ pub(crate) fn read_metadata(disk: &dyn Disk, dir: &Path, stored: &mut StoredMeta
             }
         }
     }
+
     Ok(())
 }

@@ -59,6 +59,7 @@ impl LogManager {
                 self.checkpoint_log(log_dir, log)
             };
             let truncated = self.with_reserve(log_dir, Share::All, || truncate(log, &save_end));
+
             log_dir.checkpoints.mark_changed(log.id);
             self.track_suspicion(log);
             truncated.map(|()| state_of(log_dir, log))

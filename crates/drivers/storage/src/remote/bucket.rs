@@ -79,6 +79,7 @@ impl dyn Bucket {
                 other => return Ok(other),
             }
         }
+
         damaged.dedup();
         if damaged.len() == 1 { Ok(None) } else { Err(unavailable(format!("the downloads of {key} are corrupted"))) }
     }

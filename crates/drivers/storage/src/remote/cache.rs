@@ -107,6 +107,7 @@ impl Cache {
         if let Some(download) = state.touch(key, need) {
             return Ok(download);
         }
+
         let content_bytes = size_bytes;
         let size_bytes = size_bytes + ENTRY_OVERHEAD_BYTES;
         let is_allowed = need == Need::Now || state.unread_bytes + size_bytes <= self.max_bytes / 2;
@@ -114,6 +115,7 @@ impl Cache {
             if need == Need::Soon {
                 return Err(unavailable("the cache has no room for read-ahead".into()));
             }
+
             // Only downloads in flight are left.
             let cache = self.clone();
             let others = Vec::from_iter(state.entries.values().map(|it| it.download.clone()));
@@ -123,6 +125,7 @@ impl Cache {
             };
             return Ok(retry.boxed().shared());
         }
+
         // Update the entry before any reader sees the result, so that a retry does not find the failed download.
         let shared = Arc::downgrade(&self.state);
         let on_done = move |result: &Outcome<Bytes>| {
@@ -130,6 +133,7 @@ impl Cache {
         };
         let download = request.inspect(on_done).boxed().shared();
         let is_unread = need == Need::Soon;
+
         state.size_bytes += size_bytes;
         state.range_bytes += if key.1.is_range() { size_bytes } else { 0 };
         state.unread_bytes += if is_unread { size_bytes } else { 0 };
@@ -155,11 +159,13 @@ impl State {
         if need == Need::Now && std::mem::take(&mut entry.is_unread) {
             self.unread_bytes -= entry.size_bytes;
         }
+
         if let Some(used_at) = &mut entry.used_at {
             self.clock += 1;
             self.by_use.remove(&std::mem::replace(used_at, self.clock));
             self.by_use.insert(self.clock, key);
         }
+
         Some(entry.download.clone())
     }
 
@@ -167,6 +173,7 @@ impl State {
         if !is_ok {
             return self.remove(key);
         }
+
         self.clock += 1;
         self.entries.get_mut(&key).expect("an entry is not evicted while it is in flight").used_at = Some(self.clock);
         self.by_use.insert(self.clock, key);

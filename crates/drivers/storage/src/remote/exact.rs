@@ -25,8 +25,10 @@ pub(super) async fn read(segment: &mut OpenSegment<'_>, read: &LogRead) -> Outco
     if segment.is_compressed() {
         return Ok(None);
     }
+
     let entries = segment.offset_index().await?;
     let next = entries.partition_point(|entry| entry.offset < read.from);
+
     // A sequential reader continues where its previous download has ended, which is at an entry.
     if let Some(ahead @ [first, second, ..]) = entries.get(next..) {
         let fitting = ahead.partition_point(|it| it.position <= first.position + u64::from(read.max_bytes));
@@ -37,6 +39,7 @@ pub(super) async fn read(segment: &mut OpenSegment<'_>, read: &LogRead) -> Outco
             return Ok(run.select(read).map(|slice| (slice, end.position)));
         }
     }
+
     // Any other reader first gets the batches before that entry, and then finds the download above in the cache.
     let Some([first, end, ..]) = entries.get(next.saturating_sub(1)..) else { return Ok(None) };
     let Some(run) = download(segment, first, end, read).await? else { return Ok(None) };
@@ -55,6 +58,7 @@ async fn download(
     if !is_valid || range.end - range.start > max_bytes {
         return Ok(None);
     }
+
     let bytes = segment.exact_bytes(range).await?;
     Ok(verify(segment, first, &bytes).map(|headers| Run { bytes, headers }))
 }
@@ -65,6 +69,7 @@ fn verify(segment: &OpenSegment<'_>, first: &IndexEntry, bytes: &[u8]) -> Option
     for batch in batches(bytes) {
         let batch = batch.ok()?;
         batch.check_crc().ok()?;
+
         let header = *batch.header();
         let is_in_place = match headers.last() {
             Some(previous) => header.base_offset == previous.next_offset(),
@@ -74,8 +79,10 @@ fn verify(segment: &OpenSegment<'_>, first: &IndexEntry, bytes: &[u8]) -> Option
         if !is_in_place || header.leader_epoch != segment.segment.epochs.epoch_at(header.base_offset) {
             return None;
         }
+
         headers.push(header);
     }
+
     (headers.last()?.next_offset() <= segment.segment.offsets.end).then_some(headers)
 }
 
@@ -84,6 +91,7 @@ impl Run {
     fn select(&self, read: &LogRead) -> Option<ReadSlice> {
         let (skipped, rest) = self.headers.split_at(self.headers.partition_point(|it| it.next_offset() <= read.from));
         let start: usize = skipped.iter().map(|header| header.size_bytes as usize).sum();
+
         let mut size_bytes = 0;
         let mut next_offset: Option<Offset> = None;
         for header in rest.iter().take_while(|header| header.base_offset < read.upper) {
@@ -93,6 +101,7 @@ impl Run {
             size_bytes += header.size_bytes;
             next_offset = Some(header.next_offset());
         }
+
         Some(ReadSlice::new(
             Records::Memory(self.bytes.slice(start..start + size_bytes as usize)),
             next_offset?,

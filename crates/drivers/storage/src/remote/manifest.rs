@@ -135,6 +135,7 @@ impl Manifest {
             content.extend(index);
             Span { position, size }
         };
+
         let segment_indexes = SegmentIndexes {
             offset: add(&indexes.offsets),
             timestamp: add(&indexes.times),
@@ -142,6 +143,7 @@ impl Manifest {
             leader_epoch: add(&indexes.leader_epochs),
             transaction: segment.has_abort_markers.then(|| add(&indexes.transactions)),
         };
+
         let chunk_index = ChunkIndex {
             r#type: "fixed".to_owned(),
             original_chunk_size: chunk_bytes,
@@ -150,6 +152,7 @@ impl Manifest {
             final_transformed_chunk_size: segment.size_bytes.checked_sub(1).map_or(0, |last| last % chunk_bytes + 1),
             transformed_chunks: String::new(),
         };
+
         let topic_partition = serde_json::json!({ "topic": *segment.topic, "partition": segment.log.partition.get() });
         let metadata = Metadata {
             remote_log_segment_id: serde_json::json!({
@@ -166,6 +169,7 @@ impl Manifest {
             ottla_checksums: checksums,
             unknown: BTreeMap::new(),
         };
+
         let version = "1".to_owned();
         let remote_log_segment_metadata = metadata;
         let mut manifest = Self {
@@ -177,6 +181,7 @@ impl Manifest {
             remote_log_segment_metadata,
         };
         manifest.remote_log_segment_metadata.ottla_checksums.push(crc32c(&content));
+
         let own = manifest.checksum();
         manifest.remote_log_segment_metadata.ottla_checksums.push(own);
         (manifest, content)
@@ -192,10 +197,12 @@ impl Manifest {
         if manifest.encryption.is_some() {
             return Err("the segment is encrypted by the plugin, which Ottla does not support".to_owned());
         }
+
         // The plugin writes no arrays. A damaged name must not turn off the verification of the other objects.
         if manifest.remote_log_segment_metadata.unknown.values().any(serde_json::Value::is_array) {
             return Err("the name of its checksums is damaged".to_owned());
         }
+
         let expected = manifest.remote_log_segment_metadata.ottla_checksums.pop();
         if expected.is_some_and(|expected| expected != manifest.checksum()) {
             return Err("its checksum is wrong".to_owned());
@@ -203,6 +210,7 @@ impl Manifest {
         if manifest.version != "1" || manifest.chunk_index.original_chunk_size == 0 {
             return Err(format!("its version {} is unknown, or its chunks are empty", manifest.version));
         }
+
         Ok(manifest)
     }
 
@@ -213,6 +221,7 @@ impl Manifest {
         let metadata = &self.remote_log_segment_metadata;
         let spans = [indexes.offset, indexes.timestamp, indexes.producer_snapshot, indexes.leader_epoch];
         let spans = spans.into_iter().chain(indexes.transaction).flat_map(|span| [span.position, span.size]);
+
         let sizes = [chunks.original_chunk_size, chunks.original_file_size, metadata.txn_idx_empty.into()];
         let small = spans.chain(sizes).chain(metadata.ottla_checksums.iter().copied()).map(i64::from);
         let epochs = metadata.segment_leader_epochs.iter().flat_map(|(epoch, start)| [i64::from(*epoch), *start]);
@@ -243,14 +252,17 @@ impl Manifest {
         let chunk_bytes = if is_fixed { index.original_chunk_size } else { default_bytes };
         let count = index.original_file_size.div_ceil(chunk_bytes) as usize;
         let size = u64::from(index.original_file_size);
+
         if !checksums.is_empty() && checksums.len() != count + 1 {
             return Err("it does not have one checksum per chunk".to_owned());
         }
+
         let sizes = if self.compression {
             Some(decode_sizes(&index.transformed_chunks, count).ok_or("its chunk index is malformed")?)
         } else {
             None
         };
+
         let mut start = 0;
         let mut stored_end = 0;
         let chunk = |at: usize| {
@@ -268,12 +280,14 @@ impl Manifest {
         let metadata = &self.remote_log_segment_metadata;
         let field = |path| metadata.remote_log_segment_id.pointer(path);
         let id = |path| Uuid::parse(field(path)?.as_str()?);
+
         let partition = i32::try_from(field("/topicIdPartition/topicPartition/partition")?.as_i64()?).ok()?;
         let offsets =
             Offset::from_wire(metadata.start_offset)?..Offset::from_wire(metadata.end_offset)?.checked_add(1)?;
         if offsets.is_empty() {
             return None;
         }
+
         let epochs =
             metadata.segment_leader_epochs.iter().map(|(epoch, at)| (LeaderEpoch::new(*epoch), Offset::new(*at)));
         Some(RemoteSegment {
@@ -300,10 +314,12 @@ fn decode_sizes(text: &str, count: usize) -> Option<Vec<u64>> {
     let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
     let (_, rest) = bytes.split_first_chunk::<4>()?;
     let Some((middle, last)) = rest.split_last_chunk::<4>() else { return (count == 0).then(Vec::new) };
+
     let mut sizes = Vec::new();
     if let Some((base, [width @ 1..=4, values @ ..])) = middle.split_first_chunk::<4>() {
         sizes.extend(values.chunks((*width).into()).map(|value| number(base) + number(value)));
     }
+
     sizes.push(number(last));
     (sizes.len() == count).then_some(sizes)
 }

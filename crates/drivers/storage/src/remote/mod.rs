@@ -131,15 +131,19 @@ impl RemoteStorage {
         let RemoteConfig { key_prefix, cluster_id, node_id, .. } = &self.config;
         let dir = format!("{key_prefix}ottla/{cluster_id}/checks");
         self.bucket.list(&dir).await?;
+
         if is_read_only {
             return Ok(());
         }
+
         let key = format!("{dir}/{node_id}");
         let content = Bytes::from_static(b"ottla");
         self.bucket.put_bytes(&key, content.clone()).await?;
+
         if self.bucket.get(&key, None).await? != Some(content) {
             return Err(unavailable(format!("the store does not return the object {key} that it has just accepted")));
         }
+
         self.bucket.delete(&key).await
     }
 
@@ -148,6 +152,7 @@ impl RemoteStorage {
             ..MAX_READERS => job.await,
             _ => Err(unavailable("too many remote reads are in progress".to_owned())),
         };
+
         self.readers.fetch_sub(1, Ordering::Relaxed);
         result
     }

@@ -33,14 +33,17 @@ impl RemoteStorage {
         let link = lineage.contiguous_from(read.from).next().ok_or_else(|| not_listed(read.from))?;
         let upper = read.upper.min(link.offsets.end);
         self.recent_readers.lock().record(&link.segment, read.from);
+
         let mut segment = self.open(&link.segment, Need::Now).await?;
         let is_exact = self.recent_readers.lock().choose_exact(link.segment.log, read.from);
         if is_exact && let Some((slice, end)) = exact::read(&mut segment, &LogRead { upper, ..read }).await? {
             self.start_read_ahead(lineage, read.from, segment.chunk_at(end - 1), read.upper);
             return Ok(slice);
         }
+
         let start = segment.seek(read.from).await?;
         self.start_read_ahead(lineage, read.from, segment.chunk_at(start.bytes), read.upper);
+
         let mut end = start;
         let mut first_timestamp = None;
         loop {
@@ -51,18 +54,22 @@ impl RemoteStorage {
             } else if next.bytes - start.bytes > read.max_bytes.into() {
                 break;
             }
+
             end = next;
+
             // End the read with the chunk, instead of waiting for the next one and copying both.
             if segment.chunk_at(end.bytes) != segment.chunk_at(start.bytes) {
                 break;
             }
         }
+
         if end.bytes == start.bytes {
             // The topic was compacted before it was tiered.
             let gap = read.from..upper.min(read.from.checked_add(i32::MAX.unsigned_abs()).unwrap_or(upper));
             let records = Records::Memory(gap_batch(&gap, None));
             return Ok(ReadSlice::new(records, gap.end, first_timestamp));
         }
+
         let records = Records::Memory(segment.bytes(start.bytes..end.bytes).await?);
         Ok(ReadSlice::new(records, end.next_offset, first_timestamp))
     }
@@ -76,10 +83,12 @@ impl RemoteStorage {
             if from > offsets.start && !link.segment.has_abort_markers {
                 continue;
             }
+
             let segment = self.open(&link.segment, Need::Now).await?;
             let overlaps =
                 |it: &AbortedEntry| (from..searched_end).contains(&it.last_offset) && it.first_offset < offsets.end;
             found.extend(segment.aborted().await?.into_iter().filter(overlaps));
+
             // Usually all transactions have ended, so no later index is needed (KAFKA-16780).
             if link.is_whole()
                 && segment.producers().await?.first_open_transaction().is_none_or(|(first, _)| first >= offsets.end)
@@ -87,10 +96,12 @@ impl RemoteStorage {
                 return Ok(found);
             }
         }
+
         let (local, local_start) = self.with_log(log, move |log| log.aborted(searched_end, offsets.end)).await?;
         if local_start > searched_end {
             return Err(not_listed(searched_end));
         }
+
         found.extend(local);
         Ok(found)
     }
@@ -106,12 +117,14 @@ impl RemoteStorage {
                 .take(READ_AHEAD_CHUNKS[0])
                 .collect();
             let Some(first) = links.first() else { return Ok(()) };
+
             // A reader that has come from the previous chunk or segment is likely to continue.
             let before = Offset::new(first.offsets.start.get() - 1);
             let previous = match at.checked_sub(1) {
                 Some(previous) => Some((first.segment.id, Part::Chunk(previous))),
                 None => lineage.contiguous_from(before).next().map(|link| (link.segment.id, Part::Chunk(0))),
             };
+
             let is_sequential = previous.is_some_and(|previous| storage.cache.contains(previous));
             let [long, short] = READ_AHEAD_CHUNKS;
             let wanted = if is_sequential { long } else { short };
@@ -130,10 +143,12 @@ impl RemoteStorage {
             drop(self.download_manifest(&link.segment, Need::Soon)?);
             remaining -= chunks.saturating_sub(from);
             planned.push((link, std::mem::take(&mut from)..chunks));
+
             if remaining == 0 {
                 break;
             }
         }
+
         for (link, chunks) in planned {
             let segment = self.open(&link.segment, Need::Soon).await?;
             drop(segment.download_indexes(Need::Soon)?);
@@ -141,6 +156,7 @@ impl RemoteStorage {
                 drop(segment.download_chunk(at, Need::Soon)?);
             }
         }
+
         Ok(())
     }
 }

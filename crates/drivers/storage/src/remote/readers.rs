@@ -44,6 +44,7 @@ impl Readers {
     pub(super) fn record(&mut self, segment: &RemoteSegment, from: Offset) {
         let max_count = 2 * self.capacity();
         let distance = self.recent.iter().position(|it| it.log == segment.log && it.offsets.contains(&from));
+
         let offsets = segment.offsets.start..=segment.offsets.end;
         let mut is_exact = false;
         if let Some(distance) = distance {
@@ -53,6 +54,7 @@ impl Readers {
         } else {
             self.count = max_count.min(self.count + 1);
         }
+
         self.recent.push_front(Reader { log: segment.log, offsets, is_exact });
         self.recent.truncate(max_count);
     }
@@ -64,6 +66,7 @@ impl Readers {
         let Some(reader) = self.recent.iter_mut().find(|it| it.log == log && it.offsets.contains(&from)) else {
             return is_cache_short;
         };
+
         reader.is_exact |= is_cache_short;
         reader.is_exact
     }

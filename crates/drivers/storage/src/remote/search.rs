@@ -20,14 +20,17 @@ impl RemoteStorage {
     pub(super) async fn find_offset(&self, search: LogSearch, lineage: &Lineage) -> Outcome<Found> {
         let LogSearch { log, query, .. } = search;
         let unbounded = LogSearch { upper: Offset::new(i64::MAX), ..search };
+
         // Search the local log first. Whatever it has deleted by then is searched remotely.
         let search_locally = move |log: &crate::log::Log| {
             let start = log.offsets().start;
             Ok((log.find_offset(&unbounded)?, start..log.local_start()))
         };
+
         let (local, remote) = self.with_log(log, search_locally).await?;
         let mut links: Vec<&Link> =
             lineage.contiguous_from(remote.start).take_while(|it| it.offsets.start < remote.end).collect();
+
         let gap = lineage.first_gap(&remote).map_or(Ok(()), |gap| Err(not_listed(gap.start)));
         if let OffsetQuery::AtOrAfter(timestamp) = query {
             for link in links {
@@ -37,14 +40,17 @@ impl RemoteStorage {
             }
             return gap.map(|()| local);
         }
+
         gap?;
         let rank = |found: &Found| found.map(|it| (it.timestamp, Reverse(it.offset)));
         let mut newest = local;
         links.sort_by_key(|link| Reverse(link.segment.max_timestamp));
+
         for link in links {
             if rank(&newest) >= Some((link.segment.max_timestamp, Reverse(link.offsets.start))) {
                 break;
             }
+
             // The record with the segment's largest timestamp may have been deleted. Each further search finds a later
             // timestamp.
             let mut found = self.first_at_or_after(link, &remote, link.segment.max_timestamp).await?;
@@ -56,8 +62,10 @@ impl RemoteStorage {
                     offsets.start = later.offset.next();
                 }
             }
+
             newest = std::cmp::max_by_key(newest, found, rank);
         }
+
         Ok(newest)
     }
 
@@ -66,6 +74,7 @@ impl RemoteStorage {
         if link.segment.max_timestamp < timestamp {
             return Ok(None);
         }
+
         let offsets = offsets.start.max(link.offsets.start)..offsets.end.min(link.offsets.end);
         let mut segment = self.open(&link.segment, Need::Now).await?;
         let from = segment.floor_by_time(timestamp).await?.max(offsets.start);
@@ -74,6 +83,7 @@ impl RemoteStorage {
             if header.max_timestamp < timestamp || header.record_count == 0 {
                 continue;
             }
+
             let batch = segment.bytes(at.bytes - u64::from(header.size_bytes)..at.bytes).await?;
             let offsets = offsets.clone();
             let search = self.blocking(move || Ok(first_in_batch(&batch, &offsets, timestamp)));
@@ -81,6 +91,7 @@ impl RemoteStorage {
                 return Ok(Some(found));
             }
         }
+
         Ok(None)
     }
 }
@@ -94,5 +105,6 @@ fn first_in_batch(batch: &[u8], offsets: &Range<Offset>, at_least: Timestamp) ->
             found = Some(TimestampAndOffset { offset, timestamp, leader_epoch });
         }
     })?;
+
     Ok(found)
 }

@@ -67,6 +67,7 @@ impl RemoteStorage {
         let open = self.open(segment, Need::Now).await?;
         let indexes = &open.manifest.segment_indexes;
         open.producers().await?;
+
         let epochs = checkpoint::decode_epochs(&open.index(indexes.leader_epoch).await?).map(EpochCache::from_entries);
         let offsets = &segment.offsets;
         let end_offset = segment.offsets.end;
@@ -125,14 +126,17 @@ impl OpenSegment<'_> {
         {
             missing.start = chunk.end;
         }
+
         if missing.is_empty() {
             return self.bytes(range).await;
         }
+
         if let Some(chunk) = self.cached_chunk(missing.end - 1)
             && chunk.start > missing.start
         {
             missing.end = chunk.start;
         }
+
         let head = self.bytes(range.start..missing.start).await?;
         let tail = self.bytes(missing.end..range.end).await?;
         let part = Part::Range(missing.start, missing.end);
@@ -207,6 +211,7 @@ impl OpenSegment<'_> {
             offset: offsets.start.checked_add(u32::from_be_bytes([a, b, c, d])).unwrap_or(offsets.end),
             position: u32::from_be_bytes(position).into(),
         }));
+
         entries.push(IndexEntry { offset: offsets.end, position: self.segment.size_bytes.into() });
         Ok(entries)
     }
@@ -222,6 +227,7 @@ impl OpenSegment<'_> {
             let last = earlier.checked_sub(1).and_then(|at| entries.get(at));
             at.bytes = last.map_or(0, |entry| u64::from_be_bytes(*entry) & u64::from(u32::MAX));
         }
+
         let indexed = at.bytes;
         loop {
             let before = at;
@@ -240,14 +246,17 @@ impl OpenSegment<'_> {
         if at.bytes >= self.segment.size_bytes.into() {
             return Ok(None);
         }
+
         let header = parse_header(&self.bytes(at.bytes..at.bytes + HEADER_BYTES as u64).await?).ok();
         let corrupt = |reader: &Self| reader.damaged(LOG, &format!("the batch at byte {} is corrupt", at.bytes));
         let Some(header) = header else { return Err(corrupt(self)) };
         let end = at.bytes + u64::from(header.size_bytes);
+
         let is_in_order = header.base_offset >= at.next_offset && header.next_offset() <= self.segment.offsets.end;
         if !is_in_order || end > u64::from(self.segment.size_bytes) {
             return Err(corrupt(self));
         }
+
         // The plugin writes no checksums, which leaves those of the batches.
         if self.manifest.indexes_checksum().is_none() {
             let batch = self.bytes(at.bytes..end).await?;
@@ -255,6 +264,7 @@ impl OpenSegment<'_> {
                 return Err(corrupt(self));
             }
         }
+
         *at = Position { bytes: end, next_offset: header.next_offset() };
         Ok(Some(header))
     }
@@ -274,18 +284,22 @@ impl OpenSegment<'_> {
                 Some((_, chunk)) => chunk,
                 None => self.download_chunk(at, Need::Now)?.await?,
             };
+
             let start = self.chunks.get(at).map_or(0, |chunk| chunk.content.start);
             let [first, end] =
                 [from, range.end].map(|it| usize::try_from(it - start).unwrap_or(usize::MAX).min(chunk.len()));
             let part = chunk.slice(first..end);
             self.current = Some((at, chunk));
+
             if part.len() as u64 == range.end - range.start {
                 return Ok(part);
             }
+
             joined.reserve(usize::try_from(range.end - from).unwrap_or(0));
             joined.extend_from_slice(&part);
             from += part.len() as u64;
         }
+
         Ok(joined.freeze())
     }
 }

@@ -27,6 +27,7 @@ impl Source {
                 self.checksums.push(0);
                 self.missing_bytes = chunk_bytes as usize;
             }
+
             let (own, rest) = bytes.split_at(bytes.len().min(self.missing_bytes));
             let checksum = self.checksums.last_mut().expect("a chunk has been started");
             *checksum = crc32c_append(*checksum, own);
@@ -41,8 +42,10 @@ impl RemoteStorage {
         if let Some(earlier) = earlier {
             self.check_history(&earlier).await?;
         }
+
         let id = segment.log;
         let chunk_bytes = self.config.chunk_bytes;
+
         let remote = Arc::clone(&segment);
         let export = self.with_log(id, move |log| log.begin_export(Arc::clone(&remote))).await?;
         let source = Arc::new(Mutex::new(Source { export, checksums: Vec::new(), missing_bytes: 0 }));
@@ -55,8 +58,10 @@ impl RemoteStorage {
             });
             Ok(next.await?.map(|bytes| (bytes, source)))
         });
+
         let key = |suffix| key(&self.config.key_prefix, &segment, suffix);
         self.bucket.put(&key(LOG), content.boxed()).await?;
+
         let checksums = std::mem::take(&mut source.lock().checksums);
         let indexes = self.with_log(id, move |log| log.finish_export(&mut source.lock().export)).await?;
         let (manifest, indexes) = Manifest::new(&segment, chunk_bytes, checksums, &indexes);
@@ -78,6 +83,7 @@ impl RemoteStorage {
                 return Err(damaged(&manifest, reason));
             }
         }
+
         Ok(())
     }
 
@@ -92,6 +98,7 @@ impl RemoteStorage {
         {
             return Ok(());
         }
+
         let reason = format!(
             "it is missing, like all other segments of the partition. Check ottla.remote.storage.url. If they are \
              lost, delete the records before offset {}",

@@ -34,6 +34,7 @@ impl Segment {
     pub(crate) fn cursor(&self) -> Result<BatchCursor<'_>, StorageError> {
         let state = self.state();
         let scanner = BatchScanner::new(self.file()?, 0, state.size_bytes);
+
         let next_offset = self.base;
         let end_offset = state.next_offset;
         Ok(BatchCursor {
@@ -61,17 +62,21 @@ impl Segment {
             cursor.next_offset = cursor.end_offset;
             return Ok((cursor, None));
         }
+
         if let Some(damage) = self.damage_at(target) {
             return Err(self.damaged(damage.bytes.start, &damage.reason));
         }
+
         // Start at an earlier batch, so that `previous_end` can vouch for the base offset of the result.
         cursor.seek_to_indexed(Offset::new(target.get() - 1))?;
         cursor.skip_damage_before(target);
+
         while let Some(found) = cursor.next_batch()? {
             if found.header.last_offset() >= target {
                 return Ok((cursor, Some(found)));
             }
         }
+
         Ok((cursor, None))
     }
 }
@@ -128,6 +133,7 @@ impl BatchCursor<'_> {
         if position <= self.scanner.position() {
             return Ok(());
         }
+
         let mut scanner = BatchScanner::new(self.segment.file()?, position, self.state.size_bytes);
         if let Ok(Step::Batch { position, header }) = scanner.next_header()
             && header.base_offset >= self.next_offset
@@ -137,6 +143,7 @@ impl BatchCursor<'_> {
             self.scanner = scanner;
             self.peeked = Some(BatchInfo { position, header });
         }
+
         Ok(())
     }
 
@@ -154,6 +161,7 @@ impl BatchCursor<'_> {
                 Step::Corrupt { position, reason } => return Err(self.segment.damaged(position, &reason.to_string())),
             },
         };
+
         let base = found.header.base_offset;
         let end = found.header.next_offset();
         if base < self.next_offset || end > self.end_offset {
@@ -162,6 +170,7 @@ impl BatchCursor<'_> {
             let reason = format!("the batch with offsets {base} to {end} is not within {next} to {end_offset}");
             return Err(self.segment.damaged(found.position, &reason));
         }
+
         self.previous_end = self.next_offset;
         self.next_offset = end;
         Ok(Some(found))
@@ -175,6 +184,7 @@ impl BatchCursor<'_> {
                 Err(error) if error.kind == StorageErrorKind::Corrupt => {}
                 other => return other,
             }
+
             let expected = Expected {
                 size_bytes: self.state.size_bytes,
                 end_offset: self.end_offset,
@@ -183,9 +193,11 @@ impl BatchCursor<'_> {
                 epochs: EpochCache::default(),
                 epochs_end: Offset::ZERO,
             };
+
             let mut verifier = Verifier::new(self.segment.file()?, expected, from);
             let found = verifier.next();
             self.continue_at(verifier.boundary());
+
             match found {
                 Some(Found::Batch(batch)) => return Ok(Some(batch)),
                 Some(Found::Damage(_)) => {}

@@ -106,6 +106,7 @@ impl Segment {
         if self.trust().is_marked() == is_marked {
             return Ok(());
         }
+
         let disk = self.shared.disk.as_ref();
         let path = FileKind::DamageMarker.path(&self.dir, self.base);
         if is_marked {
@@ -113,6 +114,7 @@ impl Segment {
         } else {
             super::remove_if_exists(disk, &path)?;
         }
+
         disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)?;
         self.update_trust(if is_marked { TrustEvent::Marked } else { TrustEvent::Unmarked });
         Ok(())
@@ -142,6 +144,7 @@ impl Segment {
         // An uncached read first writes back the pages that it covers, which would stall appends to the last page. The
         // end of an active segment may also still be in the journal.
         const ACTIVE_TAIL_BYTES: u64 = 2 << 20;
+
         let is_in_use = is_active && end.saturating_add(ACTIVE_TAIL_BYTES) > self.size_bytes();
         let file = self.file()?;
         if is_in_use || (self.file.is_journaled() && file.descriptor(0..end).is_none()) {

@@ -28,6 +28,7 @@ impl Segment {
             state.size_bytes = batch.position;
             state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
         }
+
         self.index(&mut state, header.last_offset(), header.max_timestamp, header.size_bytes, index_interval_bytes)?;
         *self.state.lock() = state;
         Ok(())
@@ -49,20 +50,25 @@ impl Segment {
             self.clear_offset_index()?;
             let bounds = IndexBounds { indexed_below: self.base, aborted_below: Offset::new(i64::MAX) };
             self.rewind(0, self.base, &bounds)?;
+
             while let Some(batch) = cursor.next_readable()? {
                 self.recover_batch(&batch, index_interval_bytes)?;
             }
+
             self.complete_indexes()?;
             self.sync_indexes()?;
+
             // The files may be new.
             self.shared.disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)
         };
+
         let indexed = index_all();
         let state = self.state();
         if state.size_bytes != cursor.state.size_bytes || next.is_some_and(|next| next != state.next_offset) {
             self.state.lock().size_bytes = cursor.state.size_bytes;
             self.assume_end(next.unwrap_or(state.next_offset));
         }
+
         indexed
     }
 
@@ -77,6 +83,7 @@ impl Segment {
         let position = state.size_bytes;
         let is_due = state.bytes_since_index_entry > u64::from(index_interval_bytes);
         state.add(last_offset, max_timestamp, size_bytes);
+
         if is_due {
             if state.indexed_to.is_none_or(|indexed| indexed < last_offset) {
                 self.offset_index.push(last_offset, position).context("write to", self.offset_index.file().path())?;
@@ -84,8 +91,10 @@ impl Segment {
                     self.time_index.push(newest).context("write to", self.time_index.file().path())?;
                 }
             }
+
             state.bytes_since_index_entry = u64::from(size_bytes);
         }
+
         Ok(())
     }
 
@@ -98,6 +107,7 @@ impl Segment {
         self.offset_index.truncate(bounds.indexed_below).context("truncate", self.offset_index.file().path())?;
         self.time_index.truncate(bounds.indexed_below).context("truncate", self.time_index.file().path())?;
         self.txn_index.truncate_invalid(bounds.aborted_below).context("truncate", self.txn_index.file().path())?;
+
         let indexed_to = self.offset_index.last_offset().context("read", self.offset_index.file().path())?;
         let newest = self.time_index.last().context("read", self.time_index.file().path())?;
         let mut state = self.state.lock();
@@ -109,6 +119,7 @@ impl Segment {
             indexed_to,
             ..SegmentState::empty(self.base)
         };
+
         Ok(())
     }
 
@@ -117,6 +128,7 @@ impl Segment {
         if let Some(newest) = self.newest()? {
             self.time_index.push(newest).context("write to", self.time_index.file().path())?;
         }
+
         self.offset_index.file().save(true).context("write to", self.offset_index.file().path())?;
         self.time_index.file().save(true).context("write to", self.time_index.file().path())?;
         self.txn_index.file().save(false).context("write to", self.txn_index.file().path())

@@ -104,12 +104,14 @@ impl SegmentState {
     /// Accounts for an appended batch.
     fn add(&mut self, last_offset: Offset, max_timestamp: Timestamp, size_bytes: u32) {
         debug_assert!(self.newest != Newest::Unread, "the newest timestamp must be loaded before an append");
+
         if self.size_bytes == 0 {
             self.first_timestamp = Some(max_timestamp);
         }
         if max_timestamp.get() >= 0 && self.newest.entry().is_none_or(|newest| newest.timestamp < max_timestamp) {
             self.newest = Newest::At(TimeEntry { timestamp: max_timestamp, offset: last_offset });
         }
+
         self.size_bytes += u64::from(size_bytes);
         self.bytes_since_index_entry += u64::from(size_bytes);
         self.next_offset = last_offset.next();
@@ -120,10 +122,12 @@ impl Segment {
     /// Creates an empty segment, truncating any existing log file with the same name.
     pub(crate) fn create(shared: &Shared, dir: &Path, base: Offset) -> Result<Self, StorageError> {
         let path = FileKind::Log.path(dir, base);
+
         // Remove stale indexes of an earlier segment with the same base offset.
         for kind in FileKind::OF_SEGMENT {
             remove_if_exists(shared.disk.as_ref(), &kind.path(dir, base))?;
         }
+
         let file = LazyFile::create(shared, path.clone()).context("create", &path)?;
         Ok(Self {
             id: shared.verified.next_segment_id(),
@@ -157,6 +161,7 @@ impl Segment {
         let time_index = TimeIndex::load(shared, dir, base).context("open the time index of", &path)?;
         let is_indexed = offset_index.is_some() && time_index.is_some();
         let txn_index = TransactionIndex::load(shared, dir, base).context("open the transaction index of", &path)?;
+
         let state = SegmentState { size_bytes, next_offset, newest: Newest::Unread, ..SegmentState::empty(base) };
         let segment = Self {
             id: shared.verified.next_segment_id(),
@@ -206,11 +211,13 @@ impl Segment {
     pub(crate) fn set_end(&self, next_offset: Offset, indexed_at: u64) -> Result<(), StorageError> {
         self.offset_index.truncate(next_offset).context("truncate", self.offset_index.file().path())?;
         self.time_index.truncate(next_offset).context("truncate", self.time_index.file().path())?;
+
         {
             let mut state = self.state.lock();
             state.next_offset = next_offset;
             state.bytes_since_index_entry = state.size_bytes - indexed_at;
         }
+
         // Load the largest timestamp now, because appends need it.
         self.newest().map(drop)
     }
@@ -228,6 +235,7 @@ impl Segment {
         if state.first_timestamp.is_some() || state.size_bytes == 0 {
             return Ok(state.first_timestamp);
         }
+
         let first = match self.check_read(self.scanner_from(0)?.next_header(), self.path())? {
             Step::Batch { header, .. } => Some(header.max_timestamp),
             Step::End | Step::Corrupt { .. } => None,
@@ -247,8 +255,10 @@ impl Segment {
     /// this returns the truncation's error, which is fatal.
     pub(crate) fn append(&self, batches: &[PendingBatch], config: &LogConfig) -> Result<(), StorageError> {
         let file = self.file()?;
+
         // Load the largest timestamp from the index, because the new batches are compared with it.
         self.newest()?;
+
         let mut state = self.state();
         let heads: Vec<[u8; ASSIGNED_BYTES]> = batches.iter().map(assigned_bytes).collect();
         let mut bufs = Vec::with_capacity(2 * batches.len());
@@ -256,11 +266,13 @@ impl Segment {
             bufs.push(IoSlice::new(head));
             bufs.push(IoSlice::new(batch.bytes.get(ASSIGNED_BYTES..).unwrap_or_default()));
         }
+
         let written = if config.flush_messages.is_some() || config.flush_ms.is_some() {
             file.append_before_flush(state.size_bytes, &bufs)
         } else {
             file.write_at(state.size_bytes, &bufs)
         };
+
         if let Err(error) = written {
             // Remove the partial write, so that neither readers nor recovery treat it as batches.
             let truncated = self.truncate_file();
@@ -269,11 +281,13 @@ impl Segment {
             }
             return Err(error).context("write to", self.path());
         }
+
         for batch in batches {
             let last_offset = Offset::new(batch.base_offset.get() + i64::from(batch.summary.offset_count) - 1);
             let size_bytes = batch.summary.size_bytes;
             self.index(&mut state, last_offset, batch.summary.max_timestamp, size_bytes, config.index_interval_bytes)?;
         }
+
         *self.state.lock() = state;
         Ok(())
     }
@@ -326,9 +340,11 @@ impl Segment {
     pub(crate) fn pin_files(&self) -> Result<(), StorageError> {
         self.detach_from_journal()?;
         self.file.pin().context("open", self.path())?;
+
         if self.txn_index.file().len() > 0 {
             self.txn_index.file().pin().context("open", self.txn_index.file().path())?;
         }
+
         self.offset_index.file().pin().context("open", self.offset_index.file().path())?;
         self.time_index.file().pin().context("open", self.time_index.file().path())
     }
@@ -342,12 +358,14 @@ impl Segment {
             let path = kind.path(&self.dir, self.base);
             let mut name = path.clone().into_os_string();
             name.push(DELETED);
+
             match self.shared.disk.rename(&path, Path::new(&name)) {
                 Ok(()) => marked.push(PathBuf::from(name)),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => return Err(error).context("rename", &path),
             }
         }
+
         Ok(marked)
     }
 

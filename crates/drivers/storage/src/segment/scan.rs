@@ -138,6 +138,7 @@ impl BatchScanner {
         if remaining == 0 {
             return Ok(Step::End);
         }
+
         let len = HEADER_BYTES.min(usize::try_from(remaining).unwrap_or(usize::MAX));
         let header = match parse_header(self.bytes(position, len, read_bytes)?) {
             Ok(header) => header,
@@ -148,9 +149,11 @@ impl BatchScanner {
             let need = header.size_bytes as usize;
             return Ok(Step::Corrupt { position, reason: BatchError::Incomplete { have, need } });
         }
+
         if let Err(reason) = header.to_summary() {
             return Ok(Step::Corrupt { position, reason });
         }
+
         self.position += u64::from(header.size_bytes);
         Ok(Step::Batch { position, header })
     }
@@ -167,6 +170,7 @@ impl BatchScanner {
             crc = crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes(at))?);
             at += len as u64;
         }
+
         Ok(crc)
     }
 
@@ -181,14 +185,17 @@ impl BatchScanner {
                 if window_bytes > self.window.len() {
                     self.window = vec![0; window_bytes];
                 }
+
                 self.window.truncate(window_bytes);
                 self.window_start = position;
+
                 let mut read = self.file.read_at(position, &mut self.window);
                 if read.is_err() && self.window.len() > len {
                     // Only the read-ahead may have met a bad sector.
                     self.window.truncate(len);
                     read = self.file.read_at(position, &mut self.window);
                 }
+
                 self.window.truncate(*read.as_ref().unwrap_or(&0));
                 read?;
                 0

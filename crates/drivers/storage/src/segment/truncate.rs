@@ -19,13 +19,16 @@ impl Segment {
         // is found there, the index may be corrupt, so scan from the start.
         let mut cursor = self.cursor()?;
         cursor.seek(Offset::new(offset.get() - 1))?;
+
         let last = match last_before(cursor, offset)? {
             None => last_before(self.cursor()?, offset)?,
             found => found,
         };
+
         let current = self.state();
         let empty = SegmentState { created_at: current.created_at, ..SegmentState::empty(self.base) };
         let Some(last) = last else { return Ok(empty) };
+
         let index = &self.offset_index;
         let indexed_at = index.floor_position(last.position).context("read", index.file().path())?;
         Ok(SegmentState {

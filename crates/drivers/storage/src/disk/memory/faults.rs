@@ -89,15 +89,18 @@ impl FaultInjector {
         if self.count_down_to_stop(operation) {
             return Err(io::Error::other("the disk has stopped"));
         }
+
         if operation.is_mutation() {
             self.mutations += 1;
         }
+
         if self.fails(operation, path) {
             return Err(io::Error::other("input/output error"));
         }
         if is_planned(&self.plan.full, operation, path) {
             return Err(io::ErrorKind::StorageFull.into());
         }
+
         Ok(())
     }
 

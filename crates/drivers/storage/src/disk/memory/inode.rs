@@ -70,14 +70,17 @@ impl Inode {
         if bytes.is_empty() {
             return;
         }
+
         let start = usize::try_from(position).expect("positions on an in-memory disk fit in usize");
         let end = start + bytes.len();
         if self.written.len() < end {
             resize(&mut self.written, end);
         }
+
         if let Some(dest) = self.written.get_mut(start..end) {
             dest.copy_from_slice(bytes);
         }
+
         self.mark_unflushed(start..end);
         self.modified = now;
     }
@@ -87,6 +90,7 @@ impl Inode {
         let old = self.written.len();
         self.reserved = 0;
         resize(&mut self.written, len);
+
         if len > old {
             self.mark_unflushed(old..len);
         }
@@ -138,6 +142,7 @@ impl Inode {
     pub(super) fn after_power_loss(&self, rng: &mut Rng) -> Self {
         let mut surviving = self.durable.clone();
         let short = self.durable.len().min(self.written.len());
+
         let long = self.durable.len().max(self.written.len());
         let len = match rng.below(4) {
             0 => self.durable.len(),
@@ -145,7 +150,9 @@ impl Inode {
             _ => self.written.len(),
         };
         surviving.resize(len, 0);
+
         let keep_ppm = rng.below(1_000_001);
+
         // Overlapping writes must not split a sector, which the device writes as a whole.
         let mut pending: Vec<Range<usize>> = self.unflushed.iter().chain(&self.failed).cloned().collect();
         pending.sort_unstable_by_key(|range| range.start);
@@ -154,6 +161,7 @@ impl Inode {
             merged.end = if overlaps { merged.end.max(next.end) } else { merged.end };
             overlaps
         });
+
         for range in pending {
             let mut start = range.start;
             while start < range.end {
@@ -164,6 +172,7 @@ impl Inode {
                 start = end;
             }
         }
+
         Self {
             lost: self.lost_ranges(&surviving),
             written: surviving.clone(),
@@ -185,6 +194,7 @@ impl Inode {
         let mut missing: Vec<usize> = falsely_synced.filter(|at| self.written.get(*at) != surviving.get(*at)).collect();
         missing.sort_unstable();
         missing.dedup();
+
         let mut ranges: Vec<Range<usize>> = Vec::new();
         for at in missing {
             match ranges.last_mut().filter(|last| last.end == at) {
@@ -192,6 +202,7 @@ impl Inode {
                 None => ranges.push(at..at + 1),
             }
         }
+
         ranges
     }
 

@@ -109,6 +109,7 @@ impl MemDisk {
     pub fn crash(&self, kind: CrashKind) -> Self {
         let mut state = self.state.lock();
         state.injector.plan.stop_after = Some(0);
+
         let seed = state.injector.rng.next();
         let mut injector = FaultInjector::new(seed);
         let (tree, mut inodes): (Tree, Vec<Inode>) = match kind {
@@ -120,16 +121,20 @@ impl MemDisk {
                 state.inodes.iter().map(|inode| inode.after_power_loss(&mut injector.rng)).collect(),
             ),
         };
+
         let now = state.now;
         drop(state);
+
         // Recount the links: a power loss can restore a removed entry, or keep both the old and the new entry of a
         // rename.
         inodes.iter_mut().for_each(|inode| inode.links = 0);
+
         for file in tree.files_below(0) {
             if let Some(inode) = inodes.get_mut(file) {
                 inode.links += 1;
             }
         }
+
         Self::from_parts(tree, inodes, injector, now)
     }
 
@@ -215,6 +220,7 @@ impl Disk for MemDisk {
         let mut guard = self.state.lock();
         let state = &mut *guard;
         state.injector.check(Operation::Open, path)?;
+
         let inode = match state.tree.find(path) {
             Ok(Node::File(inode)) => {
                 if mode == FileMode::CreateEmpty && state.inode(inode).len() > 0 {
@@ -229,6 +235,7 @@ impl Disk for MemDisk {
                 if matches!(mode, FileMode::Read | FileMode::Uncached | FileMode::Write) {
                     return Err(error);
                 }
+
                 state.injector.check(Operation::Create, path)?;
                 let inode = state.inodes.len();
                 state.tree.put(path, Node::File(inode))?;
@@ -237,6 +244,7 @@ impl Disk for MemDisk {
             }
             Err(error) => return Err(error),
         };
+
         Ok(Arc::new(MemFile {
             state: Arc::clone(&self.state),
             inode,
@@ -248,6 +256,7 @@ impl Disk for MemDisk {
     fn file_len(&self, path: &Path) -> io::Result<u64> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Read, path)?;
+
         match state.tree.find(path)? {
             Node::File(inode) => Ok(state.inode(inode).len()),
             Node::Dir(_) => Err(is_a_directory()),
@@ -257,6 +266,7 @@ impl Disk for MemDisk {
     fn modified(&self, path: &Path) -> io::Result<Timestamp> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Read, path)?;
+
         match state.tree.find(path)? {
             Node::File(inode) => Ok(state.inode(inode).modified),
             Node::Dir(_) => Err(is_a_directory()),
@@ -274,9 +284,11 @@ impl Disk for MemDisk {
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Remove, path)?;
+
         if matches!(state.tree.find(path)?, Node::Dir(_)) {
             return Err(is_a_directory());
         }
+
         let removed = state.tree.remove(path)?;
         state.unlink(Some(removed));
         Ok(())
@@ -293,6 +305,7 @@ impl Disk for MemDisk {
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
         state.injector.check(Operation::SyncDir, path)?;
+
         if !state.injector.lies(Operation::SyncDir, path) {
             state.tree.sync(path)?;
         }
@@ -305,6 +318,7 @@ impl Disk for MemDisk {
         if state.locked.iter().any(|held| held == path) {
             return Err(io::ErrorKind::WouldBlock.into());
         }
+
         state.locked.push(path.to_owned());
         Ok(Box::new(MemLock { state: Arc::clone(&self.state), path: path.to_owned() }))
     }
@@ -327,11 +341,13 @@ impl DiskFile for MemFile {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> io::Result<usize> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Read, &self.path)?;
+
         let inode = state.inode(self.inode);
         let end = position.saturating_add(buffer.len() as u64);
         if inode.bad_sectors.iter().any(|bad| bad.start < end && position < bad.end) {
             return Err(io::Error::other("input/output error"));
         }
+
         let len = inode.read(position, buffer);
         state.read_bytes += len as u64;
         Ok(len)
@@ -341,15 +357,18 @@ impl DiskFile for MemFile {
         self.check_writable()?;
         let mut bytes = Vec::with_capacity(bufs.iter().map(|buf| buf.len()).sum());
         bufs.iter().for_each(|buf| bytes.extend_from_slice(buf));
+
         let mut state = self.state.lock();
         let result = state.injector.check_write(&self.path, bytes.len());
         let free = state.free_bytes();
+
         let now = state.now;
         let allocated = state.inode(self.inode).allocated_bytes();
         let growth = (position + bytes.len() as u64).saturating_sub(allocated);
         let fits = bytes.len().saturating_sub(usize::try_from(growth.saturating_sub(free)).unwrap_or(usize::MAX));
         let allowed = result.as_ref().map_or_else(|torn| torn.written, |()| bytes.len()).min(fits);
         state.inode(self.inode).write(position, bytes.get(..allowed).unwrap_or_default(), now);
+
         match result {
             Err(torn) => Err(torn.error),
             Ok(()) if allowed < bytes.len() => Err(io::ErrorKind::StorageFull.into()),
@@ -361,6 +380,7 @@ impl DiskFile for MemFile {
         self.check_writable()?;
         let mut state = self.state.lock();
         state.injector.check(Operation::Write, &self.path)?;
+
         let now = state.now;
         state.inode(self.inode).set_len(len_bytes, now);
         Ok(())
@@ -370,10 +390,12 @@ impl DiskFile for MemFile {
         self.check_writable()?;
         let mut state = self.state.lock();
         state.injector.check(Operation::Write, &self.path)?;
+
         let growth = len_bytes.saturating_sub(state.inode(self.inode).allocated_bytes());
         if growth > state.free_bytes() {
             return Err(io::ErrorKind::StorageFull.into());
         }
+
         state.inode(self.inode).reserve(len_bytes);
         Ok(())
     }
@@ -388,11 +410,13 @@ impl DiskFile for MemFile {
             }
             return Err(error);
         }
+
         if state.injector.lies(Operation::Sync, &self.path) {
             state.inode(self.inode).fake_sync();
         } else {
             state.inode(self.inode).sync();
         }
+
         Ok(())
     }
 

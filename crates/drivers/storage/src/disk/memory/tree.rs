@@ -70,6 +70,7 @@ impl Tree {
                 }
             };
         }
+
         Ok(())
     }
 
@@ -95,6 +96,7 @@ impl Tree {
         {
             return Err(io::ErrorKind::DirectoryNotEmpty.into());
         }
+
         let (from_dir, from_name) = self.find_parent(from)?;
         let (to_dir, to_name) = self.find_parent(to)?;
         if from_dir == to_dir {
@@ -103,6 +105,7 @@ impl Tree {
             self.apply(to_dir, Change::Put(to_name, node));
             self.apply(from_dir, Change::Remove(from_name));
         }
+
         Ok(replaced)
     }
 
@@ -139,6 +142,7 @@ impl Tree {
                     change.apply(&mut entries);
                 }
             }
+
             Dir { durable: entries.clone(), entries, unflushed: Vec::new() }
         };
         Self { dirs: self.dirs.iter().map(recover).collect() }
@@ -198,6 +202,7 @@ fn names(path: &Path) -> io::Result<Vec<String>> {
             Component::ParentDir | Component::Prefix(_) => return Err(io::ErrorKind::InvalidInput.into()),
         }
     }
+
     Ok(names)
 }
 

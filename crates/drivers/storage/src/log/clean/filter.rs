@@ -57,11 +57,13 @@ impl RecordFilter {
         if header.base_offset >= self.end() {
             return Ok(FilterResult::Unchanged);
         }
+
         if kind != BatchKind::Committed {
             // Committed batches are validated below, when their records are filtered. Verify the CRC of all other
             // batches here.
             BatchView::parse(batch).and_then(|view| view.check_crc()).map_err(|error| error.to_string())?;
         }
+
         let is_needed = || self.is_needed(log, header, is_end);
         let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
         match (kind, header.delete_horizon()) {
@@ -91,6 +93,7 @@ impl RecordFilter {
     ) -> Result<FilterResult, String> {
         let horizon = header.delete_horizon();
         let mut kept = 0_usize;
+
         let mut tombstones = 0_usize;
         let mut all = 0_usize;
         each_record(batch, |record| {
@@ -100,12 +103,14 @@ impl RecordFilter {
                 tombstones += usize::from(record.value.is_none());
             }
         })?;
+
         if kept == 0 {
             return Ok(remove_records(header, is_needed));
         }
         if kept == all && (tombstones == 0 || horizon.is_some()) {
             return Ok(FilterResult::Unchanged);
         }
+
         let new_horizon = if horizon.is_none() && tombstones > 0 { Some(self.delete_horizon) } else { horizon };
         rebuild(header, batch, new_horizon, |record| self.should_retain(record, horizon)).map(FilterResult::Rewritten)
     }

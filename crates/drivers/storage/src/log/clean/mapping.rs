@@ -34,21 +34,25 @@ impl Mapping {
                 if found.header.next_offset() <= *first_dirty {
                     continue;
                 }
+
                 if offset_map.is_full() && offset_map.end > *first_dirty {
                     return Ok(Progress::Done);
                 }
                 if budget.is_exhausted() {
                     return Ok(Progress::Paused);
                 }
+
                 let batch = scan.load(log, &cursor, &found, budget)?;
                 let kind = scan.classify(log, sealed, &found, &batch)?;
                 offset_map
                     .insert_batch(&found.header, &batch, kind)
                     .map_err(|reason| corrupt_batch(&sealed.segment, &found, &reason))?;
             }
+
             offset_map.end = sealed.next_base;
             scan.move_to(scan.segment + 1);
         }
+
         Ok(Progress::Done)
     }
 }

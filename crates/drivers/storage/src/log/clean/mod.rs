@@ -106,6 +106,7 @@ impl Log {
             paused.abandon();
             return Ok(CleanReport::default());
         }
+
         let mut budget = Budget { used_bytes: 0, max_bytes: job.max_io_bytes };
         let report = match self.advance_round(&mut paused, self.first_dirty(cleaned_to()), job, &mut budget, save) {
             Err(error)
@@ -127,6 +128,7 @@ impl Log {
         save: impl Fn(Offset) -> Result<(), StorageError>,
     ) -> Result<CleanReport, StorageError> {
         self.check_not_aborted()?;
+
         let round = match paused.0.take() {
             Some(round) => *round,
             None => match self.select_segments(first_dirty, job.now)? {
@@ -140,6 +142,7 @@ impl Log {
                 }
             },
         };
+
         let mut rewriting = match round {
             Round::Mapping(mut mapping) => match mapping.advance(self, budget)? {
                 Progress::Paused => return Ok(paused.pause(Round::Mapping(mapping))),
@@ -147,10 +150,13 @@ impl Log {
             },
             Round::Rewriting(rewriting) => rewriting,
         };
+
         if rewriting.advance(self, budget)? == Progress::Paused {
             return Ok(paused.pause(Round::Rewriting(rewriting)));
         }
+
         save(rewriting.stats.first_dirty_offset)?;
+
         // Request another round, because this round may have stopped early when its offset map filled up.
         Ok(CleanReport { cleaned: Some(rewriting.stats), next_check_in_ms: Some(0), ..CleanReport::default() })
     }
@@ -167,8 +173,10 @@ impl Log {
             // its records had replaced committed ones.
             self.flush(self.offsets().high_watermark)?;
         }
+
         save(mapping.first_dirty)?;
         self.record_compaction()?;
+
         let filter = RecordFilter::new(self, mapping.offset_map, now, self.config().delete_retention_ms);
         Ok(Rewriting::new(self, mapping.segments, filter))
     }

@@ -43,6 +43,7 @@ impl OffsetMap {
                 }
             })?;
         }
+
         self.end = header.next_offset();
         Ok(())
     }

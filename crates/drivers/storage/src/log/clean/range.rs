@@ -60,6 +60,7 @@ impl Log {
             let _writer = self.writer.lock();
             self.segments_from(self.offsets().start)
         };
+
         let upper = self.last_stable_offset().min(self.checkpoint_offset());
         let lag_ms = self.config().min_compaction_lag_ms;
         let mut sealed = Vec::new();
@@ -68,14 +69,17 @@ impl Log {
                 // A transaction marker, replication or a flush can raise `upper` at any time, so request another check.
                 return Ok((sealed, Some(now)));
             }
+
             if lag_ms > 0 && next.base > first_dirty {
                 let cleanable_at = segment.largest_timestamp()?.get().saturating_add(lag_ms);
                 if now.get() < cleanable_at {
                     return Ok((sealed, Some(Timestamp::new(cleanable_at))));
                 }
             }
+
             sealed.push(SealedSegment { segment: Arc::clone(segment), next_base: next.base });
         }
+
         Ok((sealed, None))
     }
 
@@ -100,6 +104,7 @@ impl Log {
                 oldest = Some(first);
             }
         }
+
         Ok(oldest.map(|oldest| Timestamp::new(oldest.get().saturating_add(lag_ms))))
     }
 
@@ -110,23 +115,28 @@ impl Log {
         while let Some(first) = segments.first() {
             let mut size_bytes = 0;
             let mut entries = 0;
+
             let mut count = 0;
             let max_count = self.shared.open_files.max_merged_segments();
             for SealedSegment { segment, next_base } in segments.iter().take(max_count) {
                 size_bytes += segment.size_bytes();
                 entries += segment.offset_index.file().len().max(segment.time_index.file().len()) + 1;
+
                 let fits = size_bytes <= u64::from(config.segment_bytes)
                     && entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
                     && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET;
                 if !fits {
                     break;
                 }
+
                 count += 1;
             }
+
             let (group, rest) = segments.split_at(count.max(1));
             groups.push(group);
             segments = rest;
         }
+
         groups
     }
 }

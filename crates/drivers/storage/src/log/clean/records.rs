@@ -12,12 +12,14 @@ const MAX_REBUILT_BYTES: usize = 2_000_000_000;
 pub(super) fn each_record(batch: &[u8], mut visit: impl FnMut(&Record<'_>)) -> Result<(), String> {
     let view = BatchView::parse(batch).map_err(|error| error.to_string())?;
     view.check_crc().map_err(|error| error.to_string())?;
+
     let header = *view.header();
     let body = body(batch)?;
     let count = usize::try_from(header.record_count).unwrap_or(0);
     if body.len().saturating_add(count.saturating_mul(MAX_GROWTH_BYTES)) > MAX_REBUILT_BYTES {
         return Err("its records are too large to rewrite".to_owned());
     }
+
     let mut next = header.base_offset;
     for record in RecordIter::new(&header, &body) {
         let record = record.map_err(|error| error.to_string())?;
@@ -27,9 +29,11 @@ pub(super) fn each_record(batch: &[u8], mut visit: impl FnMut(&Record<'_>)) -> R
                 record.offset
             ));
         }
+
         next = record.offset.next();
         visit(&record);
     }
+
     Ok(())
 }
 

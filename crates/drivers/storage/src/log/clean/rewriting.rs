@@ -42,17 +42,21 @@ impl Rewriting {
                 Some(output) => output,
                 None => Output::create(log, first.segment.base)?,
             };
+
             // Merging segments is a change even if every batch is retained.
             output.is_changed |= group.len() > 1;
+
             let progress = self.write_group(log, &group, &mut output, budget).inspect_err(|_| output.abandon())?;
             if progress == Progress::Paused {
                 self.output = Some(output);
                 self.groups.push_front(group);
                 return Ok(Progress::Paused);
             }
+
             self.stats.segments_before += u32::try_from(group.len()).unwrap_or(u32::MAX);
             self.stats.segments_after += 1;
             self.stats.size_bytes_before += group.iter().map(|sealed| sealed.segment.size_bytes()).sum::<u64>();
+
             if output.is_changed {
                 output.finish().inspect_err(|_| output.abandon())?;
                 self.stats.size_bytes_after += output.size_bytes();
@@ -61,8 +65,10 @@ impl Rewriting {
                 self.stats.size_bytes_after += first.segment.size_bytes();
                 output.discard()?;
             }
+
             self.scan.move_to(0);
         }
+
         Ok(Progress::Done)
     }
 
@@ -88,8 +94,10 @@ impl Rewriting {
                 if budget.is_exhausted() {
                     return Ok(Progress::Paused);
                 }
+
                 let batch = scan.load(log, &cursor, &found, budget)?;
                 let corrupt = |reason: String| corrupt_batch(&sealed.segment, &found, &reason);
+
                 // Batches beyond the offset map are not filtered, but they must still be classified, so that aborted
                 // transactions keep their index entries (KAFKA-13727).
                 let kind = scan.classify(log, sealed, &found, &batch)?;
@@ -97,8 +105,10 @@ impl Rewriting {
                 let result = filter.filter_batch(log, &found.header, &batch, kind, is_end).map_err(corrupt)?;
                 write_batch(&batch, kind, &result, output, budget)?;
             }
+
             scan.move_to(scan.segment + 1);
         }
+
         Ok(Progress::Done)
     }
 }
@@ -114,6 +124,7 @@ fn write_batch(
         output.write_aborted(entry)?;
     }
     output.is_changed |= !matches!(result, FilterResult::Unchanged);
+
     let retained: &[u8] = match result {
         FilterResult::Unchanged => batch,
         FilterResult::Rewritten(rest) => rest,

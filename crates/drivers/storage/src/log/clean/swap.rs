@@ -31,40 +31,51 @@ impl Log {
     pub(super) fn swap(&self, group: &[SealedSegment], output: &Output, next_base: Offset) -> Result<(), StorageError> {
         let Some(SealedSegment { segment: first, .. }) = group.first() else { return Ok(()) };
         let base = first.base;
+
         // This extent holds whether or not a crash rolls the swap back.
         let either = Extent { base, end: next_base, size_bytes: first.size_bytes().min(output.size_bytes()) };
         self.shrink_bounds(&|bounds| bounds.replace(either)).inspect_err(|_| output.abandon())?;
         self.mark_modified();
+
         for SealedSegment { segment, .. } in group {
             // Keep the old files open for current readers. This also invalidates the segment's journal entries, so that
             // journal replay cannot overwrite the new segment with old data.
             segment.pin_files()?;
         }
+
         if output.has_dropped_marker {
             self.remove_snapshots_with_open_transactions(next_base)?;
         }
+
         if output.has_txn_index() {
             // Persist both `.cleaned` names first. Otherwise a crash could leave one `.swap` file without the other
             // file, and recovery would treat the incomplete swap as committed.
             self.sync_dir(&self.dir)?;
             self.rename_to_swap(FileKind::TransactionIndex, base)?;
         }
+
         self.rename_to_swap(FileKind::Log, base)?;
         self.sync_dir(&self.dir)?;
+
         let sources: Vec<Offset> = group.iter().map(|sealed| sealed.segment.base).collect();
         complete(self.disk(), &self.dir, base, &sources)?;
+
         if output.has_txn_index() {
             install(self.disk(), &self.dir, FileKind::TransactionIndex, base)?;
         }
+
         let (segment, _) = Segment::load(&self.shared, &self.dir, base, next_base)?;
         self.grow_bounds(&|bounds| bounds.replace(segment.extent(next_base)))?;
+
         let indexed = segment.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
         segment.close_indexes();
+
         let mut segments = self.segments.write();
         let from = segments.partition_point(|segment| segment.base < base);
         let to = segments.partition_point(|segment| segment.base < next_base);
         segments.splice(from..to, [segment.into()]);
         self.removals.fetch_add(1, Ordering::AcqRel);
+
         // The new segment is installed even if the disk is too full for its indexes, because the source segments are
         // already deleted.
         indexed
@@ -92,6 +103,7 @@ impl Log {
                     .context("remove", &path)?;
             }
         }
+
         self.sync_dir(&self.dir)
     }
 }
@@ -108,11 +120,14 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
                 found.push((base, kind));
             }
         }
+
         found.sort_unstable();
         found
     };
+
     let cleaned = with_suffix(CLEANED);
     let mut swaps = with_suffix(SWAP);
+
     // Apache Kafka renames a segment's files one by one, so a swap is committed only if no `.cleaned` file remains at
     // or below its base offset.
     let committed_count = match cleaned.first() {
@@ -121,17 +136,21 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
     };
     let undone = swaps.split_off(committed_count);
     let has_swaps = !undone.is_empty() || !swaps.is_empty();
+
     for (base, kind) in undone {
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), SWAP))?;
     }
+
     if has_swaps {
         // This sync also persists any renames that the crashed process left unsynced. The following steps rely on those
         // renames.
         disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)?;
     }
+
     for (base, kind) in cleaned {
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), CLEANED))?;
     }
+
     for (base, _) in swaps.iter().filter(|(_, kind)| *kind == FileKind::Log) {
         let end = end_offset_of(disk, &append_suffix(&FileKind::Log.path(dir, *base), SWAP), *base)?;
         // Even an empty output replaces the segment at its base offset.
@@ -140,6 +159,7 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         sources.retain(|at| replaced.contains(at));
         complete(disk, dir, *base, &sources)?;
     }
+
     for (base, kind) in swaps.into_iter().filter(|(_, kind)| *kind != FileKind::Log) {
         if kind == FileKind::TransactionIndex {
             install(disk, dir, kind, base)?;
@@ -148,6 +168,7 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
             remove_if_exists(disk, &append_suffix(&kind.path(dir, base), SWAP))?;
         }
     }
+
     Ok(())
 }
 
@@ -168,6 +189,7 @@ fn complete(disk: &dyn Disk, dir: &Path, base: Offset, sources: &[Offset]) -> Re
             }
         }
     }
+
     // Persist the removals first, so that a crash cannot leave an old index next to the new segment.
     disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)?;
     install(disk, dir, FileKind::Log, base)
@@ -190,6 +212,7 @@ fn end_offset_of(disk: &dyn Disk, path: &Path, base: Offset) -> Result<Offset, S
     let file = disk.open(path, FileMode::Read).context("open", path)?;
     let len = file.len().context("stat", path)?;
     let mut scanner = BatchScanner::new(file, 0, len);
+
     let mut end = base;
     loop {
         match scanner.next_header().context("read", path)? {

@@ -72,6 +72,7 @@ impl TransactionTracker {
         if !header.attributes.is_transactional() {
             return Ok(BatchKind::Committed);
         }
+
         let Some(id) = header.producer_id else { return Ok(BatchKind::Committed) };
         let next_abort = self.aborted.range((id, header.base_offset)..).next().map(|(_, entry)| entry);
         if next_abort.is_some_and(|entry| entry.producer_id == id && entry.first_offset <= header.base_offset) {
@@ -90,10 +91,12 @@ impl TransactionTracker {
             ControlBatch::Other => return Ok(BatchKind::OtherControl),
         };
         let Some(indexed) = self.ongoing.remove(&id) else { return Ok(BatchKind::MarkerWithoutData) };
+
         let entry = self.aborted.get(&(id, offset)).copied();
         if indexed != result || entry.is_some() != (result == TransactionResult::Abort) {
             return Err(format!("the marker of producer {id} at offset {offset} contradicts the transaction index"));
         }
+
         Ok(BatchKind::Marker(entry))
     }
 }

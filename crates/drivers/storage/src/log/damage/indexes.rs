@@ -58,8 +58,10 @@ impl IndexCheck {
             self.max_distance = self.max_distance.max(Some(batch.position - self.indexed_position));
             self.indexed_position = batch.position;
         }
+
         self.unindexed_bytes = batch.position - self.indexed_position;
         self.newest = self.newest.max(batch.header.max_timestamp);
+
         while let Some(entry) = self.times.next_if(|entry| entry.offset < batch.header.next_offset()) {
             self.is_valid &= entry.timestamp == self.newest && entry.offset >= batch.header.base_offset;
             self.newest_indexed = entry.timestamp;
@@ -69,6 +71,7 @@ impl IndexCheck {
     /// Checks, after the last batch, that no entry is left over and that the indexes of a sealed segment are complete.
     pub(super) fn finish(&mut self, is_sealed: bool, index_interval_bytes: u32) {
         self.is_valid &= self.offsets.peek().is_none() && self.times.peek().is_none();
+
         // Apache Kafka measures the distance to the next entry from zero after a restart, so allow for more.
         let usual_distance = self.max_distance.unwrap_or(MAX_APPEND_BYTES);
         if is_sealed {

@@ -45,6 +45,7 @@ impl Log {
     pub(crate) fn examine(&self, save: SaveCheckpoint<'_>) -> Result<Option<String>, StorageError> {
         let mut paused_round = self.cleaning.lock();
         self.check_not_aborted()?;
+
         if let Some(segment) = self.first_suspect() {
             paused_round.abandon();
             let rebuilt = self.examine_segment(&segment, save)?;
@@ -52,11 +53,13 @@ impl Log {
             segment.update_trust(TrustEvent::Scanned);
             return Ok(rebuilt);
         }
+
         let damage = self.derived().damage();
         if !damage.ranges.is_empty() {
             return Ok(None);
         }
         let Some(from) = damage.rebuild_from else { return Ok(None) };
+
         paused_round.abandon();
         self.rebuild_segment(from)
     }
@@ -94,6 +97,7 @@ impl Log {
     pub(super) fn expected(&self, segment: &Segment) -> Expected {
         let state = segment.state();
         let allows_gaps = self.allows_gaps_in(segment.base);
+
         // Apache Kafka's compaction can remove the last batches of a segment, so a gap there is not damage by itself.
         let is_end_exact = (!allows_gaps || segment.trust().is_marked())
             && state.next_offset.get() - segment.base.get() <= MAX_RELATIVE_OFFSET + 1;
@@ -111,6 +115,7 @@ impl Log {
         if is_right || (header.leader_epoch.is_none() && header.record_count == 0) {
             return false;
         }
+
         let _writer = self.writer.lock();
         let offsets = offsets();
         self.derived.update_epochs(|epochs| epochs.correct(epoch, &offsets));
@@ -150,21 +155,26 @@ impl Log {
         old.pin_files()?;
         remove_indexes(self.disk(), &self.dir, old.base)?;
         change()?;
+
         let (new, _) = Segment::load(&self.shared, &self.dir, old.base, next_base).map_err(failed_midway)?;
         let is_damaged = !damage.is_empty();
         new.update_health(|health| health.damage = damage);
+
         if old.trust().is_marked() {
             new.update_trust(TrustEvent::Marked);
         }
         if !is_damaged && next_base <= self.checkpoint_offset() {
             self.grow_bounds(&|bounds| bounds.replace(new.extent(next_base)))?;
         }
+
         let indexed = new.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
         let indexed = indexed.and_then(|()| new.set_marked(is_damaged));
         new.close_indexes();
+
         if indexed.is_err() {
             new.suspect_anywhere();
         }
+
         let mut segments = self.segments.write();
         let at = segments.partition_point(|segment| segment.base < old.base);
         segments.splice(at..=at, [Arc::new(new)]);

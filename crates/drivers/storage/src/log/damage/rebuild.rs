@@ -52,15 +52,18 @@ impl Log {
         let segments = self.segments_from(from);
         let segment = segments.first().expect("an open log always has a segment");
         let next_base = self.roll_past(segment, &writer)?;
+
         // Appends and checkpoints have to wait only for the last step, because they use the producer state.
         let locks = (segments.len() == 1).then_some((flushing, writer));
         let Some(mut producers) = self.producers_at(segment.base)? else { return Ok(None) };
         if let Some(next_base) = next_base {
             let mut entries = Vec::new();
             replay(&mut producers, &segments, segment.base..next_base, |entry| entries.extend(entry.encode()))?;
+
             if segment.is_suspect() {
                 return Ok(None);
             }
+
             self.replace_snapshots(segment.base, next_base, &producers)?;
             let path = FileKind::TransactionIndex.path(&self.dir, segment.base);
             self.reload(segment, next_base, Vec::new(), || {
@@ -70,6 +73,7 @@ impl Log {
                 replace_file(self.disk(), &path, &entries).context("write", &path)
             })?;
         }
+
         if locks.is_none() {
             self.derived.update_damage(|damage| {
                 // A read may have requested a rebuild of an earlier segment in the meantime.
@@ -78,8 +82,10 @@ impl Log {
                     damage.rebuild_from = next_base;
                 }
             });
+
             return Ok(None);
         }
+
         coverage::REPAIR_REBUILDS_PRODUCER_STATE.hit();
         let high_watermark = self.offsets().high_watermark;
         self.derived.update_producers(|current| {
@@ -87,6 +93,7 @@ impl Log {
             producers.prune_completed_transactions(high_watermark);
             *current = producers;
         });
+
         remove_if_exists(self.disk(), &self.file(REBUILD_MARKER))?;
         self.derived.update_damage(|damage| damage.rebuild_from = None);
         Ok(Some(format!("the transaction indexes and the producer state of {}", self.dir.display())))
@@ -99,10 +106,12 @@ impl Log {
         if is_first || self.derived().has_damage() || self.disk().file_len(&path).is_err() {
             return Ok(false);
         }
+
         let is_readable = || producer_snapshot::read(self.disk(), &path).is_ok_and(|table| table.is_some());
         if is_readable() {
             return Ok(false);
         }
+
         // Wait for a checkpoint that is writing this snapshot.
         let _flushing = self.flushing.write();
         Ok(!is_readable())
@@ -132,6 +141,7 @@ impl Log {
         for offset in offsets.into_iter().filter(|offset| base < *offset && *offset < end) {
             remove_if_exists(self.disk(), &FileKind::ProducerSnapshot.path(&self.dir, offset))?;
         }
+
         let path = FileKind::ProducerSnapshot.path(&self.dir, end);
         replace_file(self.disk(), &path, &Snapshot::from_table(producers).encode()).context("write", &path)
     }

@@ -40,23 +40,28 @@ impl Log {
         self.check_not_aborted()?;
         paused_round.abandon();
         self.publish_damage();
+
         let find = |segment: &Arc<Segment>| {
             let all = segment.health().damage;
             let at = all.iter().position(|damage| damage.offsets.start == job.from)?;
             Some((Arc::clone(segment), all, at))
         };
         let Some((segment, mut all, at)) = self.segments.read().iter().find_map(find) else { return Ok(0) };
+
         if self.config().cleanup_policy.compact || starts_with_gap(&job.records) {
             // The source may have compacted records that this replica has not.
             self.record_compaction()?;
         }
+
         let mut after = all.split_off(at);
         let (damage, replacement) = self.match_batches(&segment, &mut after, &job.records);
         if replacement.next_offset == damage.offsets.start && !damage.offsets.is_empty() {
             return Ok(0);
         }
         let Some(next_base) = self.seal(&segment, save)? else { return Ok(0) };
+
         segment.set_marked(true)?;
+
         // The transaction index still fits if the same batches come back.
         let is_transactional = replacement.headers.iter().any(|header| header.attributes.is_transactional());
         if is_transactional
@@ -64,15 +69,18 @@ impl Log {
         {
             self.request_rebuild(segment.base)?;
         }
+
         if self.space_for(&segment, &damage) < replacement.len() && damage.bytes.start > 0 {
             return self.split(&segment, all, damage).and_then(|()| {
                 drop(paused_round);
                 self.repair(job, save)
             });
         }
+
         for header in &replacement.headers {
             self.correct_epoch(header);
         }
+
         self.write(&segment, next_base, (all, damage, after), &replacement).map(|()| replacement.len())
     }
 
@@ -85,16 +93,19 @@ impl Log {
             if self.replacement(segment, &offsets, records, u64::MAX).next_offset < offsets.end {
                 break;
             }
+
             let next = ranges.remove(0);
             damage.bytes.end = next.bytes.end;
             damage.offsets.end = next.offsets.end;
             damage.is_unreadable |= next.is_unreadable;
         }
+
         let mut replacement = self.replacement(segment, &damage.offsets, records, self.space_for(segment, &damage));
         if self.allows_gaps_in(segment.base) && replacement.restores_all_of(segment, &damage) {
             // Compaction has removed the other offsets. The replicas that could confirm this may be damaged there too.
             replacement.next_offset = damage.offsets.end;
         }
+
         let end = damage.offsets.end;
         let last = replacement.headers.last().map(BatchHeader::next_offset);
         let ends_with_gap = replacement.next_offset == end && last.unwrap_or(damage.offsets.start) < end;
@@ -102,6 +113,7 @@ impl Log {
             // Like compaction, end the segment with a batch, which shows that the file is complete.
             self.fill(&mut replacement, &(Offset::new(end.get() - 1)..end));
         }
+
         (damage, replacement)
     }
 
@@ -129,9 +141,11 @@ impl Log {
             }
             replacement.next_offset = replacement.next_offset.max(gap.end);
         };
+
         if offsets.end <= log_start {
             skip_to(&mut replacement, offsets.end);
         }
+
         // A Kafka broker does not verify what it sends, and the CRC does not cover the leader epoch.
         let epoch_at = |offset| self.derived().with_epochs(|epochs| epochs.epoch_at(offset));
         let lowest = epoch_at(Offset::new(offsets.start.get() - 1));
@@ -145,15 +159,18 @@ impl Log {
             }
             batch.check_crc().is_ok()
         };
+
         for batch in batches(records).map_while(Result::ok).take_while(is_intact) {
             let header = *batch.header();
             if allows_gaps || header.base_offset <= log_start {
                 skip_to(&mut replacement, header.base_offset);
             }
+
             let is_full = replacement.len() > 0 && replacement.len() + u64::from(header.size_bytes) > max_bytes;
             if replacement.next_offset == offsets.end || header.base_offset > replacement.next_offset || is_full {
                 break;
             }
+
             let is_filler = header.record_count == 0 && header.producer_id.is_none();
             if is_filler && (header.base_offset < replacement.next_offset || header.next_offset() > offsets.end) {
                 skip_to(&mut replacement, header.next_offset());
@@ -171,6 +188,7 @@ impl Log {
                 break;
             }
         }
+
         replacement
     }
 
@@ -190,9 +208,11 @@ impl Log {
         let next = Segment::create(&self.shared, &self.dir, base)?;
         next.assume_end(end);
         next.update_health(|health| health.damage = vec![Damage { bytes: 0..0, ..missing }]);
+
         let marked = next.set_marked(true);
         segment.assume_end(base);
         segment.update_health(|health| health.damage.clone_from(&before));
+
         let mut segments = self.segments.write();
         let at = segments.partition_point(|segment| segment.base < base);
         segments.insert(at, Arc::new(next));
@@ -215,6 +235,7 @@ impl Log {
         let is_last = damage.bytes.end == size_bytes;
         let fits =
             is_last || if is_complete { written_end == damage.bytes.end } else { written_end < damage.bytes.end };
+
         // In the middle of a file, some bytes must stand for the rest of the range. A gap alone could pass for the work
         // of compaction.
         let rest_end = match (is_complete || is_last, fits) {
@@ -222,12 +243,14 @@ impl Log {
             (false, true) => damage.bytes.end,
             (false, false) => written_end + HEADER_BYTES as u64,
         };
+
         let rest = Damage {
             bytes: written_end..rest_end,
             offsets: replacement.next_offset..damage.offsets.end,
             is_unreadable: false,
             ..damage.clone()
         };
+
         let moved = |position: u64| position - damage.bytes.end + rest_end;
         let after = after.into_iter().map(|it| Damage { bytes: moved(it.bytes.start)..moved(it.bytes.end), ..it });
         let remaining: Vec<Damage> = before.into_iter().chain((!is_complete).then_some(rest)).chain(after).collect();
@@ -237,22 +260,28 @@ impl Log {
                 if fits && !is_last { (written_end, 0) } else { (damage.bytes.end, rest_end - written_end) };
             let mut bytes = replacement.bytes.clone();
             bytes.extend((0..padding).map(|_| 0));
+
             let range = damage.bytes.start..replaced;
             let copy = write_copy(self.disk(), path, &*segment.file()?, size_bytes, &range, &bytes)?;
             return self.reload(segment, next_base, remaining, || install_copy(self.disk(), &self.dir, &copy, path));
         }
+
         coverage::REPAIR_WRITES_IN_PLACE.hit();
         segment.detach_from_journal()?;
+
         let file = self.disk().open(path, FileMode::Write).context("open", path)?;
         let written = file.write_at(damage.bytes.start, &[IoSlice::new(&replacement.bytes)]);
         let written = written.and_then(|()| if is_last { file.set_len(written_end) } else { Ok(()) });
+
         // A write that fails halfway has restored some batches too, and the next scan counts on them.
         let flushed = file.sync_data().map_err(into_fatal).context("flush", path);
         flushed.and(written.context("write to", path))?;
+
         if is_complete {
             // The indexes omit the restored batches until the segment has been reloaded, which can fail.
             segment.suspect_anywhere();
         }
+
         segment.extend_over_damage(moved(size_bytes), next_base);
         segment.update_health(|health| health.damage.clone_from(&remaining));
         self.publish_damage();
@@ -278,6 +307,7 @@ impl Replacement {
         if !fits {
             return false;
         }
+
         let Some(last) = self.headers.last() else { return false };
         let position = end - u64::from(last.size_bytes);
         let mut stored = [0; HEADER_BYTES];

@@ -62,23 +62,27 @@ impl LogScrubber {
     pub(crate) fn advance(&mut self, log: &Log, max_bytes: u64) -> Result<u64, StorageError> {
         let _cleaning = log.cleaning.lock();
         log.check_not_aborted()?;
+
         let changes = log.changes();
         let previous = std::mem::replace(&mut self.changes, changes);
         if previous != changes {
             self.transactions = TransactionCheck::default();
         }
+
         let segments = {
             // Wait for an append in progress, because the segments that it creates may still be rolled back.
             let _writer = log.writer.lock();
             log.segments_from(self.next_offset)
         };
         let segment = segments.first().expect("an open log always has a segment");
+
         let next_offset = segments.get(1).map_or(self.end_offset, |next| next.base);
         let paused = self.scan.take().filter(|scan| previous.0 == changes.0 && Arc::ptr_eq(&scan.segment, segment));
         let is_first_step = paused.is_none();
         let mut scan = paused.unwrap_or_else(|| SegmentScan::new(log, segment));
         let is_missing = segment.is_file_missing()?;
         let read_bytes = if is_missing { 0 } else { scan.advance(log, &mut self.transactions, max_bytes)? };
+
         let known = segment.health().damage;
         let has_changed = !known.starts_with(&scan.damage) || (scan.is_done && known.len() != scan.damage.len());
         if is_missing
@@ -92,16 +96,19 @@ impl LogScrubber {
             self.scan = Some(scan);
             return Ok(read_bytes);
         }
+
         if !scan.is_done {
             self.transactions = TransactionCheck::default();
         }
         self.next_offset = next_offset;
+
         if self.is_done() || scan.has_corrected_epochs {
             ignore_full_disk(log.repair_epochs_file(scan.has_corrected_epochs))?;
         }
         if self.is_done() {
             log.repair_bounds_file()?;
         }
+
         Ok(read_bytes)
     }
 }
@@ -111,6 +118,7 @@ impl SegmentScan {
         let was_active = Arc::ptr_eq(segment, &log.active());
         let indexes = IndexCheck::new(segment);
         let _writer = log.writer.lock();
+
         Self {
             segment: Arc::clone(segment),
             is_active: was_active,
@@ -145,14 +153,17 @@ impl SegmentScan {
                 None => self.is_done = true,
             }
         }
+
         self.at = verifier.boundary();
         if self.is_done && self.damage.is_empty() {
             self.indexes.finish(!self.is_active, log.config().index_interval_bytes);
         }
+
         if let Some(first) = transactions.first_ended() {
             let entries = aborted_in(&log.segments_from(first), first, self.at.next_offset);
             log.check_aborted(transactions, first, entries).map(drop).or_else(ignore_corruption)?;
         }
+
         Ok(self.at.position - start)
     }
 }
@@ -171,6 +182,7 @@ impl Log {
                 segment.update_trust(TrustEvent::Scanned);
             }
         }
+
         Ok(())
     }
 
@@ -183,13 +195,16 @@ impl Log {
         if segment.is_file_missing()? && self.restore_file(segment, save)? {
             return Ok(Some(format!("{} was deleted while it was open", segment.path().display())));
         }
+
         let was_marked = segment.trust().is_marked();
         let scan = self.scan_segment(segment)?;
         ignore_full_disk(self.repair_epochs_file(scan.has_corrected_epochs))?;
+
         let mut rebuilt = Vec::from_iter(scan.has_corrected_epochs.then_some("the leader epochs"));
         if self.has_corrupt_snapshot(segment)? && self.rebuild_snapshot(segment.base)? {
             rebuilt.push("the producer snapshot");
         }
+
         // A segment that was marked has had a repair interrupted, so its indexes may not cover the repaired batches.
         let has_wrong_indexes = !scan.indexes.is_valid || (was_marked && scan.damage.is_empty());
         if has_wrong_indexes || scan.indexes.is_sparse {
@@ -198,9 +213,11 @@ impl Log {
                 None => segment.set_marked(false)?,
             }
         }
+
         if has_wrong_indexes {
             rebuilt.push("the indexes");
         }
+
         Ok((!rebuilt.is_empty()).then(|| format!("{} of {}", rebuilt.join(" and "), segment.path().display())))
     }
 
@@ -212,6 +229,7 @@ impl Log {
             self.check_not_aborted()?;
             scan.advance(self, &mut transactions, ABORT_CHECK_BYTES)?;
         }
+
         // Failed reads are damage only if the device still works.
         if !segment.is_file_missing()? && segment.trust().is_marked() {
             // The process may have been killed before it flushed the batches that a repair had written.
@@ -220,11 +238,14 @@ impl Log {
             let file = disk.open(path, FileMode::Write).context("open", path)?;
             file.sync_data().map_err(into_fatal).context("flush", path)?;
         }
+
         segment.update_health(|health| health.damage.clone_from(&scan.damage));
         self.publish_damage();
+
         if !scan.damage.is_empty() {
             ignore_full_disk(segment.set_marked(true))?;
         }
+
         Ok(scan)
     }
 
@@ -242,6 +263,7 @@ impl Log {
             let install = || install_copy(self.disk(), &self.dir, &copy, path);
             return self.reload(segment, next_base, segment.health().damage, install).map(|()| true);
         }
+
         segment.recreate_file()?;
         self.sync_dir(&self.dir).map(|()| false)
     }

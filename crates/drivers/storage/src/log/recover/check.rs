@@ -31,16 +31,19 @@ impl Recovery<'_> {
         let recovery_point = self.recovery_point();
         let first_index = segments.partition_point(|segment| segment.base <= recovery_point).saturating_sub(1);
         let Some(first) = segments.get(first_index) else { return Ok(Offset::ZERO) };
+
         // Accept a snapshot at the first segment's base offset even if it is above the recovery point. If earlier
         // segments were deleted, their producer state survives only in that snapshot.
         let front = segments.first().map_or(recovery_point, |front| front.base);
         let (producers, snapshot_at) = self.load_snapshot(recovery_point.max(front))?;
         self.producers = producers;
         self.producers_at = snapshot_at;
+
         if snapshot_at < first.base {
             replay(&mut self.producers, segments, snapshot_at..first.base, drop)?;
             self.producers_at = first.base;
         }
+
         let mut end = self.check_recovery_point_segment(first)?;
         let mut at = first_index + 1;
         while let Some(segment) = segments.get(at) {
@@ -50,6 +53,7 @@ impl Recovery<'_> {
                 }
                 self.last_gap_end = segment.base;
             }
+
             if self.producers_at <= segment.base {
                 // Write a producer snapshot at the segment's base offset, just as rolling a segment does. It is needed
                 // once the earlier segments are deleted.
@@ -57,28 +61,35 @@ impl Recovery<'_> {
                 let snapshot = Snapshot::from_table(&self.producers);
                 snapshot.write(self.shared.disk.as_ref(), &path, false).context("write", &path)?;
             }
+
             let bounds = IndexBounds { indexed_below: segment.base, aborted_below: segment.base };
             let previous_epoch = self.epochs.latest();
             end = self.check_segment(segment, 0, segment.base, &bounds)?;
+
             if self.epochs.epoch_at(segment.base) < previous_epoch
                 && let Some(previous) = segments.get(at - 1)
             {
                 // Only this segment shows that the last batch of the previous one has too high an epoch.
                 previous.suspect_anywhere();
             }
+
             at += 1;
         }
+
         let removed: Vec<Segment> = segments.drain(at..).collect();
         self.truncated_bytes += removed.iter().map(Segment::size_bytes).sum::<u64>();
         self.cut_segments(&removed)?;
+
         for sealed in segments.iter().take(segments.len().saturating_sub(1)).skip(first_index) {
             sealed.complete_indexes()?;
         }
+
         if end < self.producers_at {
             // Flushed data was lost, so the snapshot includes records that are no longer in the log.
             coverage::RECOVERY_LOSES_FLUSHED_RECORDS.hit();
             self.rebuild_producers(segments, end)?;
         }
+
         Ok(end)
     }
 
@@ -92,8 +103,10 @@ impl Recovery<'_> {
                 disk.rename(segment.path(), &kept).map_err(into_fatal).context("rename", segment.path())?;
                 self.kept_files.push(kept);
             }
+
             self.remove_last(std::slice::from_ref(segment))?;
         }
+
         Ok(())
     }
 
@@ -109,6 +122,7 @@ impl Recovery<'_> {
         if self.may_inherit_gap_before(segment.base) {
             return Ok(true);
         }
+
         let first = segment.scanner_from(0)?.next_checked().context("read", segment.path())?;
         let Step::Batch { header, .. } = first else { return Ok(false) };
         let is_valid = segment.is_valid_next(&header, segment.base, self.allows_gaps_in(segment));
@@ -154,6 +168,7 @@ impl Recovery<'_> {
                 replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
                 self.producers_at = from;
             }
+
             // Transaction markers at or above `aborted_below` are applied and indexed again.
             let bounds = IndexBounds { indexed_below: recovery_point, aborted_below: from.max(self.producers_at) };
             let end = self.check_segment(segment, position, from, &bounds)?;
@@ -161,11 +176,13 @@ impl Recovery<'_> {
             if end >= recovery_point.max(self.producers_at) || may_end_with_gap {
                 return Ok(end);
             }
+
             // Flushed batches were lost, so the indexes and the producer state are ahead of the log. Rebuild the
             // indexes now, and set `producers_at` beyond the log end so that `check` rebuilds the producer state.
             self.producers_at = Offset::new(i64::MAX);
             return self.check_from_start(segment, end);
         }
+
         self.check_from_start(segment, segment.base.max(self.producers_at))
     }
 
@@ -176,12 +193,14 @@ impl Recovery<'_> {
         if is_checkpointed {
             segment.clear_offset_index()?;
         }
+
         let bounds = IndexBounds { indexed_below: segment.base, aborted_below };
         let end = self.check_segment(segment, 0, segment.base, &bounds)?;
         if is_checkpointed {
             segment.complete_indexes()?;
             segment.sync_indexes()?;
         }
+
         Ok(end)
     }
 
@@ -201,6 +220,7 @@ impl Recovery<'_> {
             epochs_end = from;
             epochs.truncate_end(from);
         }
+
         let expected = Expected {
             size_bytes: file.len().context("stat", segment.path())?,
             end_offset: Offset::new(segment.base.get().saturating_add(MAX_RELATIVE_OFFSET + 1)),
@@ -209,6 +229,7 @@ impl Recovery<'_> {
             epochs,
             epochs_end,
         };
+
         segment.rewind(position, from, bounds)?;
         for found in Verifier::new(file, expected, Boundary::new(position, from)) {
             match found {
@@ -221,6 +242,7 @@ impl Recovery<'_> {
                 }
             }
         }
+
         self.truncated_bytes += segment.truncate_file()?;
         Ok(segment.state().next_offset)
     }
@@ -229,10 +251,12 @@ impl Recovery<'_> {
         let BatchHeader { base_offset, leader_epoch, .. } = batch.header;
         let epoch = leader_epoch.unwrap_or(LeaderEpoch::new(0));
         let offsets = base_offset..batch.header.next_offset();
+
         if base_offset > segment.state().next_offset {
             self.last_gap_end = base_offset;
         }
         segment.recover_batch(batch, self.config.index_interval_bytes)?;
+
         let is_deleted = Some(base_offset) < self.checkpointed.start;
         if offsets.end > self.recovery_point() || (is_deleted && self.epochs.latest() < Some(epoch)) {
             if self.epochs.latest() > Some(epoch) {
@@ -244,9 +268,11 @@ impl Recovery<'_> {
             self.epochs.correct(epoch, &offsets);
             segment.suspect_anywhere();
         }
+
         if base_offset >= self.producers_at {
             index_aborted(segment, apply(&mut self.producers, segment, batch)?)?;
         }
+
         Ok(())
     }
 
@@ -262,6 +288,7 @@ impl Recovery<'_> {
             if count != i64::from(header.record_count) || (self.allows_gaps_in(segment) && header.base_offset != end) {
                 return Ok(None);
             }
+
             // If the CRC matches, the epoch may be what is damaged.
             let position = scanner.position() - u64::from(header.size_bytes);
             let is_crc_wrong = matches!(scanner.checked(Step::Batch { position, header }), Ok(Step::Corrupt { .. }));
@@ -271,8 +298,10 @@ impl Recovery<'_> {
             {
                 epochs.assign(epoch, end);
             }
+
             end = Offset::new(end.get() + count);
         }
+
         self.epochs = epochs;
         Ok(Some(end))
     }
@@ -285,12 +314,14 @@ impl Recovery<'_> {
         let first = BatchScanner::new(Arc::clone(&file), damage.bytes.start, len).next_header();
         let is_last = damage.bytes.end >= len;
         let batch_bytes = if let Ok(Step::Batch { header, .. }) = first { Some(header.size_bytes) } else { None };
+
         let is_torn = is_torn_write(&file, len, &damage.bytes, damage.offsets.start);
         let is_flushed = damage.offsets.start < self.recovery_point();
         if !is_last && (is_flushed || !is_torn) {
             coverage::RECOVERY_KEEPS_DAMAGE.hit();
             return Ok(true);
         }
+
         // Damage at the end of a file can stay only if it is known where its offsets end.
         let end = if let Some(next_base) = self.next_base(segment) {
             next_base
@@ -302,6 +333,7 @@ impl Recovery<'_> {
         } else {
             self.recovery_point()
         };
+
         let is_one_batch = batch_bytes.is_some_and(|size| damage.bytes.start + u64::from(size) == len);
         let marker = FileKind::DamageMarker.path(self.dir, segment.base);
         let is_known = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
@@ -310,18 +342,22 @@ impl Recovery<'_> {
             segment.extend_over_damage(len, end);
             return Ok(true);
         }
+
         if damage.is_unreadable {
             return Err(corrupt("recover", path.display(), &damage.reason));
         }
+
         coverage::RECOVERY_TRUNCATES_SEGMENT.hit();
         if !is_torn {
             self.lost_below = Some(damage.offsets.start.next());
         }
+
         let is_only_torn_tail = is_last && is_torn && !is_flushed;
         if !is_only_torn_tail {
             let disk = self.shared.disk.as_ref();
             self.kept_files.push(keep_bytes(disk, self.dir, &*file, damage.bytes.start..len, damage.offsets.start)?);
         }
+
         Ok(false)
     }
 }

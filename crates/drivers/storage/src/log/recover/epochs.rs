@@ -18,6 +18,7 @@ impl Recovery<'_> {
             // A batch has a damaged epoch. Unlike `assign`, this keeps the offset at which `epoch` began.
             self.epochs.correct(epoch, &(header.base_offset..header.next_offset()));
         }
+
         self.epochs.assign(epoch, header.base_offset);
     }
 
@@ -32,6 +33,7 @@ impl Recovery<'_> {
                 return Ok(false);
             }
         }
+
         Ok(true)
     }
 
@@ -70,6 +72,7 @@ impl Recovery<'_> {
             if next <= start || next <= segment.base {
                 continue;
             }
+
             for_each_batch(segments, segment.base..next, |_, BatchInfo { header, .. }| {
                 self.observe_epoch(header);
                 Ok(())

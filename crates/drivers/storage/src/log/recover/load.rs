@@ -23,10 +23,12 @@ impl Recovery<'_> {
             if marked.contains(base) {
                 segment.update_trust(TrustEvent::Marked);
             }
+
             // A log that was never written has no index files, and needs none.
             let is_unwritten = self.bases == [Offset::ZERO] && segment.size_bytes() == 0;
             let is_indexed = is_indexed || (is_unwritten && self.recovery_point() == Offset::ZERO);
             segments.push(segment);
+
             if !is_indexed && self.recovery_point() > *base {
                 // Rebuild the transaction index whenever another index is missing. A lost transaction index cannot be
                 // detected directly, because a segment without aborts has no such file. Rebuild it first: otherwise,
@@ -35,6 +37,7 @@ impl Recovery<'_> {
                 let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }
+
             let segment = segments.last().expect("the segment was just added");
             let is_trusted = next.is_some_and(|next| self.checkpointed.is_clean || next <= self.recovery_point());
             if !is_indexed && is_trusted {
@@ -48,6 +51,7 @@ impl Recovery<'_> {
                 clean_end = self.find_end(segment)?;
             }
         }
+
         Ok((segments, clean_end))
     }
 
@@ -62,8 +66,10 @@ impl Recovery<'_> {
             let Some((position, from)) = self.last_indexed(segment, self.recovery_point())? else {
                 return segment.clear_offset_index().map(|()| None);
             };
+
             next_offset = from;
             indexed_at = position;
+
             let mut scanner = segment.scanner_from(position)?;
             loop {
                 match scanner.next_header() {
@@ -77,6 +83,7 @@ impl Recovery<'_> {
                 }
             }
         }
+
         segment.set_end(next_offset, indexed_at)?;
         Ok(Some(next_offset))
     }
@@ -118,6 +125,7 @@ impl Recovery<'_> {
         if has_invalid_offsets || has_invalid_times {
             return Ok(None);
         }
+
         let position = segment.offset_index.floor(Offset::new(below.get() - 1)).context("read", path)?;
         // A batch found through the index must start before offset `below`. Position 0 means that no entry was found,
         // and the segment's first batch may start exactly at `below`.

@@ -131,18 +131,23 @@ impl Recovery<'_> {
         // Unlike the leader epoch checkpoint, the bounds have a checksum.
         let bounds = listing.bounds.as_ref().filter(|bounds| bounds.first_base.is_some());
         self.epochs = bounds.map_or(&self.checkpointed_epochs, |bounds| &bounds.epochs).clone();
+
         let (mut segments, clean_end) = self.load(&listing.marked)?;
         // If the log changed after the shutdown, the clean shutdown marker cannot be trusted.
         self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(clean_end)?;
+
         // Below the recovery point, keep the stored epochs, which were written before the recovery point advanced. They
         // are more reliable than the batches, because the CRC does not cover a batch's leader epoch.
         self.epochs.truncate_end(self.recovery_point());
+
         let is_unconfirmed = bounds.is_none() && self.checkpointed.gaps == Gaps::UNKNOWN;
         self.has_rebuilt_epochs =
             self.epochs.entries().is_empty() || (is_unconfirmed && !self.do_batches_confirm_epochs(&segments)?);
+
         if self.has_rebuilt_epochs {
             self.rebuild_epochs(&segments, self.recovery_point())?;
         }
+
         let end = if self.checkpointed.is_clean { self.recovery_point() } else { self.check(&mut segments)? };
         self.finish(segments, end)
     }
@@ -154,6 +159,7 @@ impl Recovery<'_> {
         if clean_end != Some(end) {
             return Ok(false);
         }
+
         let (producers, snapshot_at) = self.load_snapshot(end)?;
         self.producers = producers;
         Ok(snapshot_at == end)
@@ -192,22 +198,29 @@ impl Recovery<'_> {
         if segments.is_empty() || end < start {
             segments = vec![self.reset(&segments, start)?];
         }
+
         let end = end.max(start);
         let local_start = start.max(segments.first().map_or(start, |first| first.base));
         let start = if self.config.tiering.is_some() { start } else { local_start };
         self.epochs.truncate_end(end);
+
         let all_epochs = self.epochs.clone();
         self.epochs.truncate_to_log(start..end);
+
         let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(local_start);
         self.restore_unreplicated(&segments, high_watermark)?;
         self.producers.prune_completed_transactions(high_watermark);
+
         let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };
         let reached = self.checkpointed.recovery_point.max(self.lost_below);
+
         // After an unclean shutdown, the leader epoch checkpoint may not be durable.
         let epochs_changed = self.epochs != self.checkpointed_epochs || !self.checkpointed.is_clean;
+
         // Beyond the recovery point, every gap has been seen.
         let mut gaps = self.checkpointed.gaps;
         gaps.limit_inherited(recovery_point.max(self.last_gap_end).min(end));
+
         Ok(Recovered {
             gaps,
             lost_below: reached.filter(|reached| *reached > end),

@@ -26,6 +26,7 @@ impl Recovery<'_> {
         let offsets = producer_snapshot::list(disk, self.dir).context("list", self.dir)?;
         let found = read_latest(disk, self.dir, &offsets, limit)?;
         self.snapshot = found.as_ref().map(|(_, at)| *at);
+
         for offset in offsets.into_iter().rev() {
             let is_kept = self
                 .snapshot
@@ -34,6 +35,7 @@ impl Recovery<'_> {
                 remove_if_exists(disk, &FileKind::ProducerSnapshot.path(self.dir, offset))?;
             }
         }
+
         Ok(found.unwrap_or_default())
     }
 
@@ -112,6 +114,7 @@ pub(super) fn replay_selected(
     if ids.is_empty() {
         return Ok(());
     }
+
     for_each_batch(segments, range, |segment, batch| {
         if batch.header.producer_id.is_some_and(|id| ids.contains(&id)) {
             apply_unverified(producers, segment, batch)?;
@@ -132,9 +135,11 @@ pub(super) fn for_each_batch(
         if end <= range.start.max(segment.base) {
             continue;
         }
+
         let segment_end = segments.get(at + 1).map_or(Offset::new(i64::MAX), |next| next.borrow().base);
         let mut cursor = segment.cursor()?.with_end_offset(segment_end);
         cursor.seek(range.start)?;
+
         // Do not read beyond the range, where the file may end with a torn write.
         while !cursor.has_reached(end)
             && let Some(batch) = cursor.next_readable()?
@@ -145,6 +150,7 @@ pub(super) fn for_each_batch(
             }
         }
     }
+
     Ok(())
 }
 
@@ -160,10 +166,12 @@ pub(super) fn apply_unverified(
     if header.producer_id.is_none() {
         return Ok(None);
     }
+
     let step = BatchScanner::new(segment.file()?, position, u64::MAX).checked(Step::Batch { position, header });
     if let Ok(Step::Batch { .. }) = step {
         return apply(producers, segment, batch);
     }
+
     // Fail if the whole device has stopped working.
     segment.is_file_missing()?;
     segment.suspect(position);
@@ -185,6 +193,7 @@ pub(super) fn apply(
         producers.apply(&summary, header.base_offset);
         return Ok(None);
     }
+
     let bytes = BatchScanner::new(segment.file()?, *position, u64::MAX).load(*position, header);
     Ok(ControlBatch::parse(&bytes.context("read", segment.path())?).apply(producers, header.base_offset))
 }

@@ -36,15 +36,18 @@ impl Recovery<'_> {
         if snapshot_at <= high_watermark {
             return Ok(());
         }
+
         // Only a marker sets a producer's coordinator epoch. If it is unset for every producer, there are no markers to
         // look for.
         if self.producers.iter().all(|(_, state)| state.coordinator_epoch.is_none()) {
             return Ok(());
         }
+
         let ids = producers_with_markers(segments, high_watermark..snapshot_at)?;
         if ids.is_empty() {
             return Ok(());
         }
+
         let Replayed { mut producers, at } = self.replay_start(&ids, segments, high_watermark)?;
         replay_selected(&mut producers, &ids, segments, at..snapshot_at)?;
         self.producers.add_unreplicated_from(&producers);
@@ -72,6 +75,7 @@ impl Recovery<'_> {
             }
             lookback = lookback.saturating_mul(LOOKBACK_GROWTH);
         }
+
         Ok(Replayed { producers, at: snapshot_at })
     }
 
@@ -89,14 +93,17 @@ impl Recovery<'_> {
         let index = &segment.txn_index;
         let path = segment.txn_index.file().path();
         index.truncate_invalid(end).context("truncate", path)?;
+
         let from = index.last_offset().context("read", path)?.map_or(segment.base, Offset::next);
         if producers_with_markers(segments, from..end)?.is_empty() {
             return Ok(());
         }
+
         let (producers, at) = self.find_snapshot(from)?;
         if at >= replayed.at {
             *replayed = Replayed { producers, at };
         }
+
         replay(&mut replayed.producers, segments, replayed.at..from, drop)?;
         for_each_batch(segments, from..end, |segment, batch| {
             index_aborted(segment, apply_unverified(&mut replayed.producers, segment, batch)?)
@@ -116,5 +123,6 @@ fn producers_with_markers(segments: &[Segment], range: Range<Offset>) -> Result<
         }
         Ok(())
     })?;
+
     Ok(found)
 }

@@ -52,6 +52,7 @@ pub(super) fn packs_below<'a>(
     for part in logs.flat_map(|log| log.copy.parts()) {
         *used.entry(&part.pack).or_default() += part.size_bytes;
     }
+
     used.retain(|name, bytes| catalog.objects.get(*name).is_some_and(|it| 100 * *bytes < percent * it.size_bytes));
     used.into_keys().cloned().collect()
 }
@@ -65,12 +66,14 @@ impl Backup {
                 findings.lost.insert(Arc::clone(name));
             }
         }
+
         let mut searches = Vec::new();
         for (key, log) in &catalog.logs {
             if log.copy.is_led_by(broker.get()) && !log.copy.current.segments.is_empty() {
                 searches.push(self.find_lost_segment(*key, log).boxed());
             }
         }
+
         findings.lost_segments = concurrently(searches).await?.into_iter().flatten().collect();
         Ok(findings)
     }
@@ -84,6 +87,7 @@ impl Backup {
                 return Ok(Some((key, Arc::clone(&segment.stem), object)));
             }
         }
+
         Ok(None)
     }
 
@@ -95,6 +99,7 @@ impl Backup {
                 return Ok(());
             }
         }
+
         Err(unavailable(format!(
             "the store has created {key} twice. Backups need a store that supports conditional writes (If-None-Match)"
         )))

@@ -197,6 +197,7 @@ pub(super) fn oldest(stamps: impl IntoIterator<Item = Option<Stamp>>) -> Option<
         oldest.request = oldest.request.min(stamp.request);
         oldest.purge = oldest.purge.min(stamp.purge);
     }
+
     Some(oldest)
 }
 
@@ -244,6 +245,7 @@ impl Catalog {
         if oldest.is_none() && complete.is_some() {
             oldest = Some(self.point);
         }
+
         let completed_request = self.limit_to_uploaded_deletions(complete.map_or(0, |it| it.request));
         BackupSummary {
             entry: self.point.number,

@@ -124,6 +124,7 @@ impl LogChange {
         let copy = Arc::make_mut(copy);
         copy.leader = self.leader;
         self.current.apply(&mut copy.current);
+
         match self.rewrite {
             Some(rewrite) => rewrite.apply(copy.rewrite.get_or_insert_default()),
             None => copy.rewrite = None,
@@ -175,6 +176,7 @@ impl Catalog {
                 }
             }
         }
+
         self.update_confirmed();
     }
 
@@ -185,14 +187,17 @@ impl Catalog {
         self.used_ids.next_producer_id = self.used_ids.next_producer_id.max(change.metadata.next_producer_id);
         self.metadata = Some(change.metadata);
         self.brokers.retain(|id, _| change.brokers.contains(id));
+
         for id in change.brokers {
             self.brokers.entry(id).or_insert(unknown_until);
         }
+
         for key in change.removed {
             if let Some(known) = self.logs.remove(&key) {
                 self.add_deleted_log(key.0, known);
             }
         }
+
         for (key, topic, leader_epoch) in change.changed {
             let new = CatalogLog { topic, leader_epoch, stamp: unknown_until, copy: Arc::default() };
             let log = self.logs.entry(key).or_insert(new);
@@ -229,6 +234,7 @@ impl Catalog {
     fn inherit(&mut self, segments: &[Segment], used_ids: UsedIds) {
         self.used_ids = used_ids;
         self.hold(segments);
+
         let inherited: OrdSet<&Arc<str>> = segments.iter().map(|segment| &segment.stem).collect();
         for (stem, held) in &mut self.segments {
             held.is_released = !inherited.contains(stem);
@@ -253,6 +259,7 @@ impl Catalog {
         if let Some(own) = self.brokers.get_mut(&broker) {
             advance(own);
         }
+
         let except: OrdSet<LogKey> = except.into_iter().collect();
         for (key, log) in &mut self.logs {
             let is_deposed = log.copy.leader_epoch().is_none_or(|epoch| epoch < LeaderEpoch::new(log.leader_epoch));
@@ -268,6 +275,7 @@ impl Catalog {
         if self.latest_confirmed() != Some(stamp) {
             self.confirmed.push((self.point.number, stamp));
         }
+
         let reached = self.confirmed.partition_point(|(number, _)| *number <= stamp.entry);
         self.confirmed.drain(..reached.saturating_sub(1));
     }

@@ -51,6 +51,7 @@ impl Commit {
         for (name, content) in self.unsent.clone() {
             uploads.push(async move { backup.bucket.put_bytes(&backup.key(&name), content).await });
         }
+
         let results = join_all(uploads).await;
         let mut outcome = Ok(());
         for ((name, content), result) in std::mem::take(&mut self.unsent).into_iter().zip(results) {
@@ -61,6 +62,7 @@ impl Commit {
                 outcome = result;
             }
         }
+
         outcome
     }
 
@@ -105,6 +107,7 @@ impl Commit {
                 changes.push(Change::Log(LogChange::between(key, old, new)));
                 copy = new;
             }
+
             let is_complete = leader.is_high_watermark_current
                 && copy.leader_epoch() == Some(leader.leader_epoch)
                 && !copy.current.header.is_stale
@@ -153,6 +156,7 @@ fn metadata_change(
             changed.push((LogKey(*log), Arc::clone(topic), epoch.get()));
         }
     }
+
     let metadata = Metadata {
         snapshot: Arc::clone(snapshot),
         end_offset: new.end_offset.get(),
@@ -161,6 +165,7 @@ fn metadata_change(
         next_producer_id: new.next_producer_id,
         defaults: new.defaults.clone(),
     };
+
     let brokers = new.brokers.iter().map(|id| id.get()).collect();
     MetadataChange { metadata, brokers, changed, removed: removed.into_iter().collect() }
 }

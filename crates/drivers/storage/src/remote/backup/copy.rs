@@ -72,6 +72,7 @@ impl Copier<'_> {
                     manifest.header.is_stale = true;
                 }
             }
+
             // Each replica compacts at its own times.
             if copy.leader != old.leader {
                 manifest.header.baseline = None;
@@ -91,6 +92,7 @@ impl Copier<'_> {
         }
         if let Some(mut rewrite) = copy.rewrite.take() {
             self.advance(&mut rewrite, leader, &view, None).await?;
+
             // A new leader's high watermark may still be below the end of the backup.
             if !rewrite.header.is_stale && rewrite.header.end >= copy.current.header.end {
                 copy.current = rewrite;
@@ -108,6 +110,7 @@ impl Copier<'_> {
     fn needs_rewrite(&self, current: &LogManifest, leader: &LogBackup, view: &View) -> bool {
         let is_mostly_garbage = view.delete_retention_ms.is_some() && current.size_bytes() > 2 * view.size_bytes;
         let is_no_longer_tiered = leader.lineage.is_none() && !current.segments.is_empty();
+
         // No cleaner would remove the superseded values from a restored topic.
         let is_no_longer_compacted = current.header.was_compacted && !leader.is_compacted;
         current.header.is_stale
@@ -159,29 +162,35 @@ impl Copier<'_> {
             let read =
                 self.storage.with_log(leader.log, move |it| Slice::read(it, from..target, max_bytes, truncations));
             let slice = read.await?;
+
             let is_first = manifest.parts.is_empty();
             if !is_first && slice.has_gaps && self.may_miss_tombstone(manifest, &slice, view, stamp) {
                 manifest.header.is_stale = true;
                 break;
             }
+
             if view.delete_retention_ms.is_some() && (is_first || slice.is_last) {
                 let BackupTime { clock_ms, wall } = self.now;
                 manifest.header.baseline =
                     Some(Baseline { clock_ms, wall_ms: wall.get(), removals: slice.removals.start });
             }
+
             // Until its high watermark is current, a new leader does not see all that has replaced removed records.
             let has_caught_up = slice.is_last && leader.is_high_watermark_current;
             if has_caught_up || (!slice.has_gaps && manifest.offsets().end == from) {
                 manifest.header.end = slice.end.get();
             }
+
             if slice.end > from {
                 manifest.parts.push(self.packer.add_part(slice.batches, from..slice.end, 0));
                 set_epochs(manifest, &slice.epochs);
             }
+
             if slice.is_last {
                 break;
             }
         }
+
         Ok(())
     }
 
@@ -197,6 +206,7 @@ impl Copier<'_> {
         {
             return false;
         }
+
         !stamp.is_some_and(|stamp| is_recent(stamp.clock_ms, stamp.wall_ms))
     }
 
@@ -215,9 +225,11 @@ impl Copier<'_> {
                 manifest.header.is_stale = true;
                 break;
             };
+
             let offsets = part.offsets().start.max(start)..part.offsets().end;
             *part = self.packer.add_part(within(&bytes, &offsets), offsets, part.level);
         }
+
         Ok(())
     }
 
@@ -230,6 +242,7 @@ impl Copier<'_> {
             if size_bytes > self.packer.pack_bytes || run.iter().any(|part| part.level > last.level) {
                 break;
             }
+
             let mut merged = BytesMut::new();
             for part in run {
                 let Some(bytes) = self.load(part, log).await? else {
@@ -238,11 +251,13 @@ impl Copier<'_> {
                 };
                 merged.extend_from_slice(&bytes);
             }
+
             let offsets = first.offsets().start..last.offsets().end;
             let part = self.packer.add_part(merged.freeze(), offsets, last.level.saturating_add(1));
             manifest.parts.truncate(manifest.parts.len() - MERGED_PARTS);
             manifest.parts.push(part);
         }
+
         Ok(())
     }
 
@@ -252,6 +267,7 @@ impl Copier<'_> {
         if let Some(bytes) = self.packer.find(part) {
             return Ok(Some(bytes));
         }
+
         let offsets = part.offsets();
         let size_bytes = part.size_bytes;
         match self.storage.with_log(log, move |log| read_batches(log, offsets.clone(), size_bytes)).await {

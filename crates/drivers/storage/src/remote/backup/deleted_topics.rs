@@ -36,6 +36,7 @@ impl Catalog {
             purge_request: self.followed_purge(),
             ..DeletedTopic::default()
         };
+
         let purge = known.stamp.map_or(0, |stamp| stamp.purge).max(self.purged);
         let partitions = &mut self.tombstone_or_insert(TopicKey(log.topic_id), noticed).partitions;
         partitions.insert(log.partition.get(), FinalCopy { copy: known.copy, purge, sources: None });
@@ -125,6 +126,7 @@ impl Catalog {
                 for part in &manifest.parts {
                     self.objects.entry(Arc::clone(&part.pack)).and_modify(|pack| pack.unused_since = None);
                 }
+
                 for segment in &manifest.segments {
                     self.segments.entry(Arc::clone(&segment.stem)).and_modify(|held| held.unused_since = None);
                 }

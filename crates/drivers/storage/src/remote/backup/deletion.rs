@@ -64,6 +64,7 @@ impl Backup {
         if stems.is_empty() {
             return Ok(());
         }
+
         for backup in Self::list(&self.bucket, &self.key_prefix).await? {
             let listed = backup.list_entries(0).await?;
             let Some(&last) = listed.last() else { continue };
@@ -81,10 +82,12 @@ impl Backup {
             };
             stems.retain(|stem| !catalog.segments.get(stem).is_some_and(|segment| catalog.holds(segment)));
         }
+
         // The manifest goes first, because it shows that a segment is complete.
         for suffix in [MANIFEST, INDEXES, LOG] {
             self.bucket.delete_all(stems.iter().map(|stem| self.segment_key(stem, suffix)).collect()).await?;
         }
+
         Ok(())
     }
 
@@ -101,6 +104,7 @@ impl Backup {
                 stems.insert(Arc::from(stem));
             }
         }
+
         Ok(stems)
     }
 
@@ -118,6 +122,7 @@ impl Backup {
                 Err(error) => return Err(error),
             }
         }
+
         let last = self.entry_key(self.list_entries(0).await?.pop().unwrap_or(0));
         let mut keys = self.bucket.list_keys(self.key("").trim_end_matches('/')).await?;
         keys.retain(|key| *key != last);
@@ -129,14 +134,17 @@ impl Backup {
     async fn release_all(&self, history: HistoryId) -> Outcome<Vec<Arc<str>>> {
         let mut appender = Appender::default();
         appender.sync(self, history).await?;
+
         let catalog = appender.catalog()?;
         let mut stems: OrdSet<Arc<str>> = catalog.segments.keys().cloned().collect();
+
         // The cluster may have uploaded segments after its last restore point.
         let partitions: Vec<_> = catalog.logs.iter().map(|(key, log)| partition_dir("", &log.topic, key.0)).collect();
         let topics: OrdSet<&str> = partitions.iter().filter_map(|dir| Some(dir.rsplit_once('/')?.0)).collect();
         for dir in topics {
             stems.extend(self.list_own_segments(dir, history).await?);
         }
+
         let released = HeldSegment { size_bytes: None, unused_since: Some(0), is_released: true };
         let clear = |catalog: &Catalog| {
             let segments = stems.iter().map(|stem| (Arc::clone(stem), released)).collect();

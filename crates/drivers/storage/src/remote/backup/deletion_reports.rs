@@ -86,6 +86,7 @@ impl Catalog {
                 released.push(*transaction);
             }
         }
+
         released
     }
 

@@ -30,6 +30,7 @@ impl Backup {
             let offsets = link.offsets.start..link.offsets.end.min(plan.local_start);
             sources.push(self.segment_batches(stem(&link.segment)).map_ok(move |it| within(&it, &offsets)).boxed());
         }
+
         for part in &plan.parts {
             let download = async move {
                 let bytes = self.download_part(part).await?.ok_or_else(|| damaged(&self.key(&part.pack), LOST))?;
@@ -37,6 +38,7 @@ impl Backup {
             };
             sources.push(stream::once(download).boxed());
         }
+
         stream::iter(sources).flatten().try_filter(|bytes| std::future::ready(!bytes.is_empty())).boxed()
     }
 
@@ -50,14 +52,17 @@ impl Backup {
             end = batches(&bytes).flatten().last().map_or(end, |last| last.header().next_offset());
             std::future::ready(Ok(()))
         };
+
         let result = self.batches(plan).try_for_each(advance).await;
         let reason = match result {
             Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => error.detail,
             other => return other,
         };
+
         if let Some(link) = plan.lineage.from(end).first() {
             end = end.min(link.offsets.start);
         }
+
         plan.losses.push(Loss { offsets: end..plan.offsets.end, reason });
         plan.offsets.end = end;
         plan.local_start = plan.local_start.min(end);
@@ -76,15 +81,18 @@ impl Backup {
             let manifest_key = self.segment_key(&stem, MANIFEST);
             let manifest = self.read_segment_manifest(&stem).await?.ok_or_else(|| damaged(&manifest_key, LOST))?;
             let chunks = manifest.chunks(CHUNK_BYTES).map_err(|reason| damaged(&manifest_key, reason))?;
+
             let is_compressed = manifest.compression;
             let state = (self.segment_key(&stem, LOG), chunks.into_iter(), BytesMut::new());
             Ok(stream::try_unfold(state, move |(key, mut chunks, mut buffer)| async move {
                 let Some(chunk) = chunks.next() else {
                     return if buffer.is_empty() { Ok(None) } else { Err(damaged(&key, "it ends inside a batch")) };
                 };
+
                 let size_bytes = is_compressed.then_some(chunk.content.end - chunk.content.start);
                 let bytes = download_range(&*self.bucket, &key, chunk.stored, chunk.checksum, size_bytes).await?;
                 buffer.extend_from_slice(&bytes);
+
                 let whole_bytes = measure_batches(&buffer).ok_or_else(|| damaged(&key, "a batch is corrupt"))?;
                 Ok(Some((buffer.split_to(whole_bytes).freeze(), (key, chunks, buffer))))
             }))

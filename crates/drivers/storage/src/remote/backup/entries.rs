@@ -83,11 +83,13 @@ impl Head {
         if entry.parent != Some(self.checksum) {
             return false;
         }
+
         self.checksum = entry.checksum;
         match entry.body {
             Body::Checkpoint(catalog) => self.catalog = *catalog,
             Body::Changes(changes) => self.catalog.apply(entry.point, changes),
         }
+
         true
     }
 
@@ -139,6 +141,7 @@ impl Backup {
             }
             let Some(entry) = self.read_entry(number).await? else { continue };
             last = entry.checkpoint.saturating_sub(1);
+
             let earlier = listed.iter().copied().filter(|it| (entry.checkpoint..number).contains(it)).collect();
             let mut entries = self.read_entries(earlier).await?.into_iter().chain([Some(entry)]);
             if let Some(Some(Entry { body: Body::Checkpoint(catalog), checksum, .. })) = entries.next() {
@@ -151,6 +154,7 @@ impl Backup {
                 return Ok(Some(head));
             }
         }
+
         Ok(None)
     }
 
@@ -200,20 +204,24 @@ impl Appender {
         if head.catalog.history() != Some(history) {
             return Ok(false);
         }
+
         let listed = backup.list_entries(head.number()).await?;
         let Some((&first, new)) = listed.split_first() else { return Ok(false) };
         if first != head.number() || new.len() as u64 > 4 * CHECKPOINT_ENTRIES {
             return Ok(false);
         }
+
         if new.is_empty() {
             let line = backup.bucket.get(&backup.entry_key(first), Some(0..CHECKSUM_BYTES as u64)).await?;
             return Ok(line.is_some_and(|line| line == checksum_line(head.checksum)));
         }
+
         for entry in backup.read_entries(new.to_vec()).await? {
             if !head.advance(entry) {
                 return Ok(false);
             }
         }
+
         Ok(true)
     }
 
@@ -221,30 +229,36 @@ impl Appender {
     pub(super) async fn reload(&mut self, backup: &Backup, history: HistoryId) -> Outcome<Owner> {
         self.has_reloaded = true;
         self.head.take_if(|head| head.catalog.history() != Some(history));
+
         for _ in 0..MAX_CONFLICTS {
             let listed = backup.list_entries(0).await?;
             let Some(&last) = listed.last() else {
                 self.head = None;
                 return Ok(Owner::None);
             };
+
             let stored = backup.read_catalog(&listed, last).await?;
             if stored.as_ref().is_some_and(|head| head.catalog.history() != Some(history)) {
                 self.head = None;
                 return Ok(Owner::Other);
             }
+
             if stored.as_ref().is_some_and(|head| head.number() == last) {
                 self.head = stored;
                 return Ok(Owner::Own);
             }
+
             // An entry that has expired since the listing is not lost.
             if backup.list_entries(0).await? != listed {
                 continue;
             }
+
             let known = self.head.iter().chain(&stored).filter(|it| it.number() <= last).max_by_key(|it| it.number());
             let catalog = known.ok_or_else(|| backup.catalog_damage(None))?.catalog.clone();
             let point = Point { number: last.saturating_add(1), ..catalog.point };
             self.write(backup, point.number, encode(point, 0, None, Body::Checkpoint(Box::new(catalog)))).await?;
         }
+
         Err(contention(backup))
     }
 
@@ -257,6 +271,7 @@ impl Appender {
             self.write(backup, point.number, encode(point, 0, None, Body::Checkpoint(Box::new(new)))).await?;
             owner = self.sync(backup, history).await?;
         }
+
         if owner == Owner::Other { Err(backup.foreign_error()) } else { self.catalog().map(drop) }
     }
 
@@ -272,10 +287,12 @@ impl Appender {
             let catalog = self.catalog()?;
             let history = catalog.history().expect("only a catalog of the own history is kept");
             let Some(body) = build(catalog) else { return Ok(()) };
+
             let now = now.unwrap_or(catalog.point.time());
             let number = catalog.point.number.saturating_add(1);
             let point = Point { number, clock_ms: now.clock_ms.max(catalog.point.clock_ms), wall_ms: now.wall.get() };
             let checkpoint = catalog.checkpoints.last().map_or(0, |last| last.point.number);
+
             let parent = self.head.as_ref().map(|head| head.checksum);
             let is_written = self.write(backup, number, encode(point, checkpoint, parent, body)).await?;
             if !self.read_new(backup, history).await? {
@@ -284,6 +301,7 @@ impl Appender {
                 return Ok(());
             }
         }
+
         Err(contention(backup))
     }
 

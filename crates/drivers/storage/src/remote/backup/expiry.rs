@@ -18,6 +18,7 @@ impl Catalog {
     pub(super) fn is_checkpoint_due(&self, retention_ms: i64) -> bool {
         let Some(last) = self.checkpoints.last() else { return true };
         let entries = self.point.number.saturating_sub(last.point.number);
+
         let age_ms = self.point.clock_ms.saturating_sub(last.point.clock_ms);
         let has_advanced = self.commit_point() > last.commit_point;
         entries >= CHECKPOINT_ENTRIES
@@ -37,6 +38,7 @@ impl Catalog {
             let floor = by_age.max(by_purge).min(commit_point);
             self.floor = self.floor.max(floor);
         }
+
         let below = self.checkpoints.partition_point(|it| it.point.number <= self.floor);
         self.checkpoints.drain(..below.saturating_sub(1));
         self.expire_deleted();
@@ -56,11 +58,13 @@ impl Catalog {
     pub(super) fn mark_checkpoint(&mut self, point: Point) {
         self.point = point;
         self.checkpoints.push(Checkpoint { point, commit_point: self.commit_point(), purge: self.followed_purge() });
+
         let mut used: OrdSet<&str> = self.metadata.iter().map(|metadata| &*metadata.snapshot).collect();
         for manifest in self.logs.values().flat_map(|log| log.copy.manifests()) {
             used.extend(manifest.parts.iter().map(|part| &*part.pack));
             used.extend(manifest.segments.iter().map(|segment| &*segment.stem));
         }
+
         let objects = self.objects.iter_mut().map(|(name, it)| (name, &mut it.unused_since));
         let segments = self.segments.iter_mut().map(|(stem, it)| (stem, &mut it.unused_since));
         for (name, unused_since) in objects.chain(segments) {
@@ -68,6 +72,7 @@ impl Catalog {
                 unused_since.get_or_insert(point.number);
             }
         }
+
         self.renew_unfinished_deletions();
     }
 

@@ -52,6 +52,7 @@ impl Turn {
                 }
             }
         }
+
         turns
     }
 
@@ -227,5 +228,6 @@ fn open_producers(log: &Log) -> BTreeMap<i64, i16> {
             open.insert(id.get(), producer.epoch.get());
         }
     });
+
     open
 }

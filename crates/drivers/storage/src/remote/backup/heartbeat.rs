@@ -26,6 +26,7 @@ impl Backup {
     pub async fn is_cluster_running(&self, mut sleep: impl AsyncFnMut(u64)) -> Outcome<bool> {
         let heartbeat = self.bucket.get(&self.key(NAME), None).await?;
         let next_entry = self.list_entries(0).await?.pop().unwrap_or(0).saturating_add(1);
+
         let max_ms = MAX_HEARTBEAT_INTERVAL_MS.unsigned_abs();
         let interval_ms = heartbeat.as_ref().and_then(interval_of).unwrap_or(max_ms).clamp(MIN_INTERVAL_MS, max_ms);
         for _ in 0..OBSERVATIONS {
@@ -36,6 +37,7 @@ impl Backup {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 }

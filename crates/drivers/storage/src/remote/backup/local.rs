@@ -43,12 +43,14 @@ impl View {
     pub(super) fn of(log: &Log, epoch: LeaderEpoch, end: Offset) -> Outcome<Self> {
         let (truncations, _) = log.changes();
         let offsets = log.offsets();
+
         let epochs = log.epochs();
         let is_deposed = epochs.latest().is_some_and(|latest| latest > epoch);
         let (truncations_after, _) = log.changes();
         if offsets.end < end || is_deposed || truncations_after != truncations {
             return Err(log.changed_error());
         }
+
         let delete_retention_ms = log.allows_gaps().then_some(log.config().delete_retention_ms);
         let size_bytes = log.size_bytes();
         Ok(Self { offsets: offsets.start..offsets.end, epochs, truncations, size_bytes, delete_retention_ms })
@@ -109,16 +111,19 @@ impl Slice {
     /// retention has deleted the first of them.
     pub(super) fn read(log: &Log, mut offsets: Range<Offset>, max_bytes: u64, truncations: u64) -> Outcome<Self> {
         let (_, removals_before) = log.changes();
+
         // Compaction may have removed records in favour of later ones, so those must be in the backup too.
         if log.allows_gaps() {
             offsets.end = offsets.end.max(log.offsets().high_watermark);
         }
+
         let (bytes, end) = read_batches(log, offsets.clone(), max_bytes)?;
         let epochs = log.epochs();
         let (truncations_after, removals_after) = log.changes();
         if truncations_after != truncations || (bytes.is_empty() && !offsets.is_empty()) {
             return Err(log.changed_error());
         }
+
         let has_gaps = log.allows_gaps() && has_gaps(&bytes, offsets.start);
         let is_last = end >= offsets.end && removals_before == removals_after;
         Ok(Self { batches: bytes, end, has_gaps, is_last, epochs, removals: removals_before..removals_after })
@@ -140,8 +145,10 @@ fn has_gaps(bytes: &[u8], mut next: Offset) -> bool {
         if header.base_offset > next || i64::from(header.record_count) != offset_count {
             return true;
         }
+
         next = header.next_offset();
     }
+
     false
 }
 
@@ -158,10 +165,12 @@ pub(super) fn read_batches(log: &Log, mut offsets: Range<Offset>, max_bytes: u64
             with_aborted: false,
             verification: Verification::Required,
         };
+
         let slice = log.read(&read, Destination::Memory)?;
         let Some(batches) = slice.records.in_memory().filter(|batches| !batches.is_empty()) else { break };
         bytes.extend_from_slice(batches);
         offsets.start = slice.next_offset;
     }
+
     Ok((bytes.freeze(), offsets.start))
 }

@@ -75,6 +75,7 @@ impl Packer {
         let crc32c = crc32c(&batches);
         let last_batch = records::batches(&batches).flatten().last().and_then(|last| fingerprint(last.header()));
         self.remaining_bytes = self.remaining_bytes.saturating_sub(size_bytes);
+
         let (pack, position) = if size_bytes >= self.pack_bytes / OWN_PACK_DIVISOR {
             (self.add_object(PACKS, "log", batches), 0)
         } else {
@@ -115,6 +116,7 @@ impl Packer {
         if let Some((name, full)) = self.shared.take_if(|(_, it)| (it.len() + batches.len()) as u64 > self.pack_bytes) {
             self.objects.push((name, full.freeze()));
         }
+
         let (name, mut content) = self.shared.take().unwrap_or_else(|| (self.next_name(PACKS, "log"), BytesMut::new()));
         let position = content.len() as u64;
         content.extend_from_slice(batches);

@@ -84,10 +84,12 @@ impl Backup {
             (None, Some((tombstone, deleted))) => (&tombstone.topic().name, &deleted.copy.current),
             (None, None) => return Ok(PartitionPlan::empty(log)),
         };
+
         let mut plan = PartitionPlan::of(log, manifest);
         if plan.offsets.start < plan.local_start {
             self.plan_segments(&mut plan, topic, manifest).await?;
         }
+
         let is_missing = |part: &Part| point.sizes.get(&*part.pack).is_none_or(|size| *size < part.range().end);
         if plan.offsets.start == plan.local_start {
             let missing = plan.parts.iter().take_while(|part| is_missing(part)).count();
@@ -98,9 +100,11 @@ impl Backup {
                 plan.offsets.start = plan.local_start;
             }
         }
+
         let present_count = plan.parts.iter().take_while(|part| !is_missing(part)).count();
         let dropped = plan.parts.split_off(present_count);
         plan.offsets.end = plan.parts.last().map_or(plan.local_start, |last| last.offsets().end);
+
         if plan.offsets.end < manifest.offsets().end {
             let cause = match dropped.first() {
                 Some(missing) => self.key(&missing.pack),
@@ -109,6 +113,7 @@ impl Backup {
             let reason = format!("{cause} is missing or truncated, so the log ends before it");
             plan.losses.push(Loss { offsets: plan.offsets.end..manifest.offsets().end, reason });
         }
+
         plan.size_bytes = plan.parts.iter().map(|part| part.size_bytes).sum();
         Ok(plan)
     }
@@ -118,6 +123,7 @@ impl Backup {
         let dir = partition_dir(&self.key_prefix, topic, plan.log);
         let stems = manifest.segments.iter().map(|segment| Arc::clone(&segment.stem)).collect();
         let mut segments = self.find_segments(topic, plan.log, stems).await?;
+
         // The local log needs the producer state at its start, which only the end of a segment provides.
         let anchor_end = loop {
             plan.lineage = Lineage::new(&segments, &plan.epochs, &remote);
@@ -125,21 +131,26 @@ impl Backup {
             if self.has_intact_indexes(&stem(&anchor.segment)).await? {
                 break Some(anchor.offsets.end);
             }
+
             segments.retain(|segment| segment.id != anchor.segment.id);
         };
+
         let mut from = remote.start;
         while let Some(gap) = plan.lineage.first_gap(&(from..remote.end)) {
             from = gap.end;
             if gap.start == remote.start {
                 plan.offsets.start = gap.end;
             }
+
             let reason = format!("their segment in {dir} lacks one of its three objects, or has a damaged one");
             plan.losses.push(Loss { offsets: gap, reason });
         }
+
         if plan.offsets.start < remote.end && anchor_end.is_none_or(|end| end < remote.end) {
             plan.local_start = anchor_end.unwrap_or(plan.offsets.start);
             plan.parts.clear();
         }
+
         Ok(())
     }
 
@@ -177,6 +188,7 @@ impl Backup {
             let manifest = Manifest::decode(bytes).ok()?;
             (stem(&manifest.to_segment()?) == name).then_some(manifest)
         };
+
         let key = self.segment_key(name, MANIFEST);
         Ok(self.bucket.get_intact(&key, None, &|bytes| decode(bytes).is_some()).await?.and_then(|it| decode(&it)))
     }

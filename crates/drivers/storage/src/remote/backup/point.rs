@@ -127,16 +127,19 @@ impl Backup {
         let last = *listed.last().ok_or(SelectError::NotFound(None))?;
         let latest = self.read_point(&listed, last, Arc::new(self.list_objects().await?)).await?;
         let not_found = SelectError::NotFound(latest.summary().oldest_at);
+
         let number = match at {
             At::Latest => return Ok(latest),
             At::Point(number) => Some(number),
             At::Time(time) => self.find_time(&latest.catalog, last, time).await?,
         };
+
         let floor = latest.catalog.floor;
         let Some(number) = number else { return Err(not_found) };
         if number < floor.max(1) || number > last {
             return Err(not_found);
         }
+
         let point = self.read_point(&listed, number, latest.sizes).await?;
         let is_restorable = point.catalog.commit_point().is_some_and(|commit_point| commit_point >= floor);
         if is_restorable { Ok(point) } else { Err(not_found) }
@@ -214,6 +217,7 @@ impl Backup {
         for (index, checkpoint) in checkpoints.iter().enumerate() {
             let next = checkpoints.get(index + 1);
             points.push(*checkpoint);
+
             let encloses = next.is_none_or(|next| {
                 // Without a clock step, the wall clock has advanced by as much as the catalog clock.
                 let elapsed_ms = next.clock_ms.saturating_sub(checkpoint.clock_ms).saturating_add(SKEW_MS);
@@ -221,6 +225,7 @@ impl Backup {
                 let latest_ms = next.wall_ms.max(checkpoint.wall_ms.saturating_add(elapsed_ms));
                 (earliest_ms..=latest_ms).contains(&time.get())
             });
+
             if encloses {
                 let end = next.map_or(last.saturating_add(1), |next| next.number);
                 let numbers: Vec<u64> = (checkpoint.number + 1..end).collect();
@@ -232,6 +237,7 @@ impl Backup {
                 }
             }
         }
+
         select(&points, time.get())
     }
 }
@@ -244,6 +250,7 @@ fn select(points: &[Point], time_ms: i64) -> Result<Option<u64>, SelectError> {
             matches.push(*point);
         }
     }
+
     match matches.as_slice() {
         [first, .., last] if last.clock_ms.saturating_sub(first.clock_ms) > SKEW_MS => {
             Err(SelectError::Ambiguous(matches.iter().map(|point| point.number).collect()))

@@ -51,6 +51,7 @@ impl RemoteStorage {
         {
             prefix = Some(LogPrefix { epochs: epochs.clone(), ..self.load_prefix(&anchor.segment).await? });
         }
+
         let logs = Arc::clone(&self.logs);
         let known = epochs.clone();
         let offsets = plan.offsets.clone();
@@ -65,12 +66,14 @@ impl RemoteStorage {
                 {
                     return logs.truncate(log, valid_end);
                 }
+
                 match prefix {
                     Some(prefix) => logs.restart(&LogRestart { log, log_start_offset: start, prefix }),
                     None => logs.truncate_fully(log, start),
                 }
             })
             .await?;
+
         let mut loss = None;
         let resumed_at = end;
         for part in plan.parts.iter().filter(|part| part.end > resumed_at.get()) {
@@ -80,17 +83,20 @@ impl RemoteStorage {
                 loss = Some(Loss { offsets: end..plan.offsets.end, reason });
                 break;
             };
+
             let mut missing = Vec::new();
             for batch in batches(&bytes).flatten() {
                 let header = batch.header();
                 if header.next_offset() <= end {
                     continue;
                 }
+
                 let epoch = header.leader_epoch.or_else(|| epochs.epoch_at(header.last_offset()));
                 let rewritten = rewrite(bytes.slice_ref(batch.bytes()));
                 let pending = PendingBatch::parse(rewritten, header.base_offset, epoch.unwrap_or(LeaderEpoch::new(0)));
                 missing.push(pending.ok_or_else(|| damaged(&key, "a batch is invalid"))?);
             }
+
             let logs = Arc::clone(&self.logs);
             end = self
                 .blocking(move || {
@@ -104,10 +110,12 @@ impl RemoteStorage {
                             logs.truncate(log, first.base_offset)?;
                         }
                     }
+
                     Ok(logs.append(&LogWrite { log, batches: missing, now })?.log_end_offset)
                 })
                 .await?;
         }
+
         let logs = Arc::clone(&self.logs);
         self.blocking(move || Ok(RestoredLog { loss, ..finish(&logs, (log, log_dir), start..end, leader_epoch, now)? }))
             .await
@@ -131,11 +139,13 @@ fn finish(
         let batch = end_txn_batch(&marker, TransactionResult::Abort);
         batches.extend(PendingBatch::parse(batch, Offset::new(offset), epoch));
     }
+
     let aborted_transactions = batches.len();
     let end =
         if batches.is_empty() { offsets.end } else { logs.append(&LogWrite { log, batches, now })?.log_end_offset };
     logs.flush(log, end)?;
     logs.update_high_watermark(log, end);
+
     let start = logs.advance_log_start(log, offsets.start)?;
     Ok(RestoredLog { offsets: start..end, log_dir, aborted_transactions, loss: None })
 }

@@ -26,6 +26,7 @@ impl RemoteStorage {
         if stored.end_offset > own_end.get() {
             return Ok(());
         }
+
         let own = self.metadata_fingerprint(Offset::new(stored.end_offset)).await?;
         let continues = match (own, stored.last_batch) {
             (Some(own), Some(expected)) => own == expected,
@@ -34,12 +35,14 @@ impl RemoteStorage {
         if continues {
             return Ok(());
         }
+
         // The evidence will leave the log with a later snapshot.
         let dispute = |catalog: &Catalog| {
             let is_new = !stored.is_disputed && catalog.metadata.as_ref() == Some(&stored);
             is_new.then(|| Body::Changes(vec![Change::Dispute]))
         };
         appender.append(&self.backup(), None, &dispute).await?;
+
         Err(unavailable(
             "the backup has changes that this cluster has lost, as after a start on old copies of its disks, so the \
              cluster backs up nothing. Stop it and run ottla restore, or keep its state with ottla backup reset"
@@ -57,6 +60,7 @@ impl Backup {
         let history = self.read_history().await?.ok_or_else(|| self.catalog_damage(None))?;
         let mut appender = Appender::default();
         appender.sync(self, history).await?;
+
         let clear = |catalog: &Catalog| {
             let mut catalog = catalog.clone();
             catalog.metadata = None;

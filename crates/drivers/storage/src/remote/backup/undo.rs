@@ -57,12 +57,14 @@ impl RestorePoint {
                         None => _ = deletion.undecided.insert(producer),
                     }
                 }
+
                 if let Some((leader, upload)) = sources.replicas.first()
                     && !upload.is_done()
                 {
                     deletion.absent_leaders.insert(NodeId::new(*leader));
                 }
             }
+
             deletion.partitions.push(completeness);
         }
         Some(deletion)

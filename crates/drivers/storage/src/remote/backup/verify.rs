@@ -73,6 +73,7 @@ impl Backup {
                 Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => failed.push((item, error.detail)),
                 other => other?,
             }
+
             result.objects += 1;
             result.checked_bytes += item.size_bytes();
             on_progress(&result);

@@ -51,13 +51,16 @@ impl RemoteStorage {
             }
             BackupStep::Sweep => progress.has_more = backup.sweep(&mut writer.appender, job.history).await?,
         }
+
         progress.uploaded_bytes = std::mem::take(&mut writer.appender.sent_bytes);
         let catalog = writer.appender.catalog()?;
         progress.summary = catalog.summary();
         progress.missing = writer.findings.describe_lost_segment(catalog);
+
         if writer.findings.has_lost_metadata(catalog) {
             progress.summary.metadata_end = None;
         }
+
         Ok(progress)
     }
 
@@ -66,6 +69,7 @@ impl RemoteStorage {
             writer.appender.reload(backup, job.history).await?;
         }
         writer.appender.open(backup, Catalog::new(job.history), job.now).await?;
+
         if writer.appender.has_reloaded {
             backup.check_conditional_writes().await?;
             writer.findings = backup.audit(writer.appender.catalog()?, self.config.node_id).await?;
@@ -73,6 +77,7 @@ impl RemoteStorage {
             writer.unfinished = None;
             writer.appender.has_reloaded = false;
         }
+
         Ok(())
     }
 
@@ -91,20 +96,25 @@ impl RemoteStorage {
                 self.read_logs(writer.appender.catalog()?, &writer.findings, job, round, max_bytes).await?
             }
         };
+
         let commit = writer.unfinished.insert(commit);
         commit.upload(backup, &mut writer.appender.sent_bytes).await?;
+
         // The upload may have taken long.
         writer.appender.sync(backup, job.history).await?;
         writer.appender.append(backup, Some(job.now), &|catalog| commit.changes(catalog).map(Body::Changes)).await?;
+
         let commit = writer.unfinished.take().expect("the commit has just been stored");
         let checkpoint = |catalog: &Catalog| {
             if !catalog.is_checkpoint_due(round.retention_ms) {
                 return None;
             }
+
             let mut catalog = catalog.clone();
             catalog.raise_floor(round.retention_ms);
             Some(Body::Checkpoint(Box::new(catalog)))
         };
+
         writer.appender.append(backup, None, &checkpoint).await?;
         Ok(commit)
     }
@@ -128,6 +138,7 @@ impl RemoteStorage {
         for leader in &round.logs {
             let known = catalog.log(leader.log);
             let old = known.map(|log| Arc::clone(&log.copy)).unwrap_or_default();
+
             let is_deleted = known.is_none() && !is_metadata_newer;
             let is_deposed = old.leader_epoch().is_some_and(|epoch| epoch > leader.leader_epoch);
             if !is_deleted && !is_deposed && copier.has_work(leader, &old) {
@@ -149,6 +160,7 @@ impl RemoteStorage {
             if copier.packer.is_full() {
                 break;
             }
+
             match copier.update(leader, &old, stamp).await {
                 Ok(new) if new == *old => {}
                 Ok(new) => _ = copies.insert(leader.log, (old, new)),
@@ -191,11 +203,13 @@ impl RemoteStorage {
         let led = || round.logs.iter().filter_map(|leader| catalog.log(leader.log));
         let is_before_purge = |stamp: Option<Stamp>| stamp.map_or(0, |stamp| stamp.purge) < purge;
         let is_purging = led().any(|log| is_before_purge(log.stamp));
+
         let mut retired: OrdSet<_> = findings.lost.iter().chain(&findings.sparse).cloned().collect();
         if is_purging {
             // The parts of other leaders count as unused, because they may be about to delete them.
             retired.extend(packs_below(100, catalog, led()));
         }
+
         Copier { storage: self, packer, now: job.now, retired, purge, is_purging, truncated: Vec::new() }
     }
 
@@ -213,6 +227,7 @@ impl RemoteStorage {
         {
             stems.extend(backup.list_own_segments(&partition_dir("", &first.topic, first.log), job.history).await?);
         }
+
         let mut writer = self.writer.lock().await;
         if writer.appender.sync(&backup, job.history).await? == Owner::Own {
             let held = &writer.appender.catalog()?.segments;
@@ -220,11 +235,13 @@ impl RemoteStorage {
             let is_released = |stem: &Arc<str>| job.has_backups || held.contains_key(stem);
             let released: Vec<_> = stems.iter().filter(|stem| is_released(stem)).cloned().collect();
             stems.retain(|stem| !is_released(stem));
+
             if !released.is_empty() {
                 let release = |_: &Catalog| Some(Body::Changes(vec![Change::Release(released.clone())]));
                 writer.appender.append(&backup, None, &release).await?;
             }
         }
+
         drop(writer);
         backup.delete_segments(stems.into_iter().collect(), job.history).await?;
         job.segments.iter().for_each(|segment| self.cache.evict(segment.id));
@@ -246,5 +263,6 @@ fn add_snapshot(new: &MetadataBackup, catalog: &Catalog, findings: &Findings, pa
         }
         Some(_) | None => {}
     }
+
     Some(packer.add_snapshot(new.snapshot.clone()))
 }

@@ -163,6 +163,7 @@ impl Verifier {
                 from = batch.end();
             }
         }
+
         count
     }
 
@@ -256,6 +257,7 @@ impl Verifier {
             let overlaps = self.expected.allows_gaps
                 && header.next_offset() <= self.expected.end_offset
                 && self.header_at(end).is_ok_and(|next| next.base_offset < header.next_offset());
+
             // If two batches overlap and both fit the segment, either base offset may be the wrong one.
             if overlaps {
                 from = end + 1;
@@ -292,6 +294,7 @@ impl Verifier {
                 return Some(start);
             }
         }
+
         None
     }
 
@@ -307,6 +310,7 @@ impl Verifier {
                     Vec::new()
                 }
             };
+
             for position in magics.into_iter().map(|magic| magic - MAGIC_AT) {
                 self.scanner.seek(position);
                 if let Ok(Step::Batch { header, .. }) = self.scanner.next_header()
@@ -315,8 +319,10 @@ impl Verifier {
                     return Some(BatchInfo { position, header });
                 }
             }
+
             block = end;
         }
+
         None
     }
 
@@ -330,6 +336,7 @@ impl Verifier {
                 Err(_) => return Err(at.position),
             }
         }
+
         Ok(())
     }
 
@@ -345,13 +352,16 @@ impl Iterator for Verifier {
 
     fn next(&mut self) -> Option<Found> {
         self.has_failed_read = false;
+
         let reason = match self.next_batch() {
             Ok(batch) => return batch.map(Found::Batch),
             Err(reason) => reason,
         };
+
         let from = self.at;
         let end = Boundary::new(self.expected.size_bytes.max(from.position), self.expected.end_offset);
         self.at = self.find_next_batch().unwrap_or(end);
+
         Some(Found::Damage(Damage {
             bytes: from.position..self.at.position,
             offsets: from.next_offset..self.at.next_offset,
