@@ -42,11 +42,14 @@ pub(crate) fn check_own_chain(chain: &[CertificateDer<'_>]) -> Result<i64, Strin
         if now > validity.not_after {
             return Err(format!("the certificate \"{subject}\" expired on {}; renew it", validity.not_after));
         }
+
         if now < validity.not_before {
             let start = validity.not_before;
             return Err(format!("the certificate \"{subject}\" is not valid before {start}; check the clock"));
         }
+
         expires_at_seconds = expires_at_seconds.min(validity.not_after.timestamp());
     }
+
     Ok(expires_at_seconds)
 }

@@ -59,6 +59,7 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Arc<ClientConfig>, T
     let versions = protocols::versions(properties, Side::Client)?;
     let checks_host_name = checks_host_name(properties)?;
     let identity = stores.identity(properties, &provider)?;
+
     let trust = stores.trust(properties, &provider)?.or_else(|| Trust::system(&provider)).ok_or_else(|| {
         TlsError::new(TRUSTSTORE_LOCATION, "the system has no root certificates; install them or set this property")
     })?;
@@ -67,10 +68,12 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Arc<ClientConfig>, T
         .map_err(|_| protocols::no_usable_suite())?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(ServerVerifier { trust, checks_host_name }));
+
     let mut config = match identity {
         Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity.key))),
         None => builder.with_no_client_auth(),
     };
+
     // Disable session resumption. It skips certificate verification, and saves little on long-lived Kafka connections.
     config.resumption = Resumption::disabled();
     Ok(Arc::new(config))

@@ -30,6 +30,7 @@ pub fn subject_name(certificate: &[u8]) -> Result<String, TlsError> {
         let attributes: Option<Vec<_>> = name.iter().map(format_attribute).collect();
         names.push(attributes.ok_or_else(|| TlsError::new(CLIENT_AUTH, "the subject is malformed"))?.join("+"));
     }
+
     names.reverse();
     Ok(names.join(","))
 }
@@ -40,6 +41,7 @@ fn format_attribute(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
     if let (Some(keyword), Some(text)) = (keyword, decode(attribute.attr_value())) {
         return Some(format!("{keyword}={}", escape(&text)));
     }
+
     let hex: String = attribute.attr_value().to_der_vec().ok()?.iter().map(|byte| format!("{byte:02x}")).collect();
     Some(format!("{}=#{hex}", keyword.unwrap_or(&oid)))
 }
@@ -62,6 +64,7 @@ fn decode(value: &Any<'_>) -> Option<String> {
 
 fn escape(text: &str) -> String {
     const PADDING: [char; 2] = [' ', '\r'];
+
     let unpadded = text.len() - text.trim_start_matches(PADDING).len()..text.trim_end_matches(PADDING).len();
     let mut escaped = String::new();
     for (index, character) in text.char_indices() {
@@ -71,6 +74,7 @@ fn escape(text: &str) -> String {
             _ => escaped.push(character),
         }
     }
+
     escaped
 }
 

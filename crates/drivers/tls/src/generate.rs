@@ -42,6 +42,7 @@ impl Authority {
         let mut parameters = parameters(common_name, &[], now - AUTHORITY_BACKDATING..now + AUTHORITY_LIFETIME)?;
         parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+
         let key = KeyPair::generate().map_err(failure)?;
         let certificate_pem = parameters.self_signed(&key).map_err(failure)?.pem();
         Ok(Self { issuer: Issuer::new(parameters, key), certificate_pem })
@@ -57,6 +58,7 @@ impl Authority {
         if certificate::parse(&der).map_err(failure)?.public_key().raw != key.subject_public_key_info() {
             return Err(failure("the authority's key does not match its certificate"));
         }
+
         let issuer = Issuer::from_ca_cert_der(&der, key).map_err(failure)?;
         Ok(Self { issuer, certificate_pem: certificate_pem.to_owned() })
     }
@@ -81,6 +83,7 @@ impl Authority {
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         parameters.use_authority_key_identifier_extension = true;
+
         let key = KeyPair::generate().map_err(failure)?;
         let certificate = parameters.signed_by(&key, &self.issuer).map_err(failure)?;
         Ok(Issued { certificate_pem: certificate.pem(), key_pem: key.serialize_pem() })

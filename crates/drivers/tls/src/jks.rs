@@ -31,6 +31,7 @@ impl Store {
         let malformed = "the JKS file is truncated or malformed";
         let (content, checksum) = bytes.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or(malformed)?;
         let entries = Input(content).entries().ok_or(malformed)?;
+
         if password.is_some_and(|password| sha1(password, &[WHITENER, content]) != checksum) {
             return Err(format!("the JKS file fails its integrity check; check {password_key}"));
         }
@@ -69,11 +70,13 @@ impl<'a> Input<'a> {
         let tag = self.number(4)?;
         let _alias = self.field(2)?;
         let _created_at = self.take(8)?;
+
         let (encrypted_key, count) = match tag {
             KEY_ENTRY => (Some(self.field(4)?.to_vec()), self.number(4)?),
             TRUSTED_ENTRY => (None, 1),
             _ => return None,
         };
+
         let certificate = |_| {
             let _type = if version == 2 { self.field(2)? } else { &[] };
             Some(self.field(4)?.to_vec().into())
@@ -104,6 +107,7 @@ fn decrypt(encrypted: &[u8], password: &str) -> Option<Vec<u8>> {
     let data = Any::from_der(rest).ok()?.1.data;
     let (salt, rest) = data.split_first_chunk::<SHA1_OUTPUT_LEN>()?;
     let (key, checksum) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
+
     let blocks = std::iter::successors(Some(salt.to_vec()), |block| Some(sha1(password, &[block]))).skip(1);
     let key: Vec<u8> = key.iter().zip(blocks.flatten()).map(|(byte, mask)| byte ^ mask).collect();
     (sha1(password, &[&key]) == checksum).then_some(key)

@@ -44,11 +44,13 @@ impl MappingRules {
             if text.is_empty() {
                 return Ok(Self(rules));
             }
+
             let invalid = |reason| TlsError::new(MAPPING_RULES, format!("invalid rule at `{text}`: {reason}"));
             let (rule, rest) = parse_rule(text).map_err(invalid)?;
             if !rest.trim_start().is_empty() && !rest.trim_start().starts_with(',') {
                 return Err(invalid(SYNTAX.to_owned()));
             }
+
             rules.push(rule);
             text = rest;
         }
@@ -72,6 +74,7 @@ fn parse_rule(text: &str) -> Result<(Rule, &str), String> {
     if let Some(rest) = text.strip_prefix("DEFAULT") {
         return Ok((Rule::Default, rest));
     }
+
     let (source, rest) = text.strip_prefix("RULE:").and_then(split_at_slash).ok_or(SYNTAX)?;
     let (template, rest) = split_at_slash(rest).ok_or(SYNTAX)?;
     let (convert_case, rest): (fn(&str) -> String, _) = match rest.split_at_checked(1) {
@@ -79,6 +82,7 @@ fn parse_rule(text: &str) -> Result<(Rule, &str), String> {
         Some(("U", rest)) => (str::to_uppercase, rest),
         _ => (str::to_owned, rest),
     };
+
     let compile = |source: &str| Regex::new(source).map_err(|error| error.to_string());
     let pattern = compile(source)?;
     let whole = compile(&format!(r"\A(?:{source})\z"))?;
@@ -124,6 +128,7 @@ fn parse_template(template: &str, pattern: &Regex) -> Option<Vec<Piece>> {
             _ => Piece::Literal(character),
         });
     }
+
     Some(pieces)
 }
 
@@ -143,6 +148,7 @@ impl Replacement {
             copied = found.end();
             start = copied + if found.is_empty() { name[copied..].chars().next().map_or(1, char::len_utf8) } else { 0 };
         }
+
         result.push_str(&name[copied..]);
         (self.convert_case)(&result)
     }

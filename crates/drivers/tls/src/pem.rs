@@ -31,12 +31,14 @@ pub(crate) fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, S
 pub(crate) fn private_key(text: &str, password: Option<&str>) -> Result<PrivateKeyDer<'static>, String> {
     let mut blocks = blocks(text)?;
     blocks.retain(|block| block.label.ends_with("PRIVATE KEY"));
+
     let [block] = blocks.as_slice() else {
         return Err(format!("expected one PEM private key, but found {}", blocks.len()));
     };
     if block.body.contains("Proc-Type:") {
         return Err(format!("the key has OpenSSL's traditional encryption, which is not supported; {CONVERT_KEY}"));
     }
+
     let der = block.decode()?;
     match block.label {
         "PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs8(der.into())),
@@ -67,9 +69,11 @@ fn blocks(mut text: &str) -> Result<Vec<Block<'_>>, String> {
         blocks.push(Block { label, body });
         text = rest;
     }
+
     if text.trim_start().starts_with("--") {
         return Err(truncated());
     }
+
     Ok(blocks)
 }
 

@@ -25,6 +25,7 @@ impl Archive {
         // Sort trusted certificates last, so that a certificate from the key's own chain is chosen over a trusted one
         // with the same subject.
         self.0.certs.sort_by_key(|bag| bag.trusted);
+
         let Pkcs12Archive { keys, certs, .. } = &self.0;
         let key = keys.first().ok_or("the PKCS#12 file contains no private key")?;
         let id = key.local_key_id.as_ref().map(AsRef::as_ref);
@@ -38,6 +39,7 @@ impl Archive {
             last = &issuer.cert;
             chain.push(der(last));
         }
+
         Ok((chain, PrivateKeyDer::Pkcs8(key.key.as_der().to_vec().into())))
     }
 

@@ -32,16 +32,19 @@ pub(crate) fn versions(
             _ => return Err(TlsError::new(ENABLED_PROTOCOLS, format!("{name} is unknown; use TLSv1.2 or TLSv1.3"))),
         }
     }
+
     match get(properties, PROTOCOL).unwrap_or("TLSv1.3") {
         // As in Kafka, `ssl.protocol` limits the TLS version only for clients.
         "TLSv1.2" if side == Side::Client => versions.retain(|version| **version == TLS12),
         "TLSv1.2" | "TLSv1.3" | "TLS" | "SSL" => {}
         name => return Err(TlsError::new(PROTOCOL, format!("{name} is not supported; use TLSv1.2 or TLSv1.3"))),
     }
+
     if versions.is_empty() {
         let message = format!("no supported version remains; enable TLSv1.2 or TLSv1.3, and check {PROTOCOL}");
         return Err(TlsError::new(ENABLED_PROTOCOLS, message));
     }
+
     Ok(versions)
 }
 
@@ -49,17 +52,21 @@ pub(crate) fn versions(
 pub(crate) fn provider(properties: &Properties) -> Result<Arc<CryptoProvider>, TlsError> {
     #[allow(deprecated, reason = "deprecated only because `ring` has no post-quantum key exchange")]
     let mut provider = ring::default_provider();
+
     // Prefer AES-128-GCM, the fastest suite on processors with AES instructions.
     provider.cipher_suites.sort_by_key(|suite| !iana_name(suite).contains("AES_128"));
+
     if let Some(names) = get(properties, CIPHER_SUITES) {
         let supported = provider.cipher_suites;
         let find = |name| supported.iter().find(|suite| iana_name(suite) == name).copied();
         provider.cipher_suites = items(names).filter_map(find).collect();
+
         if provider.cipher_suites.is_empty() {
             let names = supported.iter().map(iana_name).collect::<Vec<_>>().join(", ");
             return Err(TlsError::new(CIPHER_SUITES, format!("none of these suites is supported; use any of {names}")));
         }
     }
+
     Ok(Arc::new(provider))
 }
 

@@ -39,6 +39,7 @@ impl<T: Clone> Reloadable<T> {
         if stores == *applied {
             return Ok(false);
         }
+
         let rebuilt = (self.build)(&self.properties, &stores)?;
         *self.current.write() = rebuilt;
         *applied = stores;

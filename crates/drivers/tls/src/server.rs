@@ -103,17 +103,21 @@ impl ServerTls {
     pub(crate) fn handshake(&self, client: ClientConnection) -> Result<ServerConnection, rustls::Error> {
         let mut from = Connection::from(client);
         let mut to = Connection::from(ServerConnection::new(self.config())?);
+
         // Three round trips cover a HelloRetryRequest.
         for _ in 0..6 {
             let mut flight = Vec::new();
             while from.wants_write() && from.write_tls(&mut flight).is_ok() {}
+
             let mut unread = flight.as_slice();
             while !unread.is_empty() {
                 to.read_tls(&mut unread).map_err(|error| rustls::Error::General(error.to_string()))?;
                 to.process_new_packets()?;
             }
+
             std::mem::swap(&mut from, &mut to);
         }
+
         let Connection::Server(connection) = to else { unreachable!("the sides swapped an even number of times") };
         if connection.is_handshaking() { Err(rustls::Error::HandshakeNotComplete) } else { Ok(connection) }
     }
@@ -140,11 +144,13 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
         let message = format!("a TLS listener needs a certificate; set this, or {KEYSTORE_KEY} and {KEYSTORE_CHAIN}");
         TlsError::new(KEYSTORE_LOCATION, message)
     })?;
+
     let algorithm = identity.key.key.algorithm();
     let mut suites = provider.cipher_suites.iter();
     if !suites.any(|suite| versions.contains(&suite.version()) && suite.usable_for_signature_algorithm(algorithm)) {
         return Err(protocols::no_usable_suite());
     }
+
     let leaf = identity.key.cert[0].clone();
     let verifier = client_verifier(properties, stores, &provider, &leaf)?;
     let mut config = ServerConfig::builder_with_provider(provider)
@@ -153,6 +159,7 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
         .with_client_cert_verifier(Arc::clone(&verifier))
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(identity.key)));
     config.ignore_client_order = true;
+
     // Disable session resumption. It skips verification, so it could admit a client whose certificate has expired.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
@@ -172,12 +179,14 @@ fn client_verifier(
         "required" => true,
         other => return Err(TlsError::new(CLIENT_AUTH, format!("expected required, requested or none, not {other}"))),
     };
+
     // Require a trust store. Falling back to the public CAs, as Java does, would admit any client with a publicly
     // issued certificate.
     let trust = trust.ok_or_else(|| {
         let message = format!("verifying clients needs {TRUSTSTORE_LOCATION} or {TRUSTSTORE_CERTIFICATES}");
         TlsError::new(CLIENT_AUTH, message)
     })?;
+
     let nodes = properties.get(NODE_PRINCIPALS).map(|list| {
         let principals = list.split(';').map(|principal| principal.trim().to_owned()).collect();
         Ok::<_, TlsError>(Nodes { own_subject: subject_name(own)?, rules: rules(properties)?, principals })

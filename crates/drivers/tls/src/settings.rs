@@ -74,6 +74,7 @@ pub(crate) fn check_supported(properties: &Properties) -> Result<(), TlsError> {
             return Err(TlsError::new(key, "this setting is not supported; remove it"));
         }
     }
+
     // Only check that the store type is known. The actual format is detected from the content, because Java also reads
     // PKCS#12 files when the type is JKS, Kafka's default.
     for key in [KEYSTORE_TYPE, TRUSTSTORE_TYPE] {
@@ -83,5 +84,6 @@ pub(crate) fn check_supported(properties: &Properties) -> Result<(), TlsError> {
             return Err(TlsError::new(key, format!("the type {name} is not supported; use PEM, PKCS12 or JKS")));
         }
     }
+
     Ok(())
 }

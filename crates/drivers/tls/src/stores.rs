@@ -52,6 +52,7 @@ impl Stores {
         let key = Source::read(properties, &[KEYSTORE_LOCATION, KEYSTORE_KEY, KEY_LOCATION, KEY_PEM])?;
         let chain = Source::read(properties, &[KEYSTORE_CHAIN, CERTIFICATE_LOCATION, CERTIFICATE_PEM])?;
         let trusted = Source::read(properties, &[TRUSTSTORE_LOCATION, TRUSTSTORE_CERTIFICATES, CA_LOCATION, CA_PEM])?;
+
         if let (None, Some(chain)) = (&key, &chain) {
             let message = format!("the certificate has no private key; set {KEYSTORE_KEY} or {KEY_LOCATION}");
             return Err(chain.error(&message));
@@ -67,6 +68,7 @@ impl Stores {
     ) -> Result<Option<Identity>, TlsError> {
         let Some(key_source) = &self.key else { return Ok(None) };
         let chain_source = self.chain.as_ref().unwrap_or(key_source);
+
         let key_password = get(properties, KEY_PASSWORD);
         let store_password = get(properties, KEYSTORE_PASSWORD).or(key_password);
         let (chain, key) = match key_source.open(store_password, KEYSTORE_PASSWORD)? {
@@ -83,6 +85,7 @@ impl Stores {
             }
             Content::Pkcs12(archive) => archive.identity().map_err(|error| key_source.error(&error))?,
         };
+
         let expires_at_seconds = certificate::check_own_chain(&chain).map_err(|error| chain_source.error(&error))?;
         let key = key::certify(chain, key, provider).map_err(|error| key_source.error(&error))?;
         Ok(Some(Identity { key: Arc::new(key), expires_at_seconds }))
@@ -97,6 +100,7 @@ impl Stores {
                 Content::Pkcs12(archive) => archive.trusted(),
                 Content::Jks(store) => store.trusted(),
             };
+
         let trust = certificates.and_then(|certificates| Trust::new(certificates, provider));
         trust.map(Some).map_err(|error| source.error(&error))
     }
@@ -113,10 +117,12 @@ impl Source {
         if !property.ends_with(".location") {
             return Ok(Some(Self { property, path: None, bytes: value.into() }));
         }
+
         // Reject inline PEM data first. The error for an unreadable file quotes the value, and could leak a key.
         if pem::detect(value.as_bytes()).is_some() {
             return Err(TlsError::new(property, "expected the path of a file, but found PEM data"));
         }
+
         let bytes =
             fs::read(value).map_err(|error| TlsError::new(property, format!("cannot read {value}: {error}")))?;
         Ok(Some(Self { property, path: Some(value.to_owned()), bytes }))
@@ -130,15 +136,18 @@ impl Source {
             let store = jks::Store::open(&self.bytes, password, password_key);
             return store.map(Content::Jks).map_err(|error| self.error(&error));
         }
+
         if self.bytes.starts_with(JCEKS_MAGIC) {
             return Err(self.error(&format!(
                 "the JCEKS format is not supported; convert the file and use the result: keytool -importkeystore \
                  -srckeystore {path} -srcstoretype JCEKS -destkeystore {path}.p12 -deststoretype PKCS12"
             )));
         }
+
         if self.bytes.is_empty() {
             return Err(self.error("the file is empty"));
         }
+
         match pem::detect(&self.bytes) {
             Some(text) => Ok(Content::Pem(text)),
             None => Archive::open(&self.bytes, password, password_key)

@@ -39,12 +39,14 @@ impl Trust {
         for der in &certificates {
             let parsed = certificate::parse(der)?;
             subjects.push(parsed.subject().as_raw().to_vec().into());
+
             let is_old_root = parsed.version() == X509Version::V1 && parsed.subject() == parsed.issuer();
             if parsed.is_ca() || is_old_root {
                 let unusable = |error| format!("the certificate \"{}\" cannot be used ({error})", parsed.subject());
                 authorities.add(der.clone()).map_err(unusable)?;
             }
         }
+
         let algorithms = provider.signature_verification_algorithms;
         Ok(Self { certificates, subjects, authorities: Arc::new(authorities), algorithms, is_public: false })
     }
@@ -90,6 +92,7 @@ impl Trust {
             version1::verify_issuer(&parsed, if self.is_public { &[] } else { &self.authorities.roots })?;
             certificate::check_validity(&parsed, now)?;
         }
+
         Ok(parsed)
     }
 
@@ -163,8 +166,10 @@ impl ServerCertVerifier for ServerVerifier {
                 let presented = presented.collect();
                 return Err(CertificateError::NotValidForNameContext { expected, presented }.into());
             }
+
             verify_server_name(&ParsedCertificate::try_from(leaf)?, name)?;
         }
+
         Ok(ServerCertVerified::assertion())
     }
 
@@ -177,6 +182,7 @@ fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>)
     let (ServerName::DnsName(host), Ok(alternatives)) = (name, certificate.subject_alternative_name()) else {
         return false;
     };
+
     let is_dns = |name: &GeneralName<'_>| matches!(name, GeneralName::DNSName(_) | GeneralName::Invalid(..));
     if alternatives.is_some_and(|extension| extension.value.general_names.iter().any(is_dns)) {
         return false;
@@ -184,6 +190,7 @@ fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>)
     let Some(Ok(common_name)) = certificate.subject().iter_common_name().last().map(|name| name.as_str()) else {
         return false;
     };
+
     match (common_name.strip_prefix("*."), host.as_ref().split_once('.')) {
         (Some(domain), Some((_, host_domain))) => domain.eq_ignore_ascii_case(host_domain),
         _ => common_name.eq_ignore_ascii_case(host.as_ref()),
@@ -247,6 +254,7 @@ impl ClientCertVerifier for ClientVerifier {
                 if is_node { self.trust.verify_server_chain(leaf, intermediates, now) } else { Err(error) }
             })
         })?;
+
         Ok(ClientCertVerified::assertion())
     }
 

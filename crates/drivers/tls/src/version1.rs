@@ -32,10 +32,12 @@ pub(crate) fn verify_issuer(leaf: &X509Certificate<'_>, authorities: &[TrustAnch
             && encode(SEQUENCE, &authority.subject) == leaf.issuer().as_raw()
             && SubjectPublicKeyInfo::from_der(&key).is_ok_and(|(_, key)| leaf.verify_signature(Some(&key)).is_ok())
     };
+
     let uses_sha1 = [OID_PKCS1_SHA1WITHRSA, OID_SHA1_WITH_RSA].contains(&leaf.signature_algorithm.algorithm);
     if leaf.extensions().is_empty() && !uses_sha1 && authorities.iter().any(has_signed) {
         return Ok(());
     }
+
     let message = format!(
         "the certificate \"{}\" has X.509 version 1, so a CA in the trust store must have signed it directly, with \
          SHA-2; trust its issuer, or issue a version 3 certificate by adding -extfile <(echo subjectAltName=DNS:HOST) \
