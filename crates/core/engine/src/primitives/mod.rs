@@ -1,6 +1,7 @@
 //! Small types and algorithms without Kafka state.
 
 pub(crate) mod api_error;
+pub mod backoff;
 pub mod coverage;
 pub(crate) mod deadlines;
 pub(crate) mod disk_progress;

@@ -3,17 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_engine::Mono;
 use ottla_engine::api::is_inter_node_denial;
+use ottla_engine::backoff::{Backoff, Delays};
 use ottla_engine::peer::{Endpoint, Link};
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::Peers;
-use super::backoff::Backoff;
 use super::connection::{Connection, PeerError};
 use super::connectors::Connectors;
 use super::queue::Queue;
+use crate::host::random;
 
 /// An idle connection is closed after this time. The value is below Kafka's default `connections.max.idle.ms` of 10
 /// minutes. Otherwise the peer could close the connection just as a call is sent.
@@ -21,6 +23,8 @@ const MAX_IDLE: Duration = Duration::from_secs(9 * 60);
 /// The timeout for connecting and negotiating API versions, matching Kafka's default
 /// `socket.connection.setup.timeout.ms`.
 const CONNECTION_SETUP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The backoff before a node is contacted again.
+const RECONNECT_DELAYS: Delays = Delays { initial_ms: 50, max_ms: 1000 };
 
 /// The connection to one node for one kind of traffic (a `Link`).
 #[derive(Debug)]
@@ -31,7 +35,10 @@ pub(super) struct Channel {
     client_id: Arc<str>,
     /// The idle connection. `None` during a call, or if the last call left it unusable.
     connection: Option<Connection>,
+    /// Counts the failures since the node last responded.
     backoff: Backoff,
+    /// The origin of the times in `backoff`.
+    created_at: Instant,
     /// Whether the node has been logged as not responding.
     is_logged_as_down: bool,
     /// Whether a rejection has been logged since the last response.
@@ -44,14 +51,14 @@ pub(super) struct Channel {
 
 impl Channel {
     pub(super) fn new(connectors: watch::Receiver<Connectors>, to: Endpoint, link: Link, client_id: Arc<str>) -> Self {
-        let backoff = Backoff::default();
         Self {
             connectors,
             to,
             link,
             client_id,
             connection: None,
-            backoff,
+            backoff: Backoff::default(),
+            created_at: Instant::now(),
             is_logged_as_down: false,
             is_logged_as_rejected: false,
             is_logged_as_denied: false,
@@ -109,7 +116,7 @@ impl Channel {
             Ok(_) => self.backoff.reset(),
             Err(error) if error.is_unsupported() => {}
             Err(_) => {
-                self.backoff.on_disconnected();
+                self.back_off(delays_after_disconnect(&self.backoff));
                 return response;
             }
         }
@@ -119,15 +126,28 @@ impl Channel {
     }
 
     async fn open(&mut self) -> Result<Connection, PeerError> {
-        self.backoff.wait().await;
+        if self.backoff.is_running(self.now()) {
+            sleep_until(self.created_at + Duration::from_micros(self.backoff.until().as_micros())).await;
+        }
 
         let connector = self.connectors.borrow().for_link(self.link).clone();
         let open = Connection::open(&connector, &self.to, Arc::clone(&self.client_id));
         let opened = timeout(CONNECTION_SETUP_TIMEOUT, open).await.unwrap_or(Err(PeerError::TimedOut));
         if opened.is_err() {
-            self.backoff.on_connect_failed();
+            self.back_off(RECONNECT_DELAYS);
         }
         opened
+    }
+
+    /// Delays the next connection attempt, with ±20% jitter so that the nodes do not all reconnect at the same moment.
+    fn back_off(&mut self, delays: Delays) {
+        let percent = 80 + i64::try_from(random::number() % 41).expect("the remainder is small");
+        let jittered = Delays { initial_ms: delays.initial_ms * percent / 100, max_ms: delays.max_ms * percent / 100 };
+        self.backoff.record_failure(self.now(), jittered);
+    }
+
+    fn now(&self) -> Mono {
+        Mono::from_micros(u64::try_from(self.created_at.elapsed().as_micros()).unwrap_or(u64::MAX))
     }
 
     /// Logs when a node stops or resumes responding, rather than warning about every failed call.
@@ -173,8 +193,29 @@ impl Channel {
     }
 }
 
+/// Returns the delays after a connection has broken. The first failure causes none, because the node may simply have
+/// restarted.
+const fn delays_after_disconnect(backoff: &Backoff) -> Delays {
+    if backoff.failures() == 0 { Delays { initial_ms: 0, max_ms: 0 } } else { RECONNECT_DELAYS }
+}
+
 async fn closed(connection: Option<&mut Connection>) {
     if let Some(connection) = connection {
         connection.closed().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_repeated_disconnect_causes_a_backoff() {
+        let mut backoff = Backoff::default();
+        let now = Mono::default();
+        for is_repeated in [false, true] {
+            backoff.record_failure(now, delays_after_disconnect(&backoff));
+            assert_eq!(backoff.is_running(now), is_repeated);
+        }
     }
 }

@@ -10,13 +10,12 @@
 //! | a call times out in the queue | the call fails |
 //! | a call times out in flight | the call fails, and the connection is closed to discard the late response |
 //! | the connection breaks, or a response is invalid | the call fails, and the next call reconnects |
-//! | the connection is refused | the call fails, and the next call waits for a [`backoff`] |
+//! | the connection is refused | the call fails, and the next call waits for a backoff |
 //! | the channel is idle for several minutes | the connection is closed and the task exits |
 //!
 //! A call that has been sent is never retried here, because the peer may have executed it. The core decides whether to
 //! retry.
 
-mod backoff;
 mod channel;
 mod client_ids;
 mod connection;

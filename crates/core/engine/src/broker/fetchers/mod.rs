@@ -40,6 +40,7 @@ use crate::config::ReplicationConfig;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::interface::peer::{Call, CallId, FetcherId, Link};
+use crate::primitives::backoff::{Backoff, Delays};
 use crate::primitives::time::Mono;
 use crate::replica::{FetchPosition, Replicas, Throttle};
 
@@ -57,22 +58,17 @@ const LOG_START_FETCHER: u32 = u32::MAX;
 /// The index of the fetcher that probes a broker with withdrawn replicas, whenever it has nothing to fetch.
 const PROBING_FETCHER: u32 = 0;
 
-/// Exponential backoff for a fetcher or one of its partitions.
+/// The state of one of a fetcher's partitions.
 #[derive(Debug, Default)]
-struct Backoff {
-    until: Mono,
-    failures: u32,
-    /// Until when a partition tries to skip the records that both its leader and remote storage have.
+struct FetchedPartition {
+    backoff: Backoff,
+    /// Until when the partition tries to skip the records that both its leader and remote storage have.
     skips_until: Option<Mono>,
 }
 
-impl Backoff {
-    /// Starts the next backoff period.
-    fn record_failure(&mut self, now: Mono, max_backoff_ms: i64) {
-        let backoff_ms = INITIAL_BACKOFF_MS << self.failures.min(20);
-        self.failures += 1;
-        self.until = now.plus_ms(backoff_ms.min(max_backoff_ms));
-    }
+/// Returns the backoff delays of a fetcher and of its partitions.
+fn backoff_delays(cx: &Context<'_>) -> Delays {
+    Delays { initial_ms: INITIAL_BACKOFF_MS, max_ms: cx.config.replication.fetch_backoff_ms }
 }
 
 /// The end or start of the leader's log, or the end of its remote records, as requested with ListOffsets.
@@ -104,7 +100,7 @@ enum InFlight {
 #[derive(Debug, Default)]
 struct Fetcher {
     session: Session,
-    partitions: OrdMap<LogId, Backoff>,
+    partitions: OrdMap<LogId, FetchedPartition>,
     /// The partitions to evaluate before the next fetch. The session is up to date for all others.
     changed: OrdSet<LogId>,
     /// When to evaluate the partitions that are backing off or throttled.
@@ -163,7 +159,7 @@ impl Fetchers {
             let id = FetcherId { leader, index: fetcher_index(log, self.per_leader) };
             self.followed.insert(log, id);
             // Reset the backoff: errors from the previous leader epoch no longer apply.
-            self.by_id.entry(id).or_default().partitions.insert(log, Backoff::default());
+            self.by_id.entry(id).or_default().partitions.insert(log, FetchedPartition::default());
             self.on_replica_changed(log);
         }
     }
@@ -198,10 +194,10 @@ impl Fetchers {
     }
 
     /// Backs off fetching one partition.
-    pub(super) fn back_off(&mut self, log: LogId, now: Mono, max_backoff_ms: i64) {
+    pub(super) fn back_off(&mut self, log: LogId, cx: &Context<'_>) {
         let fetcher = self.followed.get(&log).and_then(|id| self.by_id.get_mut(id));
-        if let Some(backoff) = fetcher.and_then(|fetcher| fetcher.partitions.get_mut(&log)) {
-            backoff.record_failure(now, max_backoff_ms);
+        if let Some(partition) = fetcher.and_then(|fetcher| fetcher.partitions.get_mut(&log)) {
+            partition.backoff.record_failure(cx.now.mono, backoff_delays(cx));
             self.on_replica_changed(log);
         }
     }
@@ -274,7 +270,7 @@ impl Fetchers {
             return;
         }
 
-        let backoff = fetcher.backoff.until;
+        let backoff = fetcher.backoff.until();
         let leader = if backoff <= cx.now.mono { cx.image.brokers.get(&id.leader) } else { None };
         let Some(listener) = leader.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
             // The fetcher is backing off, or the leader was unregistered before its partitions got a new leader.

@@ -73,13 +73,13 @@ impl Fetcher {
         let now = cx.now.mono;
         self.throttled.remove(&log);
 
-        let Some((backoff, replica)) = self.partitions.get(&log).zip(replicas.get(log)) else {
+        let Some((partition, replica)) = self.partitions.get(&log).zip(replicas.get(log)) else {
             self.stalls.remove(log);
             return None;
         };
 
         let is_throttled = is_throttled(replica, cx);
-        let retry_at = backoff.until.max(if is_throttled { throttle.available_at(now) } else { now });
+        let retry_at = partition.backoff.until().max(if is_throttled { throttle.available_at(now) } else { now });
         if retry_at > now {
             self.retries.insert((retry_at, log));
             self.stalls.remove(log);

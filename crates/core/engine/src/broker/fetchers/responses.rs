@@ -8,7 +8,7 @@ use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 
 use super::partitions::is_throttled;
-use super::{Backoff, BoundQuery, Fetcher, Fetchers, InFlight, LogBound};
+use super::{BoundQuery, FetchedPartition, Fetcher, Fetchers, InFlight, LogBound, backoff_delays};
 use crate::context::Context;
 use crate::interface::event::{Cause, EventKind};
 use crate::interface::peer::{CallId, FetcherId};
@@ -51,13 +51,13 @@ impl Fetchers {
                 return fetcher.on_fetch_response(&response, cx).then_some((id, response));
             }
             (Some(InFlight::ListOffsets(_, query)), Some(ResponseBody::ListOffsets(response))) => {
-                fetcher.backoff = Default::default();
+                fetcher.backoff.reset();
                 self.on_list_offsets_response(id, query, &response, replicas, cx);
             }
             _ => {
                 // The leader may or may not have received the request, so the session state is unknown.
                 fetcher.session.restart();
-                fetcher.backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
+                fetcher.backoff.record_failure(cx.now.mono, backoff_delays(cx));
             }
         }
 
@@ -75,7 +75,7 @@ impl Fetchers {
     ) -> Option<LeaderProgress> {
         let fetcher = self.by_id.get_mut(&id).expect("a response never removes its fetcher");
         let sent = fetcher.session.sent_position(log)?;
-        let backoff = fetcher.partitions.get_mut(&log)?;
+        let partition = fetcher.partitions.get_mut(&log)?;
         let replica = replicas.get_mut(log)?;
 
         // Discard stale data: the leader, its epoch or the local log end offset may have changed since the request.
@@ -87,7 +87,7 @@ impl Fetchers {
         }
 
         let now = cx.now;
-        let max_backoff_ms = cx.config.replication.fetch_backoff_ms;
+        let delays = backoff_delays(cx);
         let code = ErrorCode::from_code(data.error_code);
         if code == Some(ErrorCode::OffsetOutOfRange) {
             fetcher.queries.push(BoundQuery { log, bound: LogBound::Latest, position: sent });
@@ -95,7 +95,7 @@ impl Fetchers {
         }
 
         if code == Some(ErrorCode::OffsetMovedToTieredStorage)
-            || (code == Some(ErrorCode::None) && may_skip(replica, data, backoff, cx))
+            || (code == Some(ErrorCode::None) && may_skip(replica, data, partition, cx))
         {
             fetcher.session.rejoin(log);
             fetcher.queries.push(BoundQuery { log, bound: LogBound::LatestTiered, position: sent });
@@ -110,7 +110,7 @@ impl Fetchers {
         }
 
         if code != Some(ErrorCode::None) {
-            backoff.record_failure(now.mono, max_backoff_ms);
+            partition.backoff.record_failure(now.mono, delays);
 
             // An Ottla leader that cannot read its log has still compared it with this one, and sends its offsets.
             let is_damaged = matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::KafkaStorageError));
@@ -128,7 +128,7 @@ impl Fetchers {
             coverage::FOLLOWER_HAS_DIVERGED.hit();
             let leader_epoch = LeaderEpoch::new(data.diverging_epoch.epoch);
             if !replica.truncate_to_diverging_epoch(OffsetAndEpoch { leader_epoch, end_offset }, cx.effects) {
-                backoff.record_failure(now.mono, max_backoff_ms);
+                partition.backoff.record_failure(now.mono, delays);
             }
             return None;
         }
@@ -150,13 +150,13 @@ impl Fetchers {
         }
 
         if let Err(reason) = replica.append_fetched(&bytes, now, cx.effects) {
-            backoff.record_failure(now.mono, max_backoff_ms);
+            partition.backoff.record_failure(now.mono, delays);
             let part = replica.name.clone();
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader: id.leader, reason });
             return None;
         }
 
-        backoff.failures = 0;
+        partition.backoff.forget_failures();
         replica.propose_log_start(Proposer::Leader, log_start_offset, cx.effects);
         Some(LeaderProgress { high_watermark: Offset::from_wire(data.high_watermark)?, is_served: true })
     }
@@ -186,9 +186,9 @@ impl Fetchers {
 
         let found = found.and_then(|found| Offset::from_wire(found.offset));
         let Some(found) = found.filter(|found| bound != LogBound::LatestTiered || *found >= position.from) else {
-            if let Some(backoff) = fetcher.partitions.get_mut(&log) {
-                backoff.skips_until = backoff.skips_until.map(|_| cx.now.mono);
-                backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
+            if let Some(partition) = fetcher.partitions.get_mut(&log) {
+                partition.skips_until = partition.skips_until.map(|_| cx.now.mono);
+                partition.backoff.record_failure(cx.now.mono, backoff_delays(cx));
             }
             return;
         };
@@ -205,7 +205,7 @@ impl Fetchers {
             // The fetch offset is within the leader's log. Retry the fetch, if there was one.
             LogBound::Earliest => {
                 replica.propose_log_start(Proposer::Leader, found, cx.effects);
-                self.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
+                self.back_off(log, cx);
             }
         }
     }
@@ -213,14 +213,14 @@ impl Fetchers {
 
 /// Returns whether a new replica should skip the records in remote storage instead of copying them (KIP-1023). It gives
 /// that up after a while, because the store may be unavailable.
-fn may_skip(replica: &Replica, data: &PartitionData, backoff: &mut Backoff, cx: &Context<'_>) -> bool {
+fn may_skip(replica: &Replica, data: &PartitionData, partition: &mut FetchedPartition, cx: &Context<'_>) -> bool {
     let is_in_sync = || cx.image.partition(replica.log).is_some_and(|it| it.isr.contains(&cx.config.node_id));
     replica.is_tiered()
         && cx.config.remote_storage.skips_uploaded_records
         && replica.log_start_offset() == replica.next_offset()
         && data.records.as_ref().is_some_and(|records| records.size_bytes() > 0)
         && !is_in_sync()
-        && cx.now.mono < *backoff.skips_until.get_or_insert(cx.now.mono.plus_ms(SKIP_TIMEOUT_MS))
+        && cx.now.mono < *partition.skips_until.get_or_insert(cx.now.mono.plus_ms(SKIP_TIMEOUT_MS))
 }
 
 impl Fetcher {
@@ -238,13 +238,13 @@ impl Fetcher {
 
             self.session.restart();
             if !is_session_error {
-                self.backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
+                self.backoff.record_failure(cx.now.mono, backoff_delays(cx));
             }
 
             return false;
         }
 
-        self.backoff = Default::default();
+        self.backoff.reset();
         self.session.on_response(response.session_id);
         true
     }

@@ -14,6 +14,7 @@ mod leftovers;
 mod probes;
 mod queue;
 mod restarts;
+mod retries;
 mod segments;
 mod status;
 mod topic;
@@ -35,7 +36,8 @@ use self::backups::{Backups, DeletedLogs};
 use self::deletions::Deletion;
 use self::ids::Ids;
 use self::leftovers::Leftovers;
-use self::queue::{Backoff, JobQueue};
+use self::queue::JobQueue;
+use self::retries::{back_off, has_lasted};
 use self::status::{Health, Operation};
 pub use self::status::{RemoteCounters, RemoteStatus, TieredPartition};
 use self::topic::MetadataTopic;
@@ -46,6 +48,7 @@ use crate::context::{Context, RemoteTimer, Timer};
 use crate::interface::effect::Effect;
 use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
 use crate::interface::peer::CallId;
+use crate::primitives::backoff::Backoff;
 use crate::primitives::time::Mono;
 use crate::replica::{Proposer, Replica, Replicas, Throttle};
 
@@ -301,7 +304,7 @@ impl Remote {
             && !self.topic_backoff.is_running(cx.now.mono)
         {
             self.needs_topic = true;
-            self.topic_backoff.start(RemoteTimer::Jobs, cx);
+            back_off(&mut self.topic_backoff, RemoteTimer::Jobs, cx);
         }
 
         self.topic.send(cx);
@@ -350,7 +353,7 @@ impl Remote {
         // Without the topic's records, nothing else would touch the partition soon.
         let is_waiting = !self.topic.is_loaded(log) || !is_idle || replica.is_some_and(Replica::awaits_tier);
         if is_waiting
-            && task.backoff.has_lasted()
+            && has_lasted(&task.backoff)
             && let Some(reason) = self.topic.error(log)
         {
             self.health.fail(log, Operation::Metadata, &reason, replicas, cx);
@@ -359,7 +362,7 @@ impl Remote {
         }
 
         if is_waiting || is_orphan {
-            task.backoff.start(RemoteTimer::Partition(log), cx);
+            back_off(&mut task.backoff, RemoteTimer::Partition(log), cx);
         }
 
         self.needs_topic |=

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use ottla_protocol::log::StorageError;
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment};
 
-use super::queue::Backoff;
+use super::retries::{back_off, has_lasted};
 use super::status::{Operation, has_store_failed};
 use super::{Remote, start};
 use crate::broker::retention;
@@ -65,16 +65,16 @@ impl Remote {
         let Some(replica) = replicas.get_mut(log) else { return };
         match result {
             Ok(_) => {
-                task.probe_backoff = Backoff::default();
+                task.probe_backoff.reset();
                 replica.on_segments_found(segments);
                 self.advance_probe(replica);
                 retention::apply_to(log, replicas, cx);
             }
             Err(_) if has_store_failed(result) => self.probes.push(log),
             Err(error) => {
-                task.probe_backoff.start(RemoteTimer::Partition(log), cx);
+                back_off(&mut task.probe_backoff, RemoteTimer::Partition(log), cx);
                 // At first, the leader may just have deleted the segment.
-                if task.probe_backoff.has_lasted() {
+                if has_lasted(&task.probe_backoff) {
                     self.health.fail(log, Operation::Probe, &error.detail, replicas, cx);
                 }
             }

@@ -12,7 +12,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{LogId, StorageError, Ticket};
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, SegmentState};
 
-use super::queue::Backoff;
+use super::retries::back_off;
 use super::status::report;
 use super::{Remote, start};
 use crate::context::{Context, RemoteTimer};
@@ -94,8 +94,8 @@ impl Remote {
 
         let backoff = &mut self.tasks.entry(log).or_default().restart_backoff;
         match prefix {
-            Some(_) => *backoff = Backoff::default(),
-            None => backoff.start(RemoteTimer::Partition(log), cx),
+            Some(_) => backoff.reset(),
+            None => back_off(backoff, RemoteTimer::Partition(log), cx),
         }
 
         // A follower has learned the log start offset from its leader.

@@ -10,11 +10,12 @@ use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
 use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 
 use super::backups::BackupStatus;
-use super::queue::Backoff;
+use super::retries::back_off;
 use super::{Remote, start, warn};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::{Context, RemoteTimer};
 use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
+use crate::primitives::backoff::Backoff;
 use crate::replica::{Replica, Replicas};
 
 /// A broker's use of remote storage.
@@ -265,11 +266,11 @@ impl Health {
         match &self.store_error {
             Some(reason) if !was_failing => warn(None, Arc::clone(reason), cx),
             Some(_) => {}
-            None => self.check_backoff = Backoff::default(),
+            None => self.check_backoff.reset(),
         }
 
         // Also after a success, or each failed read would cause a check.
-        self.check_backoff.start(RemoteTimer::Jobs, cx);
+        back_off(&mut self.check_backoff, RemoteTimer::Jobs, cx);
     }
 }
 

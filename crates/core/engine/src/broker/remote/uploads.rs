@@ -16,7 +16,7 @@ use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, UploadBacklog, U
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::deletions::expire;
-use super::queue::Backoff;
+use super::retries::back_off;
 use super::status::{Operation, has_store_failed};
 use super::{Remote, start};
 use crate::context::{Context, RemoteTimer, Timer};
@@ -120,7 +120,7 @@ impl Remote {
             Ok(backlog) if is_copying(replica) => backlog,
             Ok(UploadBacklog { size_bytes, .. }) => UploadBacklog { size_bytes, ..UploadBacklog::default() },
             Err(error) => {
-                task.backoff.start(RemoteTimer::Partition(log), cx);
+                back_off(&mut task.backoff, RemoteTimer::Partition(log), cx);
                 return self.health.fail(log, Operation::Upload, &error.detail, replicas, cx);
             }
         };
@@ -147,14 +147,14 @@ impl Remote {
                 let earlier = earlier.map(|link| Arc::clone(&link.segment));
                 task.upload =
                     Some(Upload { segment: Arc::new(segment), earlier, stage: Stage::Starting, is_listed: false });
-                task.backoff.start(RemoteTimer::Partition(log), cx);
+                back_off(&mut task.backoff, RemoteTimer::Partition(log), cx);
             }
             // The segment waits for replication or for a transaction, and neither touches the partition.
-            _ if backlog.due_segments > 0 => task.backoff.start(RemoteTimer::Partition(log), cx),
+            _ if backlog.due_segments > 0 => back_off(&mut task.backoff, RemoteTimer::Partition(log), cx),
             _ => {
                 self.health.clear(log, Operation::Upload);
                 if task.upload.is_none() && task.deletion.is_none() {
-                    task.backoff = Backoff::default();
+                    task.backoff.reset();
                 }
             }
         }
@@ -212,7 +212,7 @@ impl Remote {
         }
 
         match result {
-            Ok(_) => task.backoff = Backoff::default(),
+            Ok(_) => task.backoff.reset(),
             Err(_) if has_store_failed(result) => {}
             Err(_) => task.retry_at = cx.now.mono.plus_ms(cx.config.remote_storage.max_backoff_ms),
         }

@@ -50,7 +50,7 @@ impl Broker {
                 return self.on_disk_report(DiskReport::OffsetFound(ticket, found), cx);
             }
             RemoteJob::LoadPrefix(segment) if error.is_some() => {
-                self.fetchers.back_off(segment.log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
+                self.fetchers.back_off(segment.log, cx);
             }
             RemoteJob::LoadPrefix(_)
             | RemoteJob::Check { .. }
@@ -95,7 +95,7 @@ impl Broker {
         }
         while let Some((log, last)) = self.fetchers.pop_restart() {
             if !self.remote.restart_after(log, last, &mut self.shared.replicas, cx) {
-                self.fetchers.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
+                self.fetchers.back_off(log, cx);
             }
         }
         self.remote.flush(&mut self.shared.replicas, cx);

@@ -240,7 +240,7 @@ impl Broker {
         });
 
         if let Some((append, error)) = failed {
-            self.fetchers.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
+            self.fetchers.back_off(log, cx);
             self.log_dirs.on_disk_full(&error, append, cx);
             self.withdrawals().hand_over_full_replica(log, append.size_bytes, cx);
         } else if let Some(size_bytes) = size_bytes {

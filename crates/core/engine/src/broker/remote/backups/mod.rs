@@ -33,10 +33,11 @@ use self::health::BackupHealth;
 pub use self::health::BackupStatus;
 use self::heartbeat::Heartbeat;
 use super::ids::Ids;
-use super::queue::Backoff;
+use super::retries::back_off;
 use super::{start, warn};
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::interface::event::PartitionName;
+use crate::primitives::backoff::Backoff;
 use crate::primitives::time::Mono;
 use crate::replica::{Replicas, Throttle};
 
@@ -125,7 +126,7 @@ impl Backups {
         if self.health.is_enabled() {
             let deadline = cx.now.mono.plus_ms(LAST_ROUNDS_TIMEOUT_MS);
             self.last_rounds = Some((2, deadline));
-            self.backoff = Backoff::default();
+            self.backoff.reset();
             cx.timers.set(deadline, Timer::Remote(RemoteTimer::Backup));
         }
     }
@@ -327,7 +328,7 @@ impl Backups {
                 }
 
                 self.deleted.on_progress(progress, cx);
-                self.backoff = Backoff::default();
+                self.backoff.reset();
 
                 if progress.has_more && (has_time || is_stopping) {
                     return;
@@ -352,7 +353,7 @@ impl Backups {
 
     fn fail(&mut self, reason: &str, cx: &mut Context<'_>) {
         self.health.on_failed(reason);
-        self.backoff.start(RemoteTimer::Backup, cx);
+        back_off(&mut self.backoff, RemoteTimer::Backup, cx);
         self.is_round_due = true;
         self.abandon_last_rounds(reason, cx);
         self.end_round(cx);
