@@ -68,6 +68,6 @@ pub use node::{Node, NodeSetup};
 pub use partitions::share;
 pub use primitives::snapshot_id::SnapshotId;
 pub use primitives::time::{self, Mono, Now};
-pub use primitives::{backoff, coverage};
+pub use primitives::{backoff, coverage, log_limiter};
 pub use quorum::publisher::{check_metadata_version, check_takeover};
 pub use quorum::raft;

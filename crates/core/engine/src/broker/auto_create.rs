@@ -2,7 +2,6 @@
 //! internal topic when it is first needed.
 
 use alloc::boxed::Box;
-use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
@@ -14,7 +13,6 @@ use ottla_protocol::messages::{CreateTopicsRequest, MetadataRequest, RequestBody
 
 use super::channel::{Purpose, cause_of};
 use super::shared::{BrokerState, Shared};
-use super::warning_limiter::WarningLimiter;
 use crate::api::is_invalid_metadata_request;
 use crate::config::NodeConfig;
 use crate::config::share_partition::DEAD_LETTERS_ALLOWED;
@@ -22,6 +20,7 @@ use crate::context::Context;
 use crate::describe;
 use crate::interface::input::{Request, RequestId};
 use crate::metadata::{CoordinatorTopic, MetadataCause, MetadataEvent, MetadataEventKind, names};
+use crate::primitives::log_limiter::LogLimiter;
 
 /// The topics being created, and the requests waiting for them.
 #[derive(Debug, Default)]
@@ -123,7 +122,7 @@ impl AutoTopicCreation {
         &mut self,
         names: &[String],
         response: CreateTopicsResponse,
-        limiter: &mut WarningLimiter,
+        limiter: &mut LogLimiter,
         cx: &mut Context<'_>,
     ) -> Vec<(Box<Request>, Vec<String>)> {
         self.report_failures(response, limiter, cx);
@@ -140,13 +139,13 @@ impl AutoTopicCreation {
     pub(super) fn report_failures(
         &self,
         response: CreateTopicsResponse,
-        limiter: &mut WarningLimiter,
+        limiter: &mut LogLimiter,
         cx: &mut Context<'_>,
     ) {
         for topic in response.topics {
             let code = ErrorCode::from_code(topic.error_code).unwrap_or(ErrorCode::UnknownServerError);
             let is_failure = !matches!(code, ErrorCode::None | ErrorCode::TopicAlreadyExists);
-            if is_failure && limiter.should_warn(format!("topic:{}", topic.name), cx.now.mono) {
+            if is_failure && limiter.admit(("topic", &topic.name), cx.now.mono).is_some() {
                 let waiting = self.waiting.iter().find(|(_, needed)| needed.contains(&topic.name));
                 let cause = waiting.map_or(MetadataCause::Node, |(request, _)| cause_of(request));
                 let reason = topic.error_message.unwrap_or_default();

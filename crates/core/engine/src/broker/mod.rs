@@ -32,7 +32,7 @@ mod strays;
 #[cfg(test)]
 mod tests;
 mod tiered;
-mod warning_limiter;
+
 mod withdrawals;
 
 pub use remote::{BackupStatus, RemoteCounters, RemoteStatus, TieredPartition};

@@ -8,6 +8,7 @@ pub(crate) mod disk_progress;
 pub(crate) mod endpoint;
 pub(crate) mod hold_down;
 pub(crate) mod id_map;
+pub mod log_limiter;
 pub(crate) mod random;
 pub(crate) mod regex;
 pub(crate) mod snapshot_id;

@@ -2,4 +2,3 @@
 
 pub mod descriptors;
 pub(crate) mod fairness;
-pub(crate) mod line_limit;

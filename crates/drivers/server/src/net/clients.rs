@@ -2,12 +2,14 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::hash::RandomState;
 use std::sync::{Arc, Weak};
 
 use ottla_engine::Mono;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_engine::log_limiter::{LogLimit, LogLimiter};
 use ottla_engine::metadata::topic_config;
 use ottla_protocol::records::TimestampType;
 use ottla_usage::{Catalog, Outcome, Rejection, Report, RequestSummary, Sender, TopicKey, Tracker, TrackerStats};
@@ -16,13 +18,14 @@ use tokio::runtime::Handle;
 use tracing::{Instrument as _, Span};
 
 use crate::driver::{Clock, Driver};
-use crate::limits::line_limit::LineLimit;
+
+const REJECTION_LOG_LIMIT: LogLimit = LogLimit { repeat_ms: 10_000, lines_per_second: 1.0, burst_seconds: 20.0 };
 
 /// The clients of this node.
 #[derive(Debug)]
 pub(super) struct Clients {
     tracker: Mutex<Tracker>,
-    rejection_lines: Mutex<LineLimit>,
+    rejection_lines: Mutex<LogLimiter<RandomState>>,
     clock: Clock,
     /// Weak, because the driver holds the requests in flight.
     driver: Weak<Driver>,
@@ -47,7 +50,7 @@ impl Clients {
 
         Some(Arc::new(Self {
             tracker: Mutex::new(Tracker::new(max_bytes.try_into().unwrap_or(usize::MAX))),
-            rejection_lines: Mutex::new(LineLimit::new(1.0, 20.0)),
+            rejection_lines: Mutex::new(LogLimiter::new(REJECTION_LOG_LIMIT)),
             clock,
             driver: Arc::downgrade(driver),
             runtime: Handle::current(),

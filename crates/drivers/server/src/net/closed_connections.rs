@@ -1,26 +1,24 @@
 //! Rate-limited logging of connections that the node closes because of an error, a stall or a per-IP limit or quota.
 
+use std::hash::RandomState;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_engine::Mono;
+use ottla_engine::log_limiter::{LogLimit, LogLimiter};
 use parking_lot::Mutex;
 
-use crate::limits::line_limit::LineLimit;
-
-const LINES_PER_SECOND: f64 = 2.0;
-/// This many seconds' worth of lines may be logged at once.
-const BURST_SECONDS: f64 = 10.0;
+const LOG_LIMIT: LogLimit = LogLimit { repeat_ms: 10_000, lines_per_second: 2.0, burst_seconds: 10.0 };
 
 /// Counts closed connections, and rate-limits their log lines.
 #[derive(Debug)]
 pub(super) struct ClosedConnections {
     total: AtomicU64,
-    lines: Mutex<LineLimit>,
+    lines: Mutex<LogLimiter<RandomState>>,
 }
 
 impl Default for ClosedConnections {
     fn default() -> Self {
-        Self { total: AtomicU64::new(0), lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)) }
+        Self { total: AtomicU64::new(0), lines: Mutex::new(LogLimiter::new(LOG_LIMIT)) }
     }
 }
 

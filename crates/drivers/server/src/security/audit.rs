@@ -3,31 +3,30 @@
 //! Clients choose most of the logged text, so it is truncated and logged in string fields, which are escaped.
 
 use std::collections::BTreeMap;
+use std::hash::RandomState;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_access::Principal;
 use ottla_access::acl::Action;
 use ottla_engine::effect::Denial;
+use ottla_engine::log_limiter::{LogLimit, LogLimiter};
 use ottla_usage::{FailedLogin, FailedLogins};
 use parking_lot::Mutex;
 
 use super::denials::{RecentDenials, truncated};
 use crate::driver::{Clock, wall};
-use crate::limits::line_limit::LineLimit;
 use crate::observe::targets::AUDIT;
 
-const LINES_PER_SECOND: f64 = 10.0;
-/// This many seconds' worth of lines may be logged at once.
-const BURST_SECONDS: f64 = 20.0;
+const LOG_LIMIT: LogLimit = LogLimit { repeat_ms: 10_000, lines_per_second: 10.0, burst_seconds: 20.0 };
 
 /// Logs and counts security events. Denials and failed logins have separate rate limits, so that a client without
 /// credentials cannot hide denials.
 #[derive(Debug)]
 pub(crate) struct Audit {
     clock: Clock,
-    denial_lines: Mutex<LineLimit>,
-    failure_lines: Mutex<LineLimit>,
+    denial_lines: Mutex<LogLimiter<RandomState>>,
+    failure_lines: Mutex<LogLimiter<RandomState>>,
     denials: AtomicU64,
     pub(crate) recent_denials: Mutex<RecentDenials>,
     failed_logins: Mutex<FailedLogins>,
@@ -45,8 +44,8 @@ impl Audit {
     pub(super) fn new(clock: Clock) -> Self {
         Self {
             clock,
-            denial_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
-            failure_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
+            denial_lines: Mutex::new(LogLimiter::new(LOG_LIMIT)),
+            failure_lines: Mutex::new(LogLimiter::new(LOG_LIMIT)),
             denials: AtomicU64::new(0),
             recent_denials: Mutex::default(),
             failed_logins: Mutex::default(),

@@ -1,6 +1,5 @@
 //! Applies committed metadata changes to this broker's replicas.
 
-use alloc::format;
 use alloc::vec::Vec;
 use core::slice;
 
@@ -127,7 +126,7 @@ impl Broker {
         let replica = self.shared.replicas.get(log).expect("only metadata changes remove a replica");
         if replica.is_leader()
             && !replica.has_min_isr()
-            && self.warning_limiter.should_warn(format!("isr:{}", replica.name.topic), cx.now.mono)
+            && self.warning_limiter.admit(("isr", &replica.name.topic), cx.now.mono).is_some()
         {
             let part = replica.name.clone();
             let in_sync = replica.isr().len();

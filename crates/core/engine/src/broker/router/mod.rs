@@ -41,7 +41,6 @@ use super::scrubber::Scrubber;
 use super::shared::Shared;
 use super::stalls::Stalls;
 use super::strays::Strays;
-use super::warning_limiter::WarningLimiter;
 use super::withdrawals::{WithdrawalHandle, Withdrawals};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
@@ -54,8 +53,12 @@ use crate::partitions::produce::Produces;
 use crate::partitions::query::Queries;
 use crate::partitions::share::Shares;
 use crate::primitives::disk_progress::DiskProgress;
+use crate::primitives::log_limiter::{LogLimit, LogLimiter};
 use crate::primitives::time::Mono;
 use crate::replica::Replica;
+
+/// A warning about a topic is repeated every ten minutes, for about 100 topics. Clients choose the names.
+const WARNING_LIMIT: LogLimit = LogLimit { repeat_ms: 600_000, lines_per_second: 100.0 / 600.0, burst_seconds: 600.0 };
 
 /// The broker of one node.
 #[derive(Debug)]
@@ -65,7 +68,7 @@ pub(crate) struct Broker {
     shared: Shared,
     lifecycle: Lifecycle,
     heartbeats: Heartbeats,
-    warning_limiter: WarningLimiter,
+    warning_limiter: LogLimiter,
     // Requests.
     produces: Produces,
     fetches: Fetches,
@@ -104,7 +107,7 @@ impl Broker {
             shared: Shared::default(),
             lifecycle: Lifecycle::new(static_config.clone(), incarnation_id),
             heartbeats: Heartbeats::default(),
-            warning_limiter: WarningLimiter::default(),
+            warning_limiter: LogLimiter::new(WARNING_LIMIT),
             produces: Produces::default(),
             fetches: Fetches::new(&static_config, seed),
             shares: Shares::new(seed),
