@@ -10,8 +10,9 @@ use anyhow::Context;
 use ottla_console::Console;
 use ottla_operations::contents::Contents;
 use ottla_server::config::{NodeConfig, Settings, SoleVoter, Sources, resolve};
-use ottla_server::{ListenError, NodeError, RunningNode, TempDir, cluster_configs};
+use ottla_server::{ListenError, NodeError, RunningNode, cluster_configs, remove_temp_dir, temp_data_dir};
 use rustix::process::getppid;
+
 use tokio::runtime::{Builder, Runtime};
 
 use crate::banner::Banner;
@@ -56,7 +57,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         Err(error) => return log_failure(&error),
     };
 
-    let temporary = match args.is_temporary().then(TempDir::create).transpose() {
+    let temporary = match args.is_temporary().then(temp_data_dir).transpose() {
         Ok(dir) => dir,
         Err(error) => return log_failure(&error.into()),
     };
@@ -71,7 +72,8 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         runtime.spawn(test_mode::exit_with(getppid()));
     }
 
-    let data = claim.as_ref().map(|it| &it.data).or(temporary.as_ref().map(|it| &it.path)).or(args.data.as_ref());
+    let temporary_path = temporary.as_ref().map(|dir| dir.path().to_owned());
+    let data = claim.as_ref().map(|claim| &claim.data).or(temporary_path.as_ref()).or(args.data.as_ref());
     let planning = async {
         tokio::select! {
             plan = plan(args, data) => Ok(plan),
@@ -114,11 +116,13 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
 
     // Do not wait for a host name lookup that Ctrl-C has interrupted.
     runtime.shutdown_background();
+    if let Some(dir) = temporary {
+        remove_temp_dir(dir);
+    }
 
     match result {
         Ok(code) => code,
         Err(error) if matches!(error.downcast_ref(), Some(NodeError::IdTaken)) => {
-            drop(temporary);
             log_failure(&join::restart_with_new_id(&log_dirs))
         }
         Err(error) if error.is::<NodeError>() => {

@@ -13,8 +13,9 @@ use ottla_cli::OwnCluster;
 use ottla_operations::contents::Contents;
 use ottla_server::config::{NodeConfig, Origin, Sources, resolve};
 use ottla_server::faults::{EXEMPT_CLIENT_ID, Effect, Faults, Rule};
-use ottla_server::{Addresses, TempDir, cluster_configs, local_address};
+use ottla_server::{Addresses, cluster_configs, local_address};
 use rustix::process::{Pid, Signal, geteuid, getpid, getppid, kill_process};
+use tempfile::TempDir;
 
 use crate::secure::AdminAccess;
 use crate::start_args::StartArgs;
@@ -195,9 +196,9 @@ pub(crate) struct Claim {
 impl Claim {
     /// Also starts to remove the directories that killed processes have left behind.
     pub(crate) fn new(dir: &TempDir) -> io::Result<Self> {
-        let lock = File::open(&dir.path)?;
+        let lock = File::open(dir.path())?;
         lock.lock()?;
-        File::create(dir.path.join(MARKER))?;
+        File::create(dir.path().join(MARKER))?;
         std::thread::Builder::new().name("ottla-cleanup".to_owned()).spawn(|| {
             let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
             for entry in entries.filter(|it| it.file_name().as_encoded_bytes().starts_with(b"ottla-")) {
@@ -206,7 +207,7 @@ impl Claim {
             }
         })?;
 
-        Ok(Self { data: dir.path.join("data"), _lock: lock })
+        Ok(Self { data: dir.path().join("data"), _lock: lock })
     }
 }
 
@@ -234,9 +235,9 @@ mod tests {
 
     #[test]
     fn the_cleanup_does_not_follow_a_link() {
-        let dir = TempDir::create().unwrap();
-        let target = dir.path.join("target");
-        let link = dir.path.join("link");
+        let dir = tempfile::tempdir().unwrap();
+        let target = dir.path().join("target");
+        let link = dir.path().join("link");
         fs::create_dir_all(target.join("data")).unwrap();
         File::create(target.join(MARKER)).unwrap();
         std::os::unix::fs::symlink(&target, &link).unwrap();

@@ -41,7 +41,7 @@ mod security;
 pub use config::security_error::SecurityError;
 pub use host::own_address::own_names;
 pub use host::ready::{Addresses, BoundListener, bootstrap_servers, local_address};
-pub use host::temp_dir::TempDir;
+pub use host::temp_dir::{remove_temp_dir, temp_data_dir};
 pub use lifecycle::bind::ListenError;
 pub use lifecycle::cluster::{Cluster, cluster_configs};
 pub use lifecycle::node::{NodeError, RunningNode, cores};

@@ -1,8 +1,8 @@
 //! Handshakes in memory between a [`ClientTls`] and a [`ServerTls`].
 
+use std::fs;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use std::{env, fs, process};
 
 use rustls::pki_types::UnixTime;
 use rustls::server::danger::ClientCertVerifier;
@@ -311,9 +311,8 @@ fn a_restored_authority_issues_certificates() {
 
 #[test]
 fn reload_applies_good_files_and_keeps_the_old_ones_otherwise() {
-    let dir = env::temp_dir().join(format!("ottla-tls-reload-{}", process::id()));
-    fs::create_dir_all(&dir).unwrap();
-    let [keystore, truststore] = ["keys.pem", "trust.pem"].map(|name| dir.join(name).display().to_string());
+    let dir = tempfile::tempdir().unwrap();
+    let [keystore, truststore] = ["keys.pem", "trust.pem"].map(|name| dir.path().join(name).display().to_string());
     let good = text("ec.key") + &text("ec.pem") + &text("ca.pem");
     fs::write(&keystore, &good).unwrap();
     fs::write(&truststore, text("ca.pem")).unwrap();
@@ -349,5 +348,4 @@ fn reload_applies_good_files_and_keeps_the_old_ones_otherwise() {
     assert_eq!(server.reload(), Ok(true));
     assert!(principal(client(&[trust_new, EC]), &server).is_err());
     assert!(principal(client(&[trust_new, &inline(&issue(&authority, "alice"))]), &server).is_ok());
-    fs::remove_dir_all(dir).unwrap();
 }

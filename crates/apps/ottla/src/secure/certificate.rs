@@ -55,15 +55,14 @@ fn expiry(dir: &Path) -> Option<SystemTime> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ottla_server::TempDir;
 
     #[test]
     fn certificate_is_replaced_only_if_it_lacks_a_name_or_expires_soon() {
-        let dir = TempDir::create().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let authority = Authority::new("test").unwrap();
         let renewed = |names: &[&str]| {
-            renew(&dir.path, &authority, names.iter().map(|name| (*name).to_owned()).collect()).unwrap();
-            std::fs::read_to_string(dir.path.join(KEY_STORE)).unwrap()
+            renew(dir.path(), &authority, names.iter().map(|name| (*name).to_owned()).collect()).unwrap();
+            std::fs::read_to_string(dir.path().join(KEY_STORE)).unwrap()
         };
         let first = renewed(&["localhost", "::1", "not a name"]);
         assert_eq!(renewed(&["::1", "not a name"]), first);
@@ -72,7 +71,7 @@ mod tests {
         let now = SystemTime::now();
         let old = authority.issue("old", &["localhost".to_owned()], now - BACKDATING..now + RENEWAL_PERIOD).unwrap();
         let old = old.key_pem + &old.certificate_pem;
-        files::write(&dir.path, KEY_STORE, &old).unwrap();
+        files::write(dir.path(), KEY_STORE, &old).unwrap();
         assert_ne!(renewed(&["localhost"]), old);
     }
 }

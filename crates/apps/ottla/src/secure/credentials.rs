@@ -124,7 +124,6 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use ottla_server::TempDir;
 
     fn failure(dir: &Path, bundle: Option<&Path>) -> String {
         format!("{:#}", Credentials::load_or_create(dir, bundle).err().unwrap())
@@ -132,26 +131,26 @@ mod tests {
 
     #[test]
     fn bundle_transfers_everything_except_the_admin_password() {
-        let [first, second, other] = [(); 3].map(|()| TempDir::create().unwrap());
-        let created = Credentials::load_or_create(&first.path, None).unwrap();
-        let bundle = first.path.join(JOIN_BUNDLE);
+        let [first, second, other] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+        let created = Credentials::load_or_create(first.path(), None).unwrap();
+        let bundle = first.path().join(JOIN_BUNDLE);
         assert!(!fs::read_to_string(&bundle).unwrap().contains(created.admin_password.as_ref().unwrap()));
         for bundle in [Some(bundle.as_path()), None, Some(Path::new("/deleted/join.bundle"))] {
-            let joined = Credentials::load_or_create(&second.path, bundle).unwrap();
+            let joined = Credentials::load_or_create(second.path(), bundle).unwrap();
             assert_eq!((joined.to_bundle(), joined.admin_password), (created.to_bundle(), None));
         }
-        Credentials::load_or_create(&other.path, None).unwrap();
-        assert!(failure(&other.path, Some(&bundle)).contains("different cluster"));
+        Credentials::load_or_create(other.path(), None).unwrap();
+        assert!(failure(other.path(), Some(&bundle)).contains("different cluster"));
     }
 
     #[test]
     fn interrupted_creation_is_completed_but_lost_secrets_are_not_replaced() {
-        let dir = TempDir::create().unwrap();
-        fs::write(dir.path.join(ADMIN_PASSWORD), "chosen\n").unwrap();
-        fs::write(dir.path.join(format!("{CLUSTER_SECRETS}.tmp")), "{").unwrap();
-        assert_eq!(Credentials::load_or_create(&dir.path, None).unwrap().admin_password.unwrap(), "chosen");
-        fs::remove_file(dir.path.join(CLUSTER_SECRETS)).unwrap();
-        assert!(failure(&dir.path, None).contains("restore that file"));
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join(ADMIN_PASSWORD), "chosen\n").unwrap();
+        fs::write(dir.path().join(format!("{CLUSTER_SECRETS}.tmp")), "{").unwrap();
+        assert_eq!(Credentials::load_or_create(dir.path(), None).unwrap().admin_password.unwrap(), "chosen");
+        fs::remove_file(dir.path().join(CLUSTER_SECRETS)).unwrap();
+        assert!(failure(dir.path(), None).contains("restore that file"));
     }
 
     #[test]

@@ -130,8 +130,8 @@ fn run(example: &str, dir: &TempDir, cluster: Option<&Cluster>) {
     let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
     let mut shell = Command::new("/bin/sh");
     // With `exec`, the signal reaches the command instead of the shell.
-    shell.args(["-c", &format!("{}{example}", if is_endless { "exec " } else { "" })]).current_dir(&dir.0);
-    shell.env_clear().envs(environment()).env("XDG_CONFIG_HOME", &dir.0);
+    shell.args(["-c", &format!("{}{example}", if is_endless { "exec " } else { "" })]).current_dir(dir.path());
+    shell.env_clear().envs(environment()).env("XDG_CONFIG_HOME", dir.path());
     shell.env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()));
     shell.envs(cluster.map(|cluster| ("OTTLA_BOOTSTRAP", cluster.bootstrap())));
     shell.envs(cluster.and_then(Cluster::registry).map(|url| ("OTTLA_REGISTRY", url)));

@@ -5,7 +5,8 @@ use crate::testkit::{TempDir, command, exit};
 
 fn run(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Outcome {
     let mut command = command(&line.split(' ').collect::<Vec<_>>());
-    Running::spawn(command.current_dir(&home.0).env("XDG_CONFIG_HOME", &home.0).envs(variables.iter().copied())).wait()
+    Running::spawn(command.current_dir(home.path()).env("XDG_CONFIG_HOME", home.path()).envs(variables.iter().copied()))
+        .wait()
 }
 
 #[test]

@@ -99,7 +99,7 @@ fn terminal_shows_colours_progress_and_prompts() {
 fn demo_prints_its_banner_without_a_flood_of_log_lines() {
     let dir = TempDir::new("demo");
     let mut start = command(&["start", "--demo", "--port", "0", "--http-port", "0"]);
-    start.env("TMPDIR", &dir.0);
+    start.env("TMPDIR", dir.path());
     let mut demo = Terminal::run(start);
     demo.wait_for("then `start 2`.");
     let (log, banner) = demo.screen.split_once("is ready. Press Ctrl-C").unwrap();

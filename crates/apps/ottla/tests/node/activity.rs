@@ -85,7 +85,7 @@ fn events_are_readable_without_the_controller_and_survive_a_restart_with_a_damag
     wait_for_isr(&mut client, "orders", 2);
     assert_eq!(run(&second, "config set --topic orders retention.ms=999999999").0, exit::SUCCESS);
     third.kill();
-    let file = |node: &str| dir.0.join(node).join("ottla.events");
+    let file = |node: &str| dir.path().join(node).join("ottla.events");
     for node in ["1", "2"] {
         wait_until(|| fs::read_to_string(file(node)).is_ok_and(|it| it.contains("broker.fenced")));
     }

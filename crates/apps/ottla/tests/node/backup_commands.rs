@@ -13,7 +13,7 @@ fn expect(line: &str, code: i32, text: &str) {
 }
 
 fn start(store: &TempDir, args: &[&str]) -> Node {
-    let url = format!("--set=ottla.remote.storage.url={}", store.0.display());
+    let url = format!("--set=ottla.remote.storage.url={}", store.path().display());
     Node::start(&[&[&url, "--set=rlmm.config.remote.log.metadata.topic.num.partitions=1"], args].concat())
 }
 
@@ -23,7 +23,7 @@ fn requests_return_once_they_are_served_and_otherwise_name_the_obstacle() {
     let data = TempDir::new("data");
     let node = start(&store, &["--data", &data.join("1"), "--controller-port=0"]);
     let client = |line: &str, code, text| expect(&format!("{line} -b {}", node.kafka), code, text);
-    let plan = format!("restore {} --dry-run", store.0.display());
+    let plan = format!("restore {} --dry-run", store.path().display());
     for line in ["backup", "backup status", "backup now", "backup purge --yes"] {
         client(line, exit::CHECK_FAILED, "backups are off");
     }
@@ -70,7 +70,11 @@ fn only_the_first_static_voter_is_restored_and_only_once() {
     fs::write(data.join("settings"), settings).unwrap();
     let restore = |id: i32, dir: &str, flags: &str, code, text| {
         let node = format!("--config {} --set node.id={id} --data {}", data.join("settings"), data.join(dir));
-        expect(&format!("restore {} {node} --cluster-id old --source-is-gone {flags}", store.0.display()), code, text);
+        expect(
+            &format!("restore {} {node} --cluster-id old --source-is-gone {flags}", store.path().display()),
+            code,
+            text,
+        );
     };
     restore(1, "1", "", exit::FAILURE, "restore only node 0");
     restore(1, "1", "--init", exit::SUCCESS, "Nothing to restore");

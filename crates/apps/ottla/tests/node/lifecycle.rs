@@ -151,14 +151,14 @@ fn invalid_value_is_an_error_and_unknown_key_is_a_warning() {
 #[test]
 fn an_ephemeral_node_leaves_nothing_behind() {
     let dir = TempDir::new("ephemeral");
-    let left = || std::fs::read_dir(&dir.0).unwrap().count();
-    let node = Node::spawn(node_command(&["--ephemeral"]).env("TMPDIR", &dir.0));
+    let left = || std::fs::read_dir(dir.path()).unwrap().count();
+    let node = Node::spawn(node_command(&["--ephemeral"]).env("TMPDIR", dir.path()));
     assert_eq!(left(), 1);
     assert_eq!(node.stop().code(), Some(exit::SUCCESS));
     assert_eq!(left(), 0);
     // Also send the signal during startup, including before the signal handlers are installed.
     for delay_ms in 0..20 {
-        let node = Process::spawn(node_command(&["--ephemeral"]).env("TMPDIR", &dir.0));
+        let node = Process::spawn(node_command(&["--ephemeral"]).env("TMPDIR", dir.path()));
         std::thread::sleep(Duration::from_millis(delay_ms));
         let status = node.stop();
         assert!(status.success() || status.signal() == Some(Signal::TERM.as_raw()), "{status}");

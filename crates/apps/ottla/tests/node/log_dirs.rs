@@ -20,7 +20,7 @@ fn partition_moved_by_hand_is_served_even_if_its_old_log_dir_is_removed() {
     for (from, to, log_dirs) in [("a", "b", &["a", "b"][..]), ("b", "a", &["a"])] {
         assert!(node.stop().success());
         fs::create_dir_all(dir.join(to)).unwrap();
-        fs::rename(dir.0.join(from).join("t-0"), dir.0.join(to).join("t-0")).unwrap();
+        fs::rename(dir.path().join(from).join("t-0"), dir.path().join(to).join("t-0")).unwrap();
         node = start(log_dirs);
         let mut client = Client::connect(node.kafka);
         wait_for_isr(&mut client, "t", 1);

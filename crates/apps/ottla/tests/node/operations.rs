@@ -145,11 +145,11 @@ fn a_spare_controller_replaces_a_dead_voter_and_takes_its_replicas() {
 fn an_emptied_disk_stays_cordoned_after_a_cancelled_drain() {
     let dir = TempDir::new("operations");
     let mut start = node_command(&["--data", "one,two"]);
-    let it = Nodes { nodes: vec![Node::spawn(start.current_dir(&dir.0))], dir };
+    let it = Nodes { nodes: vec![Node::spawn(start.current_dir(dir.path()))], dir };
     it.succeed("topic create orders --partitions 4");
-    let emptied = it.dir.0.canonicalize().unwrap().join("one");
+    let emptied = it.dir.path().canonicalize().unwrap().join("one");
     it.succeed(&format!("broker empty-dir 1 {} --yes", emptied.display()));
-    assert!(it.dir.0.join("two/orders-0").exists() && it.dir.0.join("two/orders-1").exists());
+    assert!(it.dir.path().join("two/orders-0").exists() && it.dir.path().join("two/orders-1").exists());
     it.succeed("config set --broker 1 cordoned.log.dirs=one,*");
     it.succeed("broker remove 1 --cancel");
     assert!(it.succeed("config get --broker 1 cordoned.log.dirs -o json").contains(r#""value":"one""#));

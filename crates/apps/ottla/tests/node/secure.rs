@@ -18,7 +18,7 @@ impl Home {
 
     fn command(&self, data: &str, args: &[&str]) -> Command {
         let mut command = node_command(&[&["--data", &self.0.join(data)], args].concat());
-        command.env("XDG_CONFIG_HOME", &self.0.0);
+        command.env("XDG_CONFIG_HOME", self.0.path());
         command
     }
 
@@ -34,7 +34,7 @@ impl Home {
     /// Runs a command with the current profile, unless `args` name a cluster.
     #[track_caller]
     fn success(&self, args: &[&str]) -> String {
-        let output = command(args).env("XDG_CONFIG_HOME", &self.0.0).output().unwrap();
+        let output = command(args).env("XDG_CONFIG_HOME", self.0.path()).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -64,7 +64,7 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
     assert!(Client::connect(node.kafka).metadata().is_err(), "a plaintext client must fail");
 
     let mode = |path: &std::path::Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
-    let dir = home.0.0.join("data/security");
+    let dir = home.0.path().join("data/security");
     assert_eq!(mode(&dir), 0o700);
     fs::read_dir(&dir).unwrap().for_each(|entry| assert_eq!(mode(&entry.unwrap().path()), 0o600));
 
@@ -96,7 +96,7 @@ fn second_node_joins_with_the_bundle_and_restarts_without_it() {
     let without_tls = Process::spawn(&mut home.command("plain", &["--join", &address]));
     without_tls.lines.expect("requires TLS; start this node with --secure");
     let second = home.start("2", &["--secure", "--join", &address, "--join-bundle", &bundle]);
-    assert!(!home.0.0.join("2/security/admin.password").exists());
+    assert!(!home.0.path().join("2/security/admin.password").exists());
     assert!(second.lines.find("Using the cluster's default log.retention.ms=-1").is_some());
     assert_eq!(second.stop().code(), Some(exit::SUCCESS));
     let _second = home.start("2", &["--secure", "--join", &address]);
@@ -150,7 +150,7 @@ fn node_joins_a_cluster_that_was_secured_by_hand() {
 fn restored_node_starts_as_a_voter_with_the_credentials_or_the_admin_password_of_its_source() {
     let home = Home::new();
     let store = TempDir::new("store");
-    let url = format!("--set=ottla.remote.storage.url={}", store.0.display());
+    let url = format!("--set=ottla.remote.storage.url={}", store.path().display());
     let partitions = "--set=rlmm.config.remote.log.metadata.topic.num.partitions=1";
     let args = ["--secure", "--controller-port=0", &url, partitions, "--set=ottla.backup.interval.ms=3600000"];
     let source = home.start("source", &args);

@@ -120,5 +120,8 @@ fn a_node_ends_with_its_parent_and_removes_only_what_a_killed_node_has_left() {
     wait_until(|| count_directories(&dir) == 2);
     parent.kill();
     wait_until(|| count_directories(&dir) == 1);
-    assert!(fs::exists(dir.join(&format!("tmp/ottla-{}-0/data", running.pid.as_raw_nonzero()))).unwrap());
+    let prefix = format!("ottla-{}-", running.pid.as_raw_nonzero());
+    let mut entries = fs::read_dir(dir.join("tmp")).unwrap().map(Result::unwrap);
+    let kept = entries.find(|entry| entry.file_name().to_string_lossy().starts_with(&prefix)).unwrap();
+    assert!(kept.path().join("data").exists());
 }

@@ -55,7 +55,7 @@ impl Cluster {
         let mut command = node_command(&[&["--nodes", &count.to_string()], args].concat());
         command.env_remove(EXTERNAL_CLUSTER).env_remove(CONTROL_SOCKET);
         // A killed process does not remove the directory of `--ephemeral`, so put that directory inside `temp`.
-        let process = Process::spawn(command.env("TMPDIR", &temp.0).stdin(Stdio::piped()));
+        let process = Process::spawn(command.env("TMPDIR", temp.path()).stdin(Stdio::piped()));
         let ready = process.lines.expect(if count == 1 { "Node is ready" } else { "nodes are ready" });
         let registries = ready["registry"].as_str().into_iter().flat_map(|list| list.split(','));
         let registries = registries.map(|address| address.parse().unwrap()).collect();

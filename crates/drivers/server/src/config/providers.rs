@@ -120,14 +120,13 @@ fn read(path: &Path, parameter: &dyn Fn(&str) -> Option<String>) -> Result<Strin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::TempDir;
 
     const KEY: &str = "listener.name.a.plain.sasl.jaas.config";
 
     #[test]
     fn placeholders_are_resolved_or_rejected() {
-        let dir = TempDir::create().unwrap();
-        let [inside, outside] = ["inside", "outside"].map(|name| dir.path.join(name).display().to_string());
+        let dir = tempfile::tempdir().unwrap();
+        let [inside, outside] = ["inside", "outside"].map(|name| dir.path().join(name).display().to_string());
         for path in [&inside, &outside] {
             fs::create_dir(path).unwrap();
             fs::write(format!("{path}/secrets"), "a=hunter2 ${env:PATH}").unwrap();

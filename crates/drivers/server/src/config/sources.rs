@@ -172,9 +172,8 @@ mod tests {
 
     #[test]
     fn later_sources_override_and_record_their_origin() {
-        let dir = std::env::temp_dir().join(format!("ottla-sources-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
-        let path = dir.join("server.properties");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("server.properties");
         std::fs::write(&path, "node.id=1\n# c\nlog.dirs=/a\nnode.id=2\nlog.retention.ms=5\n").unwrap();
         let mut sources = Sources::default();
         sources.file(&path).unwrap();
@@ -184,7 +183,6 @@ mod tests {
             ("PATH".to_owned(), "/bin".to_owned()),
         ]);
         sources.put("log.dirs", "/b", Origin::Flag("--data"));
-        std::fs::remove_dir_all(&dir).unwrap();
 
         let shown: Vec<String> = sources.iter().map(|(k, g)| format!("{k}={} ({})", g.value, g.origin)).collect();
         let at = path.display();

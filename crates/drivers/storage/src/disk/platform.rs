@@ -117,23 +117,23 @@ mod tests {
     use crate::disk::platform;
 
     fn assert_content_is_unchanged(
-        name: &str,
         preallocate: fn(&File, u64) -> io::Result<()>,
         start_writeback: fn(&File, &Range<u64>),
     ) {
-        let path = std::env::temp_dir().join(format!("ottla-{name}-{}", std::process::id()));
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
         fs::write(&path, "records").unwrap();
         let file = File::options().write(true).open(&path).unwrap();
         preallocate(&file, 1 << 20).unwrap();
         start_writeback(&file, &(0..1 << 20));
         file.sync_data().unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"records");
-        fs::remove_file(&path).unwrap();
     }
 
     #[test]
     fn a_lock_excludes_other_nodes_and_apache_kafka() {
-        let path = std::env::temp_dir().join(format!("ottla-lock-{}", std::process::id()));
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
         let open = || File::create(&path).unwrap();
         for lock in [platform::lock, portable::lock] {
             let held = open();
@@ -146,12 +146,11 @@ mod tests {
             rustix::fs::fcntl_lock(&kafka, rustix::fs::FlockOperation::NonBlockingLockExclusive).unwrap();
             assert_eq!(platform::lock(&open()).unwrap_err().kind(), io::ErrorKind::WouldBlock);
         }
-        fs::remove_file(&path).unwrap();
     }
 
     #[test]
     fn preallocation_and_writeback_change_neither_length_nor_content() {
-        assert_content_is_unchanged("native", platform::preallocate, platform::start_writeback);
-        assert_content_is_unchanged("portable", portable::preallocate, portable::start_writeback);
+        assert_content_is_unchanged(platform::preallocate, platform::start_writeback);
+        assert_content_is_unchanged(portable::preallocate, portable::start_writeback);
     }
 }

@@ -251,12 +251,12 @@ mod tests {
 
     #[test]
     fn link_to_a_directory_is_listed_as_a_directory() {
-        let root = std::env::temp_dir().join(format!("ottla-links-{}", std::process::id()));
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path();
         fs::create_dir_all(root.join("a")).unwrap();
         std::os::unix::fs::symlink("a", root.join("b")).unwrap();
         std::os::unix::fs::symlink("missing", root.join("c")).unwrap();
-        let listed: Vec<bool> = RealDisk::default().list(&root).unwrap().iter().map(|entry| entry.is_dir).collect();
-        fs::remove_dir_all(&root).unwrap();
+        let listed: Vec<bool> = RealDisk::default().list(root).unwrap().iter().map(|entry| entry.is_dir).collect();
         assert_eq!(listed, [true, true, false]);
     }
 }

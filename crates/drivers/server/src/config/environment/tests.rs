@@ -1,5 +1,4 @@
 use super::*;
-use crate::TempDir;
 use crate::config::{NodeConfig, Settings, resolve};
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
@@ -107,7 +106,8 @@ fn no_message_contains_a_secret() {
 
 #[test]
 fn security_variables_of_the_kafka_docker_image_apply() {
-    let file = std::env::temp_dir().join(format!("ottla-credentials-{}", std::process::id()));
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("credentials");
     std::fs::write(&file, "from-file\n").unwrap();
     let (settings, report) = read(&format!(
         "KAFKA_LISTENERS=MY_NET://:9092 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=MY_NET:SASL_SSL
@@ -116,7 +116,6 @@ fn security_variables_of_the_kafka_docker_image_apply() {
          KAFKA_SSL_KEYSTORE_FILENAME=node.p12 KAFKA_SSL_KEYSTORE_CREDENTIALS={}",
         file.display()
     ));
-    std::fs::remove_file(file).unwrap();
     let client = settings.node.inter_broker_client_properties();
     let values = ["sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.password"].map(|key| client[key].as_str());
     assert_eq!(values, ["login", "/etc/kafka/secrets/node.p12", "from-file"]);
@@ -149,8 +148,8 @@ fn a_variable_that_restricts_access_applies_on_its_own() {
 
 #[test]
 fn a_jaas_file_supplies_the_login_modules_that_no_property_sets() {
-    let dir = TempDir::create().unwrap();
-    let path = dir.path.join("jaas.conf");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("jaas.conf");
     std::fs::write(&path, format!("KafkaServer {{ {PLAIN} required username=a password=b user_a=\"${{pw}}\"; }};"))
         .unwrap();
     let mut sources = Sources::default();
@@ -174,12 +173,12 @@ fn a_jaas_file_supplies_the_login_modules_that_no_property_sets() {
 
 #[test]
 fn bitnami_variables_configure_users_and_certificates() {
-    let dir = TempDir::create().unwrap();
-    std::fs::create_dir(dir.path.join("certs")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir(dir.path().join("certs")).unwrap();
     for name in ["certs/kafka.keystore.jks", "passwords"] {
-        std::fs::write(dir.path.join(name), "one;two\n").unwrap();
+        std::fs::write(dir.path().join(name), "one;two\n").unwrap();
     }
-    let dir = dir.path.display();
+    let dir = dir.path().display();
     let variables = format!(
         "KAFKA_CFG_LISTENERS=SASL_SSL://:1,INTERNAL://:2,CONTROLLER://:3 KAFKA_CFG_INTER_BROKER_LISTENER_NAME=INTERNAL
          KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=SASL_SSL:SASL_SSL,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT

@@ -288,7 +288,6 @@ mod tests {
     use futures_util::{StreamExt as _, stream};
 
     use super::*;
-    use crate::host::temp_dir::TempDir;
 
     #[test]
     fn an_error_omits_the_credentials_that_the_store_quotes() {
@@ -305,8 +304,8 @@ mod tests {
 
     #[tokio::test]
     async fn an_object_of_any_size_is_created_completely_or_not_at_all() {
-        let dir = TempDir::create().unwrap();
-        let store = Store { root: dir.path.display().to_string(), key_prefix: String::new(), options: Vec::new() };
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store { root: dir.path().display().to_string(), key_prefix: String::new(), options: Vec::new() };
         let bucket = open(&store).unwrap();
         for megabytes in [0_u8, 1, 20] {
             let content = || stream::iter((0..megabytes).map(|byte| Ok(Bytes::from(vec![byte; 1 << 20]))));
@@ -341,14 +340,14 @@ mod tests {
 
     #[tokio::test]
     async fn a_directory_takes_names_of_any_length_and_changes_only_those_that_are_too_long() {
-        let dir = TempDir::create().unwrap();
-        let store = Store { root: dir.path.display().to_string(), key_prefix: String::new(), options: Vec::new() };
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store { root: dir.path().display().to_string(), key_prefix: String::new(), options: Vec::new() };
         let bucket = open(&store).unwrap();
         for length in [254, 255, 256, 272, 510] {
             let name = "t".repeat(length);
             let key = format!("a/{name}/b");
             bucket.put(&key, stream::empty().boxed()).await.unwrap();
-            assert_eq!(dir.path.join(&key).exists(), length <= 255);
+            assert_eq!(dir.path().join(&key).exists(), length <= 255);
             assert_eq!(bucket.get(&key, None).await.unwrap(), Some(Bytes::new()));
             assert_eq!(bucket.list(&format!("a/{name}")).await.unwrap(), [(key.clone(), 0)]);
             assert_eq!(bucket.list_dirs("a").await.unwrap(), [name]);
@@ -359,9 +358,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_directory_that_has_been_replaced_is_not_used() {
-        let dir = TempDir::create().unwrap();
-        let root = dir.path.join("root");
-        let moved = dir.path.join("moved");
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().join("root");
+        let moved = dir.path().join("moved");
         std::fs::create_dir(&root).unwrap();
         let bucket =
             open(&Store { root: root.display().to_string(), key_prefix: String::new(), options: Vec::new() }).unwrap();

@@ -12,13 +12,14 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
+use tempfile::TempDir;
 use tokio::net::TcpSocket;
 use tracing::Instrument as _;
 
 pub use self::configs::cluster_configs;
 use crate::config::{NodeConfig, Origin, Sources, resolve};
 use crate::host::ready::{Addresses, bootstrap_servers};
-use crate::host::temp_dir::TempDir;
+use crate::host::temp_dir::{remove_temp_dir, temp_data_dir};
 use crate::http::NodeView;
 use crate::lifecycle::bind;
 use crate::lifecycle::node::{NodeError, PreparedNode, RunningNode};
@@ -60,8 +61,8 @@ impl Cluster {
             return Err(NodeError::Settings(vec![format!("the cluster sets {key} for each node; remove it")]));
         }
 
-        let data = TempDir::create()?;
-        let log_dirs = data.path.display().to_string();
+        let data = temp_data_dir()?;
+        let log_dirs = data.path().display().to_string();
         let defaults = [
             ("log.dirs", log_dirs.as_str()),
             ("listeners", "PLAINTEXT://127.0.0.1:0"),
@@ -245,7 +246,12 @@ impl Cluster {
     /// # Errors
     /// See [`RunningNode::stop`].
     pub async fn stop(self) -> Result<(), NodeError> {
-        join_all(self.running.into_values().map(RunningNode::stop_with_cluster)).await.into_iter().collect()
+        let results = join_all(self.running.into_values().map(RunningNode::stop_with_cluster)).await;
+        if let Some(data) = self.data {
+            remove_temp_dir(data);
+        }
+
+        results.into_iter().collect()
     }
 }
 

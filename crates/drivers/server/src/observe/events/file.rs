@@ -122,7 +122,6 @@ mod tests {
     use ottla_timeline::{Id, RecordKey};
 
     use super::*;
-    use crate::TempDir;
 
     const MAX_BYTES: usize = 4096;
 
@@ -139,8 +138,8 @@ mod tests {
 
     #[test]
     fn the_file_stays_bounded_and_restores_the_history_with_its_gap() {
-        let dir = TempDir::create().unwrap();
-        let path = dir.path.join("ottla.events");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("ottla.events");
         let written = write_events(&path, 200);
         assert!(written[0].contains("events.omitted"));
         assert_eq!(read(&path, MAX_BYTES).inserted_from(0, None), written);
@@ -148,8 +147,8 @@ mod tests {
 
     #[test]
     fn damage_to_any_byte_leaves_a_gap_and_only_true_events() {
-        let dir = TempDir::create().unwrap();
-        let path = dir.path.join("ottla.events");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("ottla.events");
         let written = write_events(&path, 3);
         let intact = fs::read(&path).unwrap();
         for position in 0..intact.len() {

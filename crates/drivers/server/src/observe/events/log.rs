@@ -200,12 +200,12 @@ mod tests {
     use ottla_timeline::Id;
 
     use super::*;
-    use crate::TempDir;
 
     #[test]
     fn a_flood_is_counted_and_leaves_room_for_other_categories() {
-        let dir = TempDir::create().unwrap();
-        let log = EventLog::new(&NodeConfig { metadata_log_dir: dir.path.display().to_string(), ..Default::default() });
+        let dir = tempfile::tempdir().unwrap();
+        let log =
+            EventLog::new(&NodeConfig { metadata_log_dir: dir.path().display().to_string(), ..Default::default() });
         let now = Now { mono: Mono::from_micros(1), wall: wall() };
         let add = |kind| log.add(Record::new(RecordKey::default(), kind, Id::Cluster), now);
         (0..20_000).for_each(|_| add("member.joined"));
