@@ -75,9 +75,7 @@ pub use report::{LeaderReport, ReplicaReport, ReplicationReport};
 pub(crate) use stalls::ReplicationProgress;
 pub(crate) use state::acks::{Acked, Acks, AppendError, Completion, MarkerSlot, ProduceSlot, Waiter};
 pub(crate) use state::bounds::{Proposer, RetentionBy};
-#[cfg(test)]
-pub(crate) use state::leadership::FollowerProgress;
-pub(crate) use state::leadership::{FollowerPosition, Followers, IdleFetch};
+pub(crate) use state::leadership::{FollowerPosition, FollowerProgress, Followers, IdleFetch};
 pub(crate) use state::role::IsrOutcome;
 pub(crate) use state::verifications::{Guard, Marker, TransactionCheck};
 pub(crate) use throttle::Throttle;

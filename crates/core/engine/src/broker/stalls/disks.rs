@@ -12,6 +12,7 @@ use ottla_protocol::log::{LogId, Ticket};
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
 use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInFlight};
 use crate::primitives::hold_down::HoldDown;
+use crate::primitives::time::Mono;
 
 /// A job that has waited for this many samples may turn out to hang.
 const SUSPECT_SAMPLES: u64 = SAMPLES_PER_TIMEOUT * 3 / 4;
@@ -80,6 +81,9 @@ pub(super) struct Hang {
 }
 
 /// The disk jobs that are being watched.
+///
+/// A log directory *hangs* while one of its jobs is overdue, and is *held down* from then until its [`HoldDown`] timer
+/// expires. All times are sample numbers. Invariant: a job's `since` is at most the number of the next sample.
 #[derive(Debug, Default)]
 pub(super) struct Disks {
     /// The partition logs that had a pending job during the last interval.
@@ -153,16 +157,7 @@ impl Disks {
         progress_of: impl Fn(LogId) -> Option<DiskProgress>,
         reads: Vec<ReadInFlight>,
     ) {
-        self.logs.retain(|log, watch| {
-            let Some(progress) = progress_of(*log) else { return false };
-            if let Some(job) = watch.progress.pending
-                && progress != watch.progress
-            {
-                self.completed_at.insert((progress.log_dir, limits_of(job).class), sample.number);
-                *watch = Watch { progress, since: sample.number };
-            }
-            progress.pending.is_some()
-        });
+        self.update_logs(sample.number, &progress_of);
 
         for ReadInFlight { id, job, logs, .. } in reads {
             let logs = logs.into_iter().filter_map(|log| Some((log, progress_of(log)?.log_dir))).collect();
@@ -170,6 +165,27 @@ impl Disks {
         }
 
         let hung = self.find_hung(sample.number);
+        self.update_hangs(hung, sample);
+    }
+
+    /// Restarts the wait of each log that has made progress, and stops watching those without a pending job.
+    fn update_logs(&mut self, now: u64, progress_of: impl Fn(LogId) -> Option<DiskProgress>) {
+        self.logs.retain(|log, watch| {
+            let Some(progress) = progress_of(*log) else { return false };
+
+            if let Some(job) = watch.progress.pending
+                && progress != watch.progress
+            {
+                self.completed_at.insert((progress.log_dir, limits_of(job).class), now);
+                *watch = Watch { progress, since: now };
+            }
+
+            progress.pending.is_some()
+        });
+    }
+
+    /// Records that exactly the `hung` log directories hang, and extends their hold-down.
+    fn update_hangs(&mut self, hung: OrdMap<Uuid, PendingJob>, sample: Sample) {
         for (log_dir, hang) in &mut self.hangs {
             if !hung.contains_key(log_dir) {
                 hang.samples = 0;
@@ -217,25 +233,37 @@ impl Disks {
         hung
     }
 
+    /// Returns whether a job that has waited from sample `since` to sample `now` has exceeded one of its [`Limits`].
     fn is_overdue(&self, job: PendingJob, log_dir: Uuid, since: u64, now: u64) -> bool {
-        let Limits { class, without_progress, absolute } = limits_of(job);
-        let mut completed_at = self.completed_at.get(&(log_dir, class)).copied().unwrap_or(0);
-        if class == JobClass::Opens {
-            completed_at = completed_at.max(self.deleted_at);
+        let limits = limits_of(job);
+        let timeout_samples = self.timeout_samples(log_dir);
+
+        if limits.absolute.is_some_and(|timeouts| now - since >= timeouts * timeout_samples) {
+            return true;
+        }
+
+        let progressed_at = since.max(self.last_completion(log_dir, limits.class));
+        now - progressed_at >= limits.without_progress * timeout_samples
+    }
+
+    /// Returns the stall timeout for the jobs in a log directory, in samples.
+    fn timeout_samples(&self, log_dir: Uuid) -> u64 {
+        if self.is_saturated && !self.is_hung(log_dir) {
+            return SATURATION_FACTOR * SAMPLES_PER_TIMEOUT;
         }
 
         // Disks can fail together, and a follower reads from the second only after the first has been handed over.
         let has_other_hung = self.hangs.iter().any(|(other, hang)| *other != log_dir && hang.samples > 0);
-        let timeout_samples = if self.is_saturated && !self.is_hung(log_dir) {
-            SATURATION_FACTOR * SAMPLES_PER_TIMEOUT
-        } else if has_other_hung {
-            SAMPLES_PER_TIMEOUT / 2
-        } else {
-            SAMPLES_PER_TIMEOUT
-        };
+        if has_other_hung { SAMPLES_PER_TIMEOUT / 2 } else { SAMPLES_PER_TIMEOUT }
+    }
 
-        now - since.max(completed_at) >= without_progress * timeout_samples
-            || absolute.is_some_and(|timeouts| now - since >= timeouts * timeout_samples)
+    /// Returns the last sample that has seen the jobs of a class make progress in a log directory.
+    fn last_completion(&self, log_dir: Uuid, class: JobClass) -> u64 {
+        let completed_at = self.completed_at.get(&(log_dir, class)).copied().unwrap_or(0);
+        match class {
+            JobClass::Opens => completed_at.max(self.deleted_at),
+            JobClass::Writes | JobClass::Reads => completed_at,
+        }
     }
 
     /// Returns the log directories that have ever hung.
@@ -245,6 +273,11 @@ impl Disks {
 
     pub(super) fn is_hung(&self, log_dir: Uuid) -> bool {
         self.hangs.get(&log_dir).is_some_and(|hang| hang.samples > 0)
+    }
+
+    /// Returns whether a log directory hangs, or has hung recently.
+    pub(super) fn is_held_down(&self, log_dir: Uuid, now: Mono) -> bool {
+        self.hangs.get(&log_dir).is_some_and(|hang| hang.hold_down.is_running(now))
     }
 
     /// Returns whether a partition's write has waited for a whole interval, in a log directory that does not hang.
@@ -271,12 +304,11 @@ impl Disks {
 
     /// Returns the reads of fetches that wait for a log in a hung directory, and for which `has_moved` is true.
     pub(super) fn obsolete_reads(&self, now: u64, has_moved: impl Fn(LogId) -> bool) -> Vec<Ticket> {
-        let is_obsolete = |(log, log_dir): &(LogId, Uuid)| self.is_hung(*log_dir) && has_moved(*log);
         let mut tickets = Vec::new();
         for (id, read) in &self.reads {
             if let ReadId::Fetch(ticket) = id
                 && read.since < now
-                && read.logs.iter().any(is_obsolete)
+                && read.logs.iter().any(|(log, log_dir)| self.is_hung(*log_dir) && has_moved(*log))
             {
                 tickets.push(*ticket);
             }

@@ -25,8 +25,19 @@ pub(super) enum Subject {
     Follower(NodeId, Symptom),
 }
 
-/// Identifies a stall from its beginning to its end, by its kind and its log directory or follower.
-type Key = (StallKind, Option<Uuid>, Option<NodeId>);
+/// Identifies a stall from its beginning to its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    kind: StallKind,
+    log_dir: Option<Uuid>,
+    follower: Option<NodeId>,
+}
+
+impl Key {
+    const fn of(kind: StallKind) -> Self {
+        Self { kind, log_dir: None, follower: None }
+    }
+}
 
 /// The stalls that have been reported and have not ended.
 #[derive(Debug, Default)]
@@ -72,21 +83,21 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
             };
 
             let detail = format!("{operation} in {} hangs", log_dirs.path(log_dir, cx.config));
-            ((StallKind::HungLogDir, Some(log_dir), None), detail, is_current)
+            (Key { log_dir: Some(log_dir), ..Key::of(StallKind::HungLogDir) }, detail, is_current)
         }
         Subject::Slow { evidence, is_current } => {
             let paths = list(evidence.log_dirs.iter().map(|log_dir| log_dirs.path(*log_dir, cx.config)));
             let detail = format!("the replicas in {paths} do not keep up with brokers {}", list(&evidence.leaders));
-            ((StallKind::Slow, None, None), detail, is_current)
+            (Key::of(StallKind::Slow), detail, is_current)
         }
         Subject::Unreachable { from, is_current } => {
             let listener = &cx.config.replication.listener;
             let detail = format!("brokers {} do not reach the listener {listener}", list(&from));
-            ((StallKind::Unreachable, None, None), detail, is_current)
+            (Key::of(StallKind::Unreachable), detail, is_current)
         }
         Subject::BrokenLink { peers, is_current } => {
             let peers = list(peers.iter().map(|peer| format!("broker {peer}")));
-            ((StallKind::BrokenLink, None, None), format!("its requests to {peers} get no response"), is_current)
+            (Key::of(StallKind::BrokenLink), format!("its requests to {peers} get no response"), is_current)
         }
         Subject::Follower(follower, symptom) => {
             let leader = cx.config.node_id;
@@ -95,10 +106,11 @@ fn describe(subject: Subject, log_dirs: &LogDirs, cx: &Context<'_>) -> (Key, Sta
                 Symptom::Stalled => format!("broker {follower} is connected, but has stopped storing records"),
                 Symptom::Slow => format!("broker {follower} is much slower than the other followers"),
             };
-            ((StallKind::Follower, None, Some(follower)), detail, true)
+            (Key { follower: Some(follower), ..Key::of(StallKind::Follower) }, detail, true)
         }
     };
-    (key, Stall { kind: key.0, follower: key.2, detail: detail.into(), is_current })
+
+    (key, Stall { kind: key.kind, follower: key.follower, detail: detail.into(), is_current })
 }
 
 fn list(items: impl IntoIterator<Item: Display>) -> String {

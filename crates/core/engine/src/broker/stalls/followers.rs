@@ -1,8 +1,14 @@
 //! Finds the followers that hold a leader's writes back, and the brokers that cannot reach it.
 //!
 //! A follower is *late* in a sample if it lacks records that the leader had at the previous sample. It is *stalled* if
-//! it has not advanced either. The leader *excludes* a follower that has been stalled for the stall timeout, or that
-//! is often stalled while the others are not. An excluded follower keeps fetching, so the leader sees it recover.
+//! it has not advanced either. Each sample takes three steps per partition:
+//!
+//! 1. **Measure** which followers are late or stalled.
+//! 2. **Judge** them. A follower is at fault if it has been stalled for the stall timeout, or is often stalled while
+//!    the others are not. It is *held down* if the ISR can spare it. Otherwise the fault is more likely the leader's.
+//! 3. **Exclude** the followers that are held down from the ISR, unless they work again and are needed.
+//!
+//! An excluded follower keeps fetching, so the leader sees it recover.
 
 use alloc::vec::Vec;
 
@@ -12,7 +18,7 @@ use ottla_protocol::log::LogId;
 
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
 use crate::primitives::hold_down::HoldDown;
-use crate::replica::ReplicationProgress;
+use crate::replica::{FollowerProgress, ReplicationProgress};
 
 /// How long a follower may be stalled if its broker has already been excluded from another partition.
 const SUSPECT_SAMPLES: u64 = 2;
@@ -41,21 +47,70 @@ pub(super) enum Symptom {
     Slow,
 }
 
+/// What a leader has observed of one follower.
+///
+/// | state | condition | ends when |
+/// |---|---|---|
+/// | advancing | `stalled_samples == 0` | a sample finds it late, and at the same offset |
+/// | stalled | `stalled_samples > 0` | it advances or catches up |
+/// | held down | `hold_down` is running | it has not been at fault for the hold-down time |
+///
+/// A follower that is held down is also advancing or stalled. One that is neither in the ISR nor held down delays no
+/// write, so its counters are 0.
 #[derive(Debug, Default)]
 struct Follower {
+    /// `None` until it fetches in this leader epoch.
     log_end_offset: Option<Offset>,
     /// Whether it was late in the latest sample.
     is_late: bool,
-    /// The number of consecutive samples in which it was stalled.
+    /// The number of consecutive samples in which it was stalled. Invariant: 0 unless `is_late`.
     stalled_samples: u64,
+    /// Grows while it is stalled, and shrinks otherwise. Invariant: at most [`MAX_LATENESS`], and positive while it is
+    /// stalled.
     lateness: u64,
+    /// Meaningful only while it is held down.
     symptom: Symptom,
     hold_down: HoldDown,
 }
 
 impl Follower {
+    /// Updates the counters with the follower's position in a new sample.
+    fn measure(&mut self, position: FollowerProgress, is_late: bool, sample: Sample) {
+        // The first request in a leader epoch shows only where the follower is.
+        let has_advanced = self.log_end_offset.is_some() && position.log_end_offset != self.log_end_offset;
+        self.log_end_offset = position.log_end_offset;
+        self.is_late = is_late;
+
+        if !position.is_in_sync && !self.is_held_down(sample) {
+            self.stalled_samples = 0;
+            self.lateness = 0;
+        } else if is_late && !has_advanced {
+            self.stalled_samples += 1;
+            self.lateness = MAX_LATENESS.min(self.lateness + LATE_PENALTY);
+        } else {
+            // Being late is no fault. Under full load, the backlog collects at the slowest follower, however small the
+            // difference. That follower is always late, but keeps advancing.
+            self.stalled_samples = 0;
+            self.lateness = self.lateness.saturating_sub(1);
+        }
+    }
+
+    const fn is_stalled(&self) -> bool {
+        self.stalled_samples > 0
+    }
+
+    /// Returns whether the follower has advanced within half the stall timeout, or has had no need to.
     const fn is_working(&self) -> bool {
         self.stalled_samples < SAMPLES_PER_TIMEOUT / 2
+    }
+
+    fn is_held_down(&self, sample: Sample) -> bool {
+        self.hold_down.is_running(sample.now)
+    }
+
+    /// Returns whether its past still affects how the follower is judged.
+    fn has_history(&self, sample: Sample) -> bool {
+        self.lateness > 0 || !self.hold_down.is_forgotten(sample.now, sample.timeout_ms)
     }
 }
 
@@ -64,7 +119,7 @@ impl Follower {
 struct Partition {
     /// The leader's log end offset at the previous sample.
     previous_end: Offset,
-    /// The followers that are in the ISR, or have recently been excluded from it.
+    /// Invariant: after [`Self::measure`], it has exactly the followers of the partition.
     followers: OrdMap<NodeId, Follower>,
 }
 
@@ -75,6 +130,19 @@ struct Brokers<'a> {
     /// The brokers that are held down in some partition.
     suspects: OrdMap<NodeId, Symptom>,
     is_leader_saturated: bool,
+}
+
+impl Brokers<'_> {
+    /// Returns whether a broker lacks records and has stopped sending requests. A follower whose disk hangs is not
+    /// silent, because it sends a probe every half stall timeout.
+    fn is_silent(&self, node: NodeId, sample: Sample) -> bool {
+        self.silent_since.get(&node).is_some_and(|since| sample.number - since > CONNECTED_SAMPLES)
+    }
+
+    /// Returns whether a broker has recently sent a request.
+    fn is_connected(&self, node: NodeId, sample: Sample) -> bool {
+        self.fetched_at.get(&node).is_some_and(|at| sample.number - at <= CONNECTED_SAMPLES)
+    }
 }
 
 /// The followers of the partitions that have recently had writes or exclusions.
@@ -138,50 +206,55 @@ impl Followers {
         progress_of: impl Fn(LogId) -> Option<(ReplicationProgress, bool)>,
         silence_limit: Option<u64>,
     ) -> Vec<(LogId, Vec<NodeId>)> {
-        let mut exclusions = Vec::new();
-        let mut stalled = OrdSet::new();
-
-        let suspects = self.held_down(sample);
         let brokers = Brokers {
             silent_since: &self.silent_since,
             fetched_at: &self.fetched_at,
-            suspects,
+            suspects: self.held_down(sample),
             is_leader_saturated: self.is_leader_saturated,
         };
+
+        let mut exclusions = Vec::new();
+        let mut stalled = OrdSet::new();
         self.partitions.retain(|log, partition| {
             let Some((progress, is_leader_working)) = progress_of(*log) else { return false };
             partition.measure(&progress, sample);
             partition.judge(&progress, &brokers, sample);
-            exclusions.push((*log, partition.excluded(&progress, is_leader_working, sample)));
-            stalled.extend(partition.followers.iter().filter(|(_, it)| it.stalled_samples > 0).map(|(node, _)| *node));
 
-            let is_remembered =
-                |it: &Follower| it.lateness > 0 || !it.hold_down.is_forgotten(sample.now, sample.timeout_ms);
-            progress.high_watermark < progress.log_end_offset || partition.followers.values().any(is_remembered)
+            exclusions.push((*log, partition.excluded(&progress, is_leader_working, sample)));
+            stalled.extend(partition.stalled());
+            partition.needs_watching(&progress, sample)
         });
 
-        for node in &stalled {
+        self.update_silence(&stalled, silence_limit, sample);
+        exclusions
+    }
+
+    /// Starts and ends the silence of brokers, given those that have a `stalled` replica in this sample.
+    fn update_silence(&mut self, stalled: &OrdSet<NodeId>, silence_limit: Option<u64>, sample: Sample) {
+        for node in stalled {
             self.silent_since.entry(*node).or_insert(sample.number);
         }
+        self.silent_since.retain(|_, since| sample.number - *since < MAX_SILENT_SAMPLES);
 
-        let before = core::mem::take(&mut self.disconnected);
+        self.disconnected = self.find_disconnected(silence_limit, sample);
+
+        // A disconnected broker stays silent without a stalled replica: after a handover, no partition waits for it.
+        self.silent_since.retain(|node, _| stalled.contains(node) || self.disconnected.contains(node));
+    }
+
+    fn find_disconnected(&self, silence_limit: Option<u64>, sample: Sample) -> Vec<NodeId> {
+        let mut disconnected = Vec::new();
         for (node, since) in &self.silent_since {
-            let samples = sample.number - since;
-            let is_long = silence_limit.map_or_else(|| before.contains(node), |limit| samples >= limit);
-            if is_long && samples < MAX_SILENT_SAMPLES {
-                self.disconnected.push(*node);
+            let is_disconnected = match silence_limit {
+                Some(limit) => sample.number - since >= limit,
+                None => self.disconnected.contains(node),
+            };
+            if is_disconnected {
+                disconnected.push(*node);
             }
         }
 
-        if self.disconnected.len() < 2 {
-            self.disconnected.clear();
-        }
-
-        // After a handover, no partition waits for the disconnected brokers.
-        self.silent_since.retain(|node, since| {
-            self.disconnected.contains(node) || (stalled.contains(node) && sample.number - *since < MAX_SILENT_SAMPLES)
-        });
-        exclusions
+        if disconnected.len() < 2 { Vec::new() } else { disconnected }
     }
 
     /// Returns whether most of the followers' brokers are late for reasons of their own: they keep sending requests,
@@ -189,16 +262,24 @@ impl Followers {
     ///
     /// If this broker `may_be_deposed` without knowing it, a follower that does not advance may have another leader.
     pub(super) fn are_most_late(&self, sample: Sample, waiting: &[NodeId], may_be_deposed: bool) -> bool {
-        let mut brokers = OrdMap::<NodeId, bool>::new();
+        let mut brokers = OrdSet::new();
+        let mut late_brokers = OrdSet::new();
         for (node, follower) in self.partitions.values().flat_map(|partition| &partition.followers) {
-            let has_fetched =
-                self.fetched_at.get(node).is_some_and(|at| sample.number - at < follower.stalled_samples.max(1));
-            let is_following = !may_be_deposed || follower.stalled_samples == 0;
-            *brokers.entry(*node).or_default() |=
-                follower.is_late && is_following && has_fetched && !waiting.contains(node);
+            brokers.insert(*node);
+
+            let may_follow_another = may_be_deposed && follower.is_stalled();
+            let is_excused = may_follow_another || waiting.contains(node);
+            if follower.is_late && !is_excused && self.keeps_fetching(*node, follower, sample) {
+                late_brokers.insert(*node);
+            }
         }
 
-        2 * brokers.values().filter(|is_late| **is_late).count() > brokers.len()
+        2 * late_brokers.len() > brokers.len()
+    }
+
+    /// Returns whether a broker has sent a request since its follower stalled, or else since the previous sample.
+    fn keeps_fetching(&self, node: NodeId, follower: &Follower, sample: Sample) -> bool {
+        self.fetched_at.get(&node).is_some_and(|at| sample.number - at < follower.stalled_samples.max(1))
     }
 
     /// Returns the brokers that lack records, and have sent no request for the stall timeout.
@@ -215,112 +296,162 @@ impl Followers {
     /// Returns the brokers with a replica that is held down, each with a symptom.
     pub(super) fn held_down(&self, sample: Sample) -> OrdMap<NodeId, Symptom> {
         let followers = self.partitions.values().flat_map(|partition| &partition.followers);
-        followers.filter(|(_, it)| it.hold_down.is_running(sample.now)).map(|(node, it)| (*node, it.symptom)).collect()
+        let held_down = followers.filter(|(_, follower)| follower.is_held_down(sample));
+        held_down.map(|(node, follower)| (*node, follower.symptom)).collect()
     }
 }
 
 impl Partition {
     /// Records which followers are late or stalled.
     fn measure(&mut self, progress: &ReplicationProgress, sample: Sample) {
-        let target = core::mem::replace(&mut self.previous_end, progress.log_end_offset).min(progress.log_end_offset);
+        let expected_end = self.previous_end.min(progress.log_end_offset);
+        self.previous_end = progress.log_end_offset;
+
         let mut previous = core::mem::take(&mut self.followers);
         for position in &progress.followers {
-            let mut follower = previous.remove(&position.node).unwrap_or_default();
-
             // A follower that has not fetched in this leader epoch has at least the committed records.
-            let is_late = position.log_end_offset.unwrap_or(progress.high_watermark) < target;
-            follower.is_late = is_late;
+            let is_late = position.log_end_offset.unwrap_or(progress.high_watermark) < expected_end;
 
-            if position.is_in_sync || follower.hold_down.is_running(sample.now) {
-                // The first request in a leader epoch shows only where the follower is.
-                let has_advanced =
-                    follower.log_end_offset.is_some() && position.log_end_offset != follower.log_end_offset;
-                let is_stalled = is_late && !has_advanced;
-                follower.stalled_samples = if is_stalled { follower.stalled_samples + 1 } else { 0 };
-
-                // Under full load, the backlog collects at the slowest follower, however small the difference. That
-                // follower is always late, but keeps advancing.
-                follower.lateness = if is_stalled {
-                    MAX_LATENESS.min(follower.lateness + LATE_PENALTY)
-                } else {
-                    follower.lateness.saturating_sub(1)
-                };
-            } else {
-                follower.stalled_samples = 0;
-                follower.lateness = 0;
-            }
-
-            follower.log_end_offset = position.log_end_offset;
+            let mut follower = previous.remove(&position.node).unwrap_or_default();
+            follower.measure(*position, is_late, sample);
             self.followers.insert(position.node, follower);
         }
     }
 
     /// Starts or extends the hold-down of each follower that is at fault.
     fn judge(&mut self, progress: &ReplicationProgress, brokers: &Brokers<'_>, sample: Sample) {
-        let Brokers { silent_since, fetched_at, suspects, is_leader_saturated } = brokers;
         for position in &progress.followers {
-            let others = || progress.in_sync().filter(|node| *node != position.node).map(|node| &self.followers[&node]);
-            let follower = &self.followers[&position.node];
+            let node = position.node;
+            let Some(symptom) = self.diagnose(node, progress, brokers, sample) else { continue };
 
-            // A follower whose disk hangs sends a probe every half stall timeout.
-            let silent_samples = silent_since.get(&position.node).map_or(0, |since| sample.number - since);
-            let is_silent = silent_samples > CONNECTED_SAMPLES;
-            if *is_leader_saturated && !is_silent {
-                continue;
+            if self.followers[&node].is_held_down(sample) || self.can_spare(node, progress, brokers, sample) {
+                let follower = self.followers.get_mut(&node).expect("every follower has been measured");
+                follower.symptom = symptom;
+                follower.hold_down.restart(sample.now, sample.timeout_ms);
             }
-
-            // If the link is broken both ways, only the broker with the lower id must evict the other.
-            let delay_samples = if is_silent && position.node < progress.leader { SAMPLES_PER_TIMEOUT / 2 } else { 0 };
-            let is_stalled = follower.stalled_samples >= SAMPLES_PER_TIMEOUT + delay_samples;
-            let is_slow = follower.lateness >= SLOW_LATENESS && others().any(|other| other.lateness <= NORMAL_LATENESS);
-
-            // If the other followers are stalled too, the cause is more likely at the leader.
-            // One that has all records may have fallen silent too, without anything to show it in this partition.
-            let is_connected = |node| fetched_at.get(&node).is_some_and(|at| sample.number - at <= CONNECTED_SAMPLES);
-            let is_working = |node: &NodeId| self.followers[node].is_working() && (!is_silent || is_connected(*node));
-            let working = progress.in_sync().filter(|node| *node != position.node).filter(is_working);
-            let is_dispensable = 1 + working.count() >= progress.min_kept_isr;
-            let is_held = follower.hold_down.is_running(sample.now);
-
-            // Otherwise a transaction would wait for a whole stall timeout at each partition that it gets to.
-            let is_known_fault = !is_held
-                && follower.stalled_samples >= SUSPECT_SAMPLES
-                && others().all(|other| other.stalled_samples == 0);
-            let known_symptom =
-                suspects.get(&position.node).filter(|symptom| is_known_fault && **symptom != Symptom::Slow);
-            if !(is_stalled || is_slow || known_symptom.is_some()) || !(is_held || is_dispensable) {
-                continue;
-            }
-
-            let follower = self.followers.get_mut(&position.node).expect("every follower has been measured");
-            if is_stalled && is_silent {
-                follower.symptom = Symptom::Silent;
-            } else if is_stalled {
-                follower.symptom = Symptom::Stalled;
-            } else if !is_held {
-                follower.symptom = known_symptom.copied().unwrap_or(Symptom::Slow);
-            }
-
-            follower.hold_down.restart(sample.now, sample.timeout_ms);
         }
+    }
+
+    /// Returns what is wrong with a follower, or `None` if it is not at fault.
+    fn diagnose(
+        &self,
+        node: NodeId,
+        progress: &ReplicationProgress,
+        brokers: &Brokers<'_>,
+        sample: Sample,
+    ) -> Option<Symptom> {
+        let follower = &self.followers[&node];
+
+        // A saturated leader makes its followers late, but not silent.
+        let is_silent = brokers.is_silent(node, sample);
+        if brokers.is_leader_saturated && !is_silent {
+            return None;
+        }
+
+        if is_silent && follower.stalled_samples >= silent_follower_limit(node, progress.leader) {
+            return Some(Symptom::Silent);
+        }
+        if !is_silent && follower.stalled_samples >= SAMPLES_PER_TIMEOUT {
+            return Some(Symptom::Stalled);
+        }
+
+        // A follower that is recovering from a stall is slow for a while, and keeps its symptom.
+        if follower.is_held_down(sample) {
+            return self.is_slow(node, progress).then_some(follower.symptom);
+        }
+
+        if let Some(symptom) = self.symptom_from_other_partition(node, progress, brokers) {
+            return Some(symptom);
+        }
+        self.is_slow(node, progress).then_some(Symptom::Slow)
+    }
+
+    /// Returns whether a follower is often stalled, while another one is not.
+    fn is_slow(&self, node: NodeId, progress: &ReplicationProgress) -> bool {
+        self.followers[&node].lateness >= SLOW_LATENESS
+            && self.others_in_sync(node, progress).any(|(_, other)| other.lateness <= NORMAL_LATENESS)
+    }
+
+    /// Returns why a broker is held down in another partition, if it is now the only one to stall in this partition.
+    /// Without this shortcut, a transaction would wait for a whole stall timeout at each partition that it gets to.
+    fn symptom_from_other_partition(
+        &self,
+        node: NodeId,
+        progress: &ReplicationProgress,
+        brokers: &Brokers<'_>,
+    ) -> Option<Symptom> {
+        let symptom = *brokers.suspects.get(&node)?;
+        if symptom == Symptom::Slow || self.followers[&node].stalled_samples < SUSPECT_SAMPLES {
+            return None;
+        }
+
+        let is_another_stalled = self.others_in_sync(node, progress).any(|(_, other)| other.is_stalled());
+        if is_another_stalled { None } else { Some(symptom) }
+    }
+
+    /// Returns whether enough working replicas remain without `node`. If the other followers are stalled too, the cause
+    /// is more likely at the leader.
+    fn can_spare(&self, node: NodeId, progress: &ReplicationProgress, brokers: &Brokers<'_>, sample: Sample) -> bool {
+        // A follower that has all records may have fallen silent too, without anything to show it in this partition.
+        let must_be_connected = brokers.is_silent(node, sample);
+
+        let mut working_followers = 0;
+        for (other_node, other) in self.others_in_sync(node, progress) {
+            if other.is_working() && (!must_be_connected || brokers.is_connected(other_node, sample)) {
+                working_followers += 1;
+            }
+        }
+
+        1 + working_followers >= progress.min_kept_isr
     }
 
     /// Returns the followers that are held down, except for those that work and are needed.
     fn excluded(&self, progress: &ReplicationProgress, is_leader_working: bool, sample: Sample) -> Vec<NodeId> {
-        let is_held = |it: &Follower| it.hold_down.is_running(sample.now);
-        let reliable =
-            progress.in_sync().map(|node| &self.followers[&node]).filter(|it| it.is_working() && !is_held(it));
-        let has_enough = usize::from(is_leader_working) + reliable.count() >= progress.min_kept_isr;
-        let excluded = self.followers.iter().filter(|(_, it)| is_held(it) && (has_enough || !it.is_working()));
-        excluded.map(|(node, _)| *node).collect()
+        let in_sync = progress.in_sync().map(|node| &self.followers[&node]);
+        let reliable = in_sync.filter(|follower| follower.is_working() && !follower.is_held_down(sample));
+        let needs_more = usize::from(is_leader_working) + reliable.count() < progress.min_kept_isr;
+
+        let mut excluded = Vec::new();
+        for (node, follower) in &self.followers {
+            let is_needed = needs_more && follower.is_working();
+            if follower.is_held_down(sample) && !is_needed {
+                excluded.push(*node);
+            }
+        }
+
+        excluded
     }
+
+    fn stalled(&self) -> impl Iterator<Item = NodeId> {
+        self.followers.iter().filter(|(_, follower)| follower.is_stalled()).map(|(node, _)| *node)
+    }
+
+    /// Returns whether the partition has uncommitted records, or a follower with a history of faults.
+    fn needs_watching(&self, progress: &ReplicationProgress, sample: Sample) -> bool {
+        progress.high_watermark < progress.log_end_offset
+            || self.followers.values().any(|follower| follower.has_history(sample))
+    }
+
+    /// Returns the followers in the ISR, except for `node`.
+    fn others_in_sync(
+        &self,
+        node: NodeId,
+        progress: &ReplicationProgress,
+    ) -> impl Iterator<Item = (NodeId, &Follower)> {
+        progress.in_sync().filter(move |other| *other != node).map(|other| (other, &self.followers[&other]))
+    }
+}
+
+/// Returns for how many samples a silent follower may be stalled. If a link is broken both ways, only the broker with
+/// the lower id must evict the other, so the one with the higher id waits longer.
+fn silent_follower_limit(follower: NodeId, leader: NodeId) -> u64 {
+    if leader > follower { SAMPLES_PER_TIMEOUT + SAMPLES_PER_TIMEOUT / 2 } else { SAMPLES_PER_TIMEOUT }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::primitives::time::Mono;
-    use crate::replica::FollowerProgress;
 
     /// Returns whether a follower is ever excluded. `ends_at` returns the known log end offsets of both followers in a
     /// sample. The leader's is the number of the sample plus 10.

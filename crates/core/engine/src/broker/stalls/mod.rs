@@ -45,7 +45,7 @@ use findings::{Findings, Subject};
 use followers::Followers;
 use links::BrokenLink;
 use sample::{SAMPLES_PER_TIMEOUT, Sample};
-use saturation::Saturation;
+use saturation::{Delays, Saturation};
 
 /// What a sample calls for.
 #[derive(Debug)]
@@ -59,7 +59,18 @@ pub(super) struct Verdict {
     pub(super) lost_followers: Option<Vec<NodeId>>,
 }
 
+/// The last time that this broker was unreachable.
+#[derive(Debug, Default)]
+struct Unreachable {
+    /// The brokers that could not reach it.
+    from: Vec<NodeId>,
+    hold_down: HoldDown,
+}
+
 /// The stall detection of one node. A node without the broker role uses it for its metadata log.
+///
+/// Each finding is *current* while the samples have its evidence, then *held down* until its timer expires, and then
+/// ends. Invariants: at most one sample is scheduled, and one is whenever work is in flight or a finding has not ended.
 #[derive(Debug, Default)]
 pub(super) struct Stalls {
     /// The number of the next sample.
@@ -71,8 +82,7 @@ pub(super) struct Stalls {
     evictions: Evictions,
     link: BrokenLink,
     saturation: Saturation,
-    /// The brokers that could not reach this one when it was last unreachable, and the hold-down since then.
-    unreachable: (Vec<NodeId>, HoldDown),
+    unreachable: Unreachable,
     /// Whether the latest sample had [`Verdict::lost_followers`].
     has_lost_followers: bool,
     findings: Findings,
@@ -143,18 +153,22 @@ impl Stalls {
 
     /// Schedules the next sample if there is anything to watch. `has_reads` tells whether a read is in flight.
     pub(super) fn schedule(&mut self, has_reads: bool, cx: &mut Context<'_>) {
-        if self.due_at.is_some() {
+        if self.due_at.is_some() || (self.is_idle() && !has_reads) {
             return;
         }
 
-        let is_idle =
-            self.disks.is_idle() && self.followers.is_idle() && self.evictions.is_idle() && self.saturation.is_idle();
-        if has_reads || !is_idle || self.has_lost_followers || !self.findings.is_empty() {
-            let interval_ms = sample::interval_ms(cx.config.replication.stall_timeout_ms);
-            let due_at = cx.now.mono.plus_ms(interval_ms);
-            self.due_at = Some(due_at);
-            cx.timers.set(due_at, Timer::Stalls);
-        }
+        let due_at = cx.now.mono.plus_ms(sample::interval_ms(cx.config.replication.stall_timeout_ms));
+        self.due_at = Some(due_at);
+        cx.timers.set(due_at, Timer::Stalls);
+    }
+
+    fn is_idle(&self) -> bool {
+        self.disks.is_idle()
+            && self.followers.is_idle()
+            && self.evictions.is_idle()
+            && self.saturation.is_idle()
+            && self.findings.is_empty()
+            && !self.has_lost_followers
     }
 
     /// Takes a sample, and reports the stalls that have begun or ended.
@@ -172,32 +186,18 @@ impl Stalls {
 
         let was_paused = self.due_at.take().is_some_and(|at| at.plus_ms(sample::interval_ms(timeout_ms)) < sample.now);
 
-        // A truncation that has failed on a full disk stays pending between its retries.
-        let awaits_space = |it: &DiskProgress| it.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
-        let progress_of = |log| disk_progress(shared.replicas.get(log)?, shared).filter(|it| !awaits_space(it));
-
         // A follower cannot send its next request while this broker's disk holds up the previous one.
         let waiting = Vec::from_iter(reads.iter().filter_map(|read| read.follower));
         for follower in &waiting {
             self.followers.end_silence(*follower);
         }
 
-        self.disks.sample(sample, progress_of, reads);
-        self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
-
+        // Each detector uses the results of those before it.
+        self.sample_disks(sample, reads, shared, log_dirs);
         let exclusions = self.sample_followers(sample, shared, cx);
-        let may_be_deposed = self.disks.is_metadata_log_late(sample.number);
-
-        // A node that gets no CPU makes its followers late too.
-        let are_followers_late = !was_paused && self.followers.are_most_late(sample, &waiting, may_be_deposed);
-        self.saturation.sample(self.disks.has_late_write(sample.number), was_paused, are_followers_late);
-        self.disks.is_saturated = self.saturation.is_shared();
-        self.followers.is_leader_saturated = self.saturation.is_local();
+        self.sample_saturation(sample, &waiting, was_paused);
         self.sample_evictions(sample, shared, cx);
-
-        let is_cut_off =
-            |leader: &NodeId| fetchers.has_lost_contact(*leader, cx) && !evicts_others(*leader, shared, cx);
-        self.link.sample(sample, self.evictions.only_leader.filter(is_cut_off));
+        self.sample_link(sample, shared, fetchers, cx);
 
         let found = self.find_stalls(sample, |leader| fetchers.has_lost_contact(leader, cx));
         self.findings.update(found, log_dirs, cx);
@@ -207,11 +207,17 @@ impl Stalls {
         Verdict { exclusions, obsolete_reads, lost_followers: self.find_lost_followers(sample, cx) }
     }
 
-    fn find_lost_followers(&mut self, sample: Sample, cx: &Context<'_>) -> Option<Vec<NodeId>> {
-        let applies = cx.may_be_fenced && cx.config.replication.has_stall_failover;
-        let lost = if applies { self.followers.silent(sample) } else { Vec::new() };
-        let had_lost_followers = core::mem::replace(&mut self.has_lost_followers, !lost.is_empty());
-        (had_lost_followers || self.has_lost_followers).then_some(lost)
+    fn sample_disks(&mut self, sample: Sample, reads: Vec<ReadInFlight>, shared: &Shared, log_dirs: &LogDirs) {
+        let progress_of = |log| {
+            let progress = disk_progress(shared.replicas.get(log)?, shared)?;
+
+            // A truncation that has failed on a full disk stays pending between its retries.
+            let awaits_space = progress.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
+            if awaits_space { None } else { Some(progress) }
+        };
+
+        self.disks.sample(sample, progress_of, reads);
+        self.is_metadata_log_hung = Some(self.disks.is_metadata_log_hung(sample.number));
     }
 
     fn sample_followers(&mut self, sample: Sample, shared: &Shared, cx: &Context<'_>) -> Vec<(LogId, Vec<NodeId>)> {
@@ -225,56 +231,95 @@ impl Stalls {
         let silence_limit = (!cx.may_be_fenced).then(|| silence_limit(cx.config));
         let exclusions = self.followers.sample(sample, progress_of, silence_limit);
         if !self.followers.disconnected().is_empty() {
-            self.unreachable.0 = self.followers.disconnected().to_vec();
-            self.unreachable.1.restart(sample.now, sample.timeout_ms);
+            self.unreachable.from = self.followers.disconnected().to_vec();
+            self.unreachable.hold_down.restart(sample.now, sample.timeout_ms);
         }
 
         exclusions
     }
 
-    fn sample_evictions(&mut self, sample: Sample, shared: &Shared, cx: &Context<'_>) {
-        let node = cx.config.node_id;
-        let log_dir_of = |log| {
-            let partition = cx.image.partition(log)?;
-            let replica = shared.replicas.get(log).filter(|replica| replica.is_online())?;
-            let log_dir = replica.log_dir()?;
-            let has_hung = self.disks.hangs().get(&log_dir).is_some_and(|it| it.hold_down.is_running(sample.now));
-            let is_behind = partition.leader.is_some() && !partition.isr.contains(&node) && !partition.is_lost(node);
-            (is_behind && !has_hung && cx.image.is_active(node)).then_some(log_dir)
-        };
+    /// The `waiting` followers have a request that this broker's disk holds up.
+    fn sample_saturation(&mut self, sample: Sample, waiting: &[NodeId], was_paused: bool) {
+        // A node that gets no CPU makes its followers late too.
+        let may_be_deposed = self.disks.is_metadata_log_late(sample.number);
+        let are_followers_late = !was_paused && self.followers.are_most_late(sample, waiting, may_be_deposed);
 
-        // A hung disk is no reason to give up the other disks.
+        let is_disk_late = self.disks.has_late_write(sample.number);
+        self.saturation.sample(Delays { is_disk_late, was_paused, are_followers_late });
+
+        self.disks.is_saturated = self.saturation.is_shared();
+        self.followers.is_leader_saturated = self.saturation.is_local();
+    }
+
+    fn sample_evictions(&mut self, sample: Sample, shared: &Shared, cx: &Context<'_>) {
+        // A hung disk explains the evictions of its replicas. It is no reason to give up the other disks.
+        let log_dir_of = |log| {
+            let log_dir = log_dir_if_evicted(log, shared, cx)?;
+            if self.disks.is_held_down(log_dir, sample.now) { None } else { Some(log_dir) }
+        };
         let is_inconclusive = |log| self.disks.may_hang(log, sample.number) || self.saturation.is_shared();
+
         self.evictions.sample(sample, log_dir_of, is_inconclusive, self.saturation.is_often_delayed());
+    }
+
+    /// Suspects the link to a leader that alone has evicted this broker, has evicted no other, and does not respond.
+    fn sample_link(&mut self, sample: Sample, shared: &Shared, fetchers: &Fetchers, cx: &Context<'_>) {
+        let leader = self.evictions.only_leader;
+        let peer =
+            leader.filter(|leader| fetchers.has_lost_contact(*leader, cx) && !evicts_others(*leader, shared, cx));
+        self.link.sample(sample, peer);
+    }
+
+    /// Returns [`Verdict::lost_followers`].
+    fn find_lost_followers(&mut self, sample: Sample, cx: &Context<'_>) -> Option<Vec<NodeId>> {
+        let has_lost_controller = cx.may_be_fenced && cx.config.replication.has_stall_failover;
+        let lost = if has_lost_controller { self.followers.silent(sample) } else { Vec::new() };
+
+        let had_lost_followers = self.has_lost_followers;
+        self.has_lost_followers = !lost.is_empty();
+        (had_lost_followers || self.has_lost_followers).then_some(lost)
     }
 
     /// Lists everything that is held down.
     fn find_stalls(&self, sample: Sample, has_lost_contact: impl Fn(NodeId) -> bool) -> Vec<Subject> {
         let mut found = Vec::new();
-        for (log_dir, hang) in self.disks.hangs().iter().filter(|(_, it)| it.hold_down.is_running(sample.now)) {
-            found.push(Subject::HungLogDir { log_dir: *log_dir, job: hang.job, is_current: hang.samples > 0 });
+        for (log_dir, hang) in self.disks.hangs() {
+            if hang.hold_down.is_running(sample.now) {
+                found.push(Subject::HungLogDir { log_dir: *log_dir, job: hang.job, is_current: hang.samples > 0 });
+            }
         }
 
-        let Evictions { is_slow, evidence, .. } = &self.evictions;
-        if *is_slow && evidence.leaders.iter().copied().all(has_lost_contact) {
-            found.push(Subject::BrokenLink { peers: evidence.leaders.iter().copied().collect(), is_current: true });
-        } else if self.evictions.hold_down.is_running(sample.now) && !self.link.is_current() {
-            found.push(Subject::Slow { evidence: evidence.clone(), is_current: *is_slow });
-        } else if self.link.hold_down.is_running(sample.now) {
-            found.push(Subject::BrokenLink {
-                peers: Vec::from_iter(self.link.peer),
-                is_current: self.link.is_current(),
-            });
-        }
+        found.extend(self.explain_evictions(sample, has_lost_contact));
 
-        let (disconnected, hold_down) = &self.unreachable;
-        if hold_down.is_running(sample.now) {
+        if self.unreachable.hold_down.is_running(sample.now) {
             let is_current = !self.followers.disconnected().is_empty();
-            found.push(Subject::Unreachable { from: disconnected.clone(), is_current });
+            found.push(Subject::Unreachable { from: self.unreachable.from.clone(), is_current });
         }
 
-        found.extend(self.followers.held_down(sample).into_iter().map(|(node, it)| Subject::Follower(node, it)));
+        for (node, symptom) in self.followers.held_down(sample) {
+            found.push(Subject::Follower(node, symptom));
+        }
+
         found
+    }
+
+    /// Returns why leaders have evicted this broker: either it is slow, or its requests do not reach them.
+    fn explain_evictions(&self, sample: Sample, has_lost_contact: impl Fn(NodeId) -> bool) -> Option<Subject> {
+        let Evictions { is_slow, evidence, hold_down, .. } = &self.evictions;
+        if *is_slow && evidence.leaders.iter().copied().all(has_lost_contact) {
+            return Some(Subject::BrokenLink { peers: evidence.leaders.iter().copied().collect(), is_current: true });
+        }
+
+        if hold_down.is_running(sample.now) && !self.link.is_current() {
+            return Some(Subject::Slow { evidence: evidence.clone(), is_current: *is_slow });
+        }
+
+        if self.link.hold_down.is_running(sample.now) {
+            let peers = Vec::from_iter(self.link.peer);
+            return Some(Subject::BrokenLink { peers, is_current: self.link.is_current() });
+        }
+
+        None
     }
 
     /// Returns whether this node has a stall of its own, so that some of its leaders may have to hand over.
@@ -296,10 +341,9 @@ impl Stalls {
     /// Returns why a leader should hand its partition over, if it should.
     pub(super) fn reason_to_hand_over(&self, leader: &Replica, node: NodeId) -> Option<StallKind> {
         let log_dir = leader.log_dir()?;
-        let disconnected = self.followers.disconnected();
         if self.disks.is_hung(log_dir) {
             Some(StallKind::HungLogDir)
-        } else if !disconnected.is_empty() && leader.isr().iter().all(|it| *it == node || disconnected.contains(it)) {
+        } else if self.is_unreachable_for(leader.isr(), node) {
             Some(StallKind::Unreachable)
         } else if self.evictions.is_slow {
             Some(StallKind::Slow)
@@ -310,16 +354,21 @@ impl Stalls {
         }
     }
 
+    /// Returns whether this broker, which is `node`, is unreachable, and none of the other members of `isr` reaches it.
+    fn is_unreachable_for(&self, isr: &[NodeId], node: NodeId) -> bool {
+        let disconnected = self.followers.disconnected();
+        !disconnected.is_empty() && isr.iter().all(|member| *member == node || disconnected.contains(member))
+    }
+
     /// Returns whether a replica in `log_dir` that has withdrawn because of `kind` should stay withdrawn.
     pub(super) fn is_held_down(&self, kind: StallKind, log_dir: Uuid, now: Mono) -> bool {
-        let hold_down = match kind {
-            StallKind::HungLogDir => self.disks.hangs().get(&log_dir).map(|it| it.hold_down),
-            StallKind::Slow => Some(self.evictions.hold_down),
-            StallKind::Unreachable => Some(self.unreachable.1),
-            StallKind::BrokenLink => Some(self.link.hold_down),
-            StallKind::Follower => None,
-        };
-        hold_down.is_some_and(|it| it.is_running(now))
+        match kind {
+            StallKind::HungLogDir => self.disks.is_held_down(log_dir, now),
+            StallKind::Slow => self.evictions.hold_down.is_running(now),
+            StallKind::Unreachable => self.unreachable.hold_down.is_running(now),
+            StallKind::BrokenLink => self.link.hold_down.is_running(now),
+            StallKind::Follower => false,
+        }
     }
 
     /// Returns whether this broker is about to hand its partitions over to `node` and others.
@@ -355,17 +404,35 @@ impl Stalls {
 /// Returns the progress of a replica's disk jobs. Recovering the logs at startup may take any time.
 fn disk_progress(replica: &Replica, shared: &Shared) -> Option<DiskProgress> {
     let progress = replica.disk_progress()?;
-    (progress.pending != Some(PendingJob::Open) || shared.state == BrokerState::Serving).then_some(progress)
+    let is_recovering = progress.pending == Some(PendingJob::Open) && shared.state != BrokerState::Serving;
+    if is_recovering { None } else { Some(progress) }
+}
+
+/// Returns the log directory of a replica that is still outside the ISR, although it is online, has a leader and is on
+/// an active broker.
+fn log_dir_if_evicted(log: LogId, shared: &Shared, cx: &Context<'_>) -> Option<Uuid> {
+    let node = cx.config.node_id;
+    let partition = cx.image.partition(log)?;
+    let replica = shared.replicas.get(log)?;
+
+    let could_follow =
+        replica.is_online() && partition.leader.is_some() && !partition.is_lost(node) && cx.image.is_active(node);
+    if could_follow && !partition.isr.contains(&node) { replica.log_dir() } else { None }
 }
 
 /// Returns whether `leader` lacks another live broker in an ISR too. The fault is then probably its own.
 fn evicts_others(leader: NodeId, shared: &Shared, cx: &Context<'_>) -> bool {
     let partitions = shared.replicas.iter().filter_map(|replica| cx.image.partition(replica.log));
-    partitions.filter(|it| it.leader == Some(leader)).any(|partition| {
-        let mut others = partition.replicas.iter().filter(|node| **node != cx.config.node_id);
-        others
-            .any(|node| !partition.isr.contains(node) && !partition.adding.contains(node) && cx.image.is_active(*node))
-    })
+    for partition in partitions.filter(|partition| partition.leader == Some(leader)) {
+        for node in partition.replicas.iter() {
+            let is_evicted = !partition.isr.contains(node) && !partition.adding.contains(node);
+            if is_evicted && *node != cx.config.node_id && cx.image.is_active(*node) {
+                return true;
+            }
+        }
+    }
+
+    false
 }
 
 /// Returns after how many samples a silent follower counts as unable to reach this broker.

@@ -8,6 +8,17 @@ use super::sample::SAMPLES_PER_TIMEOUT;
 /// How many of the samples of a window must have the evidence. A single pause of a disk is not enough.
 const MIN_SAMPLES: u32 = 3;
 
+/// What was late in one sample.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Delays {
+    /// A write of this node has waited for a whole interval.
+    pub(super) is_disk_late: bool,
+    /// The sample itself came an interval too late.
+    pub(super) was_paused: bool,
+    /// Most followers were late, for reasons of their own.
+    pub(super) are_followers_late: bool,
+}
+
 /// The evidence of the recent samples, one bit each, with the latest in the lowest bit.
 #[derive(Debug, Default)]
 pub(super) struct Saturation {
@@ -29,7 +40,8 @@ impl Saturation {
         self.local == 0 && self.shared == 0 && self.delayed == 0
     }
 
-    pub(super) fn sample(&mut self, is_disk_late: bool, was_paused: bool, are_followers_late: bool) {
+    pub(super) fn sample(&mut self, delays: Delays) {
+        let Delays { is_disk_late, was_paused, are_followers_late } = delays;
         self.delayed = ((self.delayed << 1) | u64::from(is_disk_late || was_paused)) & Self::SHARED_WINDOW;
         self.local = ((self.local << 1) | u64::from(is_disk_late)) & Self::LOCAL_WINDOW;
         self.shared = ((self.shared << 1) | u64::from(is_disk_late && are_followers_late)) & Self::SHARED_WINDOW;
