@@ -61,43 +61,22 @@ impl Replica {
         effects: &mut Effects,
     ) -> Result<(), AppendError> {
         self.check_appendable(acks)?;
+
         let summary = batch.summary;
         let base_offset = self.next_offset();
         if expected_offset.is_some_and(|expected| expected != base_offset) {
             return Err(ErrorCode::OffsetOutOfRange.into());
         }
-
         let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
+
         let state = summary.producer.and_then(|producer| self.tail.producer(producer.id, &self.derived));
         self.verifications.check_transaction(&summary, &check, state.as_ref())?;
-
         if state.is_none() {
             self.verifications.check_first_batch(&summary, now.mono)?;
         }
 
-        let marker = if let TransactionCheck::Marker(marker) = &check { Some(&marker.end) } else { None };
-        match self.tail.admit(&summary, marker, end, state, waiter.cause()).map_err(|error| error.code())? {
-            SequenceCheck::Duplicate { base_offset, timestamp } => {
-                let acked = Acked { base_offset, log_append_time: Some(timestamp), is_duplicate: true };
-                let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
-                self.waiters.wait(end, acks, waiter, Ok(acked));
-                self.acknowledge(done);
-            }
-            // The batch is a duplicate, but it is so old that its offset is no longer known. A correct producer sends
-            // such a batch only after a leader change: it sends later batches to the new leader while this batch is
-            // still in flight to the unresponsive old leader, and then retries this batch. If the current leader epoch
-            // starts at offset 0, no earlier leader can have written the batch. The request is then a client bug, and
-            // gets the same error as in Apache Kafka.
-            SequenceCheck::OldDuplicate { .. } if self.role.epoch_start() == Offset::ZERO => {
-                return Err(ErrorCode::OutOfOrderSequenceNumber.into());
-            }
-            // OUT_OF_ORDER_SEQUENCE_NUMBER would make the Java producer write the batch again under a new producer
-            // epoch, so return DUPLICATE_SEQUENCE_NUMBER instead. Clients treat that as success, so the response must
-            // wait until `acks` is satisfied.
-            SequenceCheck::OldDuplicate { before } => {
-                self.waiters.wait(before, acks, waiter, Err(ErrorCode::DuplicateSequenceNumber));
-                self.acknowledge(done);
-            }
+        let admitted = self.tail.admit(&summary, check.marker(), end, state, waiter.cause());
+        match admitted.map_err(|error| error.code())? {
             SequenceCheck::New => {
                 self.verifications.on_appended(&summary, &check);
                 let log_append_time =
@@ -108,8 +87,39 @@ impl Replica {
                 let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
                 effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
             }
+            SequenceCheck::Duplicate { base_offset, timestamp } => {
+                let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
+                let acked = Acked { base_offset, log_append_time: Some(timestamp), is_duplicate: true };
+                self.waiters.wait(end, acks, waiter, Ok(acked));
+                self.acknowledge(done);
+            }
+            SequenceCheck::OldDuplicate { before } => self.answer_old_duplicate(before, acks, waiter, done)?,
         }
 
+        Ok(())
+    }
+
+    /// Responds to a duplicate that is so old that its offset is no longer known, except that it lies below `before`.
+    ///
+    /// A correct producer sends such a batch only after a leader change: it sends later batches to the new leader while
+    /// this batch is still in flight to the unresponsive old leader, and then retries this batch.
+    fn answer_old_duplicate(
+        &mut self,
+        before: Offset,
+        acks: Acks,
+        waiter: Waiter,
+        done: &mut impl Extend<Completion>,
+    ) -> Result<(), ErrorCode> {
+        // No earlier leader can have written the batch. This is a client bug, and gets the same error as in Apache
+        // Kafka.
+        if self.role.epoch_start() == Offset::ZERO {
+            return Err(ErrorCode::OutOfOrderSequenceNumber);
+        }
+
+        // OUT_OF_ORDER_SEQUENCE_NUMBER would make the Java producer write the batch again under a new producer epoch.
+        // Clients treat DUPLICATE_SEQUENCE_NUMBER as success, so the response must wait until `acks` is satisfied.
+        self.waiters.wait(before, acks, waiter, Err(ErrorCode::DuplicateSequenceNumber));
+        self.acknowledge(done);
         Ok(())
     }
 
@@ -150,6 +160,7 @@ impl Replica {
         let oldest = self.tail.oldest();
         let written = format_args!("offsets {}..{} were written", report.base_offset, report.log_end_offset);
         let Some(append) = self.expect_report(oldest, written, done, events) else { return Advance::default() };
+
         if report.base_offset != append.base || report.log_end_offset != append.end {
             let detail = format!(
                 "{}: offsets {}..{} were assigned, {}..{} were written",

@@ -4,6 +4,7 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
@@ -37,6 +38,19 @@ impl FetchPosition {
     pub(crate) fn has_same_offset_and_epoch(&self, other: &Self) -> bool {
         (self.from, self.leader_epoch) == (other.from, other.leader_epoch)
     }
+}
+
+/// Where a fetched batch lies, relative to the local log and the batches before it in the response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Placement {
+    /// It starts at or after their end. Compaction may have left a gap.
+    Continues,
+    /// The log is empty, and starts inside this batch.
+    SpansLogStart,
+    /// The log ends inside this batch, so the log is damaged.
+    SpansLogEnd,
+    /// The leader has sent offsets that this replica already has.
+    Repeats,
 }
 
 impl Replica {
@@ -79,62 +93,65 @@ impl Replica {
     ///
     /// Fails if the batches are malformed or overlap this log. Nothing is appended, and the caller should fetch again.
     pub(crate) fn append_fetched(&mut self, bytes: &Bytes, now: Now, effects: &mut Effects) -> Result<(), String> {
-        let mut end = self.next_offset();
         let mut pending = Vec::new();
-
-        let mut size_bytes = 0;
-        let mut new_start = None;
+        let mut end = self.next_offset();
+        let mut must_lower_start = false;
         for batch in batches(bytes) {
             let batch = match batch {
                 Err(BatchError::Incomplete { .. }) => break,
                 batch => batch.map_err(|error| error.to_string())?,
             };
-
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
-            let header = batch.header();
-            let base_offset = header.base_offset;
 
-            let next = header.next_offset();
+            let header = batch.header();
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
             if leader_epoch > self.leader_epoch() {
                 break;
             }
 
-            if base_offset < end {
-                let is_empty = pending.is_empty() && self.log_start_offset() == self.log_end_offset();
-                // The local log must be damaged, because it ends inside one of the leader's batches. Truncate the log,
-                // or every fetch would return the same batch again.
-                if !is_empty && pending.is_empty() && next > end {
+            let base_offset = header.base_offset;
+            match self.place(base_offset..header.next_offset(), end, pending.is_empty()) {
+                Placement::Continues => {}
+                Placement::SpansLogStart => must_lower_start = true,
+                Placement::SpansLogEnd => {
+                    // Without the truncation, every fetch would return the same batch again.
                     self.truncate(base_offset.max(self.log_start_offset()), effects);
+                    return Err(overlap_error(base_offset, end));
                 }
-
-                if !is_empty || next <= end {
-                    return Err(format!(
-                        "a fetched batch starts at offset {base_offset}, below the next expected offset {end}"
-                    ));
-                }
-
-                new_start = Some(base_offset);
+                Placement::Repeats => return Err(overlap_error(base_offset, end)),
             }
 
-            end = next;
-            size_bytes += summary.size_bytes;
+            end = header.next_offset();
             pending.push(PendingBatch { bytes: bytes.slice_ref(batch.bytes()), summary, base_offset, leader_epoch });
         }
 
-        let Some(first) = pending.first() else { return Ok(()) };
-        let base = first.base_offset;
-        if let Some(start) = new_start {
+        let Some(base) = pending.first().map(|first| first.base_offset) else { return Ok(()) };
+        if must_lower_start {
             if self.flusher.postpone_truncation() {
                 return Ok(());
             }
-            self.truncate_fully_and_start_at(start, effects);
+            self.truncate_fully_and_start_at(base, effects);
         }
 
+        let size_bytes = pending.iter().map(|batch| batch.summary.size_bytes).sum();
         let cause = self.leader().map_or(Cause::Node, Cause::Leader);
         self.tail.push(InFlight { base, end, size_bytes, producer_id: None, is_fetched: true, cause });
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches: pending, now: now.wall })));
         Ok(())
+    }
+
+    /// Locates the `offsets` of a fetched batch. `end` is the end of the log if this is the first batch of the
+    /// response, and otherwise the end of the previous batch.
+    fn place(&self, offsets: Range<Offset>, end: Offset, is_first: bool) -> Placement {
+        if offsets.start >= end {
+            Placement::Continues
+        } else if offsets.end <= end || !is_first {
+            Placement::Repeats
+        } else if self.log_start_offset() == self.log_end_offset() {
+            Placement::SpansLogStart
+        } else {
+            Placement::SpansLogEnd
+        }
     }
 
     /// Adopts the leader's high watermark, capped at this replica's `ackable_offset`.
@@ -191,4 +208,8 @@ impl Replica {
     pub(crate) fn is_dispensable_follower(&self, isr: &[NodeId]) -> bool {
         !self.is_leader() && isr.contains(&self.role.node()) && isr.len() > self.min_isr().max(1)
     }
+}
+
+fn overlap_error(base_offset: Offset, expected: Offset) -> String {
+    format!("a fetched batch starts at offset {base_offset}, below the next expected offset {expected}")
 }

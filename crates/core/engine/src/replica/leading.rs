@@ -80,23 +80,26 @@ impl Replica {
             return None;
         }
 
-        // An ISR member can be elected, so it needs all committed records and all records from earlier epochs.
-        let min_end_offset = self.high_watermark().max(self.role.epoch_start());
+        let rules = IsrRules {
+            leader: self.role.node(),
+            leader_log: self.log_start_offset()..self.log_end_offset(),
+            // An ISR member can be elected, so it needs all committed records and all records from earlier epochs.
+            min_end_offset: self.high_watermark().max(self.role.epoch_start()),
+            // Below `min.insync.replicas`, the high watermark stalls while `acks=1` writes continue. If a follower
+            // joined at the high watermark, its node would report ready without having those writes. Restarting the
+            // leader would then lose them.
+            must_be_caught_up: !self.has_min_isr(),
+            min_kept_size: self.min_kept_isr(),
+            lag_max_ms: self.role.lag_time_max_ms(),
+        };
 
-        // Below `min.insync.replicas`, a follower must also catch up with the log end offset, because the high
-        // watermark stalls while `acks=1` writes continue. If a follower joined at the high watermark, its node would
-        // report ready without having those writes. Restarting the leader would then lose them.
-        let rules =
-            IsrRules { min_end_offset, must_be_caught_up: !self.has_min_isr(), min_kept_size: self.min_kept_isr() };
-        let leader = (self.role.node(), broker_epoch);
-        let offsets = self.log_start_offset()..self.log_end_offset();
-
-        let lag_ms = self.role.lag_time_max_ms();
-        let isr = self.role.leadership_mut()?.propose(leader, offsets, rules, now.mono, lag_ms)?;
-        let log = self.log;
-        let leader_epoch = self.leader_epoch();
-        let partition_epoch = self.role.partition_epoch();
-        Some(IsrProposal { log, leader_epoch, partition_epoch, isr })
+        let isr = self.role.leadership_mut()?.propose(&rules, broker_epoch, now.mono)?;
+        Some(IsrProposal {
+            log: self.log,
+            leader_epoch: self.leader_epoch(),
+            partition_epoch: self.role.partition_epoch(),
+            isr,
+        })
     }
 
     /// Applies the outcome of the proposal made at partition epoch `based_on`. The outcome is ignored if a metadata

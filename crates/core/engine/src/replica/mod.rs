@@ -93,8 +93,20 @@ use write_rate::WriteRate;
 
 /// One replica of one partition.
 ///
-/// Invariant: `log_start_offset <= last_stable_offset <= high_watermark <= log_end_offset <=
-/// next_offset`. The offsets are meaningful only while the replica is `Online`.
+/// Its state has two independent dimensions:
+///
+/// - [`Availability`]: opening, online (possibly while the log is reopened or truncated), or offline.
+/// - [`Role`]: leader or follower, in one leader epoch.
+///
+/// Invariants, while the replica is online:
+///
+/// - `log_start_offset <= last_stable_offset <= high_watermark <= ackable_offset <= log_end_offset <= next_offset`, and
+///   `flushed_offset <= next_offset`.
+/// - Only a truncation lowers the high watermark.
+/// - Only a leader has waiters, and each of them completes exactly once.
+///
+/// The offsets depend on the storage's reports and on damaged files, so a wrong order does not stop the node. It is
+/// checked after every change, and takes only this replica offline ([`failures`]).
 #[derive(Debug)]
 pub(crate) struct Replica {
     pub(crate) log: LogId,
@@ -183,6 +195,7 @@ impl Replica {
         self.maybe_advance_high_watermark(now, done, effects, events)
     }
 
+    /// Applies a topic's config. Returns the part that the storage needs, unless the config is unchanged.
     pub(crate) fn configure(&mut self, config: TopicConfig) -> Option<Arc<LogConfig>> {
         if self.config == config {
             return None;
@@ -200,10 +213,7 @@ impl Replica {
 
     /// Checks that this replica can serve reads, as either leader or follower.
     pub(crate) fn check_readable(&self, current_leader_epoch: Option<LeaderEpoch>) -> Result<(), ErrorCode> {
-        // A follower with a corrupt log does not return a storage error: replication repairs the log, and clients only
-        // need to find the leader.
-        let has_failed = self.availability.is_offline() && (self.is_leader() || !self.is_corrupt());
-        if has_failed || self.availability.is_awaiting_space() {
+        if self.reports_storage_error() {
             return Err(ErrorCode::KafkaStorageError);
         }
 
@@ -213,9 +223,20 @@ impl Replica {
             Some(_) | None => {}
         }
 
+        if self.is_serving() { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
+    }
+
+    /// Returns whether clients are told that the log is unusable. A follower with a corrupt log does not tell them:
+    /// replication repairs the log, and they only need to find the leader.
+    fn reports_storage_error(&self) -> bool {
+        let awaits_repair = self.is_corrupt() && !self.is_leader();
+        (self.availability.is_offline() && !awaits_repair) || self.availability.is_awaiting_space()
+    }
+
+    fn is_serving(&self) -> bool {
         // A new leader must not serve records that it is about to truncate.
-        let is_ready = self.is_online() && !(self.is_leader() && self.is_truncating()) && !self.awaits_tier();
-        if is_ready && !self.role.has_resigned() { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
+        let has_doomed_records = self.is_leader() && self.is_truncating();
+        self.is_online() && !has_doomed_records && !self.awaits_tier() && !self.role.has_resigned()
     }
 
     /// Returns the exclusive upper bound for reads with this isolation.

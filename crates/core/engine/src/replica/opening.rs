@@ -52,6 +52,11 @@ impl Replica {
         self.adopt_offsets(&state, if is_alone { state.log_end_offset } else { state.high_watermark });
         self.role.raise_epoch_start(state.log_end_offset);
 
+        self.report_opened(state, events);
+    }
+
+    /// Reports what recovery has done to the log, and that the partition is online.
+    fn report_opened(&self, state: LogState, events: &mut Events<'_>) {
         if state.truncated_bytes > 0 {
             events.report(Cause::Node, || EventKind::LogTruncated {
                 part: self.name.clone(),
@@ -172,28 +177,21 @@ impl Replica {
 
     /// Resets the offsets after a truncation.
     fn on_truncated(&mut self, state: &LogState, events: &mut Events<'_>) {
-        let previous_end = self.log_end_offset();
-        let visible = self.high_watermark();
-        let was_empty = self.log_start_offset() == previous_end;
+        let was_empty = self.log_start_offset() == self.log_end_offset();
+        let committed_end = self.high_watermark();
         let end = state.log_end_offset;
-        self.adopt_offsets(state, visible.min(end).max(state.local_log_start_offset));
 
+        self.adopt_offsets(state, committed_end.min(end).max(state.local_log_start_offset));
         self.tier.on_truncated(end);
         self.role.raise_epoch_start(state.local_log_start_offset);
-        events.report(Cause::Node, || EventKind::LogTruncated {
-            part: self.name.clone(),
-            node: self.role.node(),
-            to: end,
-            bytes: 0,
-        });
+
+        let node = self.role.node();
+        events.report(Cause::Node, || EventKind::LogTruncated { part: self.name.clone(), node, to: end, bytes: 0 });
 
         // Report the loss if committed records were truncated, for example after an unclean leader election.
-        if end < visible && !was_empty {
-            let expected = visible;
-            let got = end;
+        if end < committed_end && !was_empty {
             let part = self.name.clone();
-            let node = self.role.node();
-            events.report(Cause::Node, || EventKind::LossDetected { part, node, expected, got });
+            events.report(Cause::Node, || EventKind::LossDetected { part, node, expected: committed_end, got: end });
         }
     }
 

@@ -99,8 +99,14 @@ impl Replica {
     /// Advances the last stable offset if the rebuilt producer state has fewer open transactions.
     pub(crate) fn on_producers_rebuilt(&mut self, events: &mut Events<'_>) -> Advance {
         let before = self.last_stable_offset();
-        let stable_bytes = self.advance_last_stable_offset(Cause::Storage, events);
-        Advance { stable_bytes: stable_bytes.max((self.last_stable_offset() > before).into()), ..Advance::default() }
+        let mut stable_bytes = self.advance_last_stable_offset(Cause::Storage, events);
+
+        // Records that were committed before the log was opened have not been counted, but must wake the readers too.
+        if self.last_stable_offset() > before {
+            stable_bytes = stable_bytes.max(1);
+        }
+
+        Advance { stable_bytes, ..Advance::default() }
     }
 
     /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable.
@@ -140,7 +146,7 @@ impl Replica {
     }
 
     /// Starts no flush until that of a deleted log with the same id has been reported.
-    pub(crate) const fn block_flush(&mut self) {
+    pub(crate) fn block_flush(&mut self) {
         self.flusher.block();
     }
 
@@ -172,10 +178,9 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let requested = self.flusher.end();
         // A flush that covers less than requested would leave producers waiting forever, so it is treated as
         // unexpected.
-        let requested = requested.filter(|requested| *requested <= report.up_to && self.is_online());
+        let requested = self.flusher.end().filter(|requested| *requested <= report.up_to && self.is_online());
         if self.expect_report(requested, format_args!("a flush reached {}", report.up_to), done, events).is_none() {
             return Advance::default();
         }

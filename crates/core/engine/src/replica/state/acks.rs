@@ -128,10 +128,10 @@ impl Waiters {
 
     /// Fails the producers that wait for the followers.
     pub(crate) fn fail_replicating_producers(&mut self, code: ErrorCode, done: &mut impl Extend<Completion>) {
-        self.all.waiting.retain(|(_, waiter, _)| {
-            let is_producer = matches!(waiter, Waiter::Produce(_));
+        self.all.waiting.retain(|held| {
+            let is_producer = matches!(held.waiter, Waiter::Produce(_));
             if is_producer {
-                done.extend([Completion { waiter: *waiter, outcome: Err(code.into()) }]);
+                done.extend([Completion { waiter: held.waiter, outcome: Err(code.into()) }]);
             }
             !is_producer
         });
@@ -144,39 +144,52 @@ impl Waiters {
     }
 }
 
-/// Waiters, ordered by the end offset of their batch.
+/// A waiter whose outcome is held back until the records below `end` satisfy its `acks`.
+#[derive(Debug)]
+struct Held {
+    end: Offset,
+    waiter: Waiter,
+    outcome: Result<Acked, ErrorCode>,
+}
+
+/// The waiters with the same `acks`. Invariant: they are ordered by end offset, and then by arrival.
 #[derive(Debug, Default)]
 struct AckQueue {
-    waiting: VecDeque<(Offset, Waiter, Result<Acked, ErrorCode>)>,
+    waiting: VecDeque<Held>,
 }
 
 impl AckQueue {
     fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
         // A new waiter usually belongs at the back of the queue. Only the waiter for a duplicate batch arrives out of
         // order.
-        let is_last = self.waiting.back().is_none_or(|(last, ..)| *last <= end);
+        let is_last = self.waiting.back().is_none_or(|last| last.end <= end);
         let index = if is_last { self.waiting.len() } else { self.count_up_to(end) };
-        self.waiting.insert(index, (end, waiter, outcome));
+        self.waiting.insert(index, Held { end, waiter, outcome });
     }
 
     /// Completes all waiters whose end offset is at or below `reached`.
     fn complete_up_to(&mut self, reached: Offset, done: &mut impl Extend<Completion>) {
-        if self.waiting.front().is_some_and(|(end, ..)| *end <= reached) {
-            let completed = self.waiting.drain(..self.count_up_to(reached));
-            done.extend(completed.map(|(_, waiter, it)| Completion { waiter, outcome: it.map_err(AppendError::from) }));
-            if self.waiting.is_empty() {
-                self.waiting.shrink_to(RETAINED_CAPACITY);
-            }
+        if self.waiting.front().is_none_or(|first| first.end > reached) {
+            return;
+        }
+
+        let completed = self.waiting.drain(..self.count_up_to(reached));
+        done.extend(
+            completed.map(|held| Completion { waiter: held.waiter, outcome: held.outcome.map_err(Into::into) }),
+        );
+
+        if self.waiting.is_empty() {
+            self.waiting.shrink_to(RETAINED_CAPACITY);
         }
     }
 
     fn count_up_to(&self, offset: Offset) -> usize {
-        self.waiting.partition_point(|(end, ..)| *end <= offset)
+        self.waiting.partition_point(|held| held.end <= offset)
     }
 
     /// Fails all waiters whose end offset is above `reached`.
     fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
         let failed = self.waiting.drain(self.count_up_to(reached)..);
-        done.extend(failed.map(|(_, waiter, _)| Completion { waiter, outcome: Err(failure.clone()) }));
+        done.extend(failed.map(|held| Completion { waiter: held.waiter, outcome: Err(failure.clone()) }));
     }
 }

@@ -63,7 +63,12 @@ pub(crate) enum BoundsReport {
     Removed { start: Offset, local_start: Offset },
 }
 
-/// Where a log starts. Invariants: `start <= local_start` and `start <= target`.
+/// Where a log starts.
+///
+/// It is *settled* while `start == target`. An accepted proposal raises `target`. Once records below the target are
+/// committed, it is *saving* until the storage reports the job, which raises `start`.
+///
+/// Invariants: `start <= local_start` and `start <= target`, and at most one job is saving.
 #[derive(Debug, Default)]
 pub(crate) struct LogBounds {
     start: Offset,

@@ -10,7 +10,16 @@ use ottla_protocol::log::LogConfig;
 
 use crate::primitives::time::Mono;
 
-/// The flushes of one log. There is no deadline while a flush is in flight.
+/// The flushes of one log.
+///
+/// | `in_flight` | event | next |
+/// |---|---|---|
+/// | `None` | an append requires a flush, or the deadline passes | `Own` |
+/// | `Own` | the storage reports the flush | `None` |
+/// | `None` | the replica is created while its predecessor still flushes | `Predecessor` |
+/// | `Predecessor` | the storage reports that flush | `None` |
+///
+/// Invariants: at most one flush is in flight, and there is no deadline meanwhile.
 #[derive(Debug, Default)]
 pub(crate) struct Flusher {
     flushed_offset: Offset,
@@ -64,7 +73,8 @@ impl Flusher {
     }
 
     /// Makes a new replica wait for the flush of its deleted predecessor.
-    pub(crate) const fn block(&mut self) {
+    pub(crate) fn block(&mut self) {
+        assert!(self.due.is_none(), "a new replica has a flush deadline: {self:?}");
         self.in_flight = InFlightFlush::Predecessor;
     }
 
@@ -90,7 +100,9 @@ impl Flusher {
         self.due = None;
     }
 
-    pub(crate) const fn begin(&mut self, up_to: Offset) {
+    /// Records that a flush has started. The flusher must be [ready](Self::is_ready).
+    pub(crate) fn begin(&mut self, up_to: Offset) {
+        assert!(self.is_ready(), "a flush up to {up_to} starts while another is in flight: {self:?}");
         self.due = None;
         self.in_flight = InFlightFlush::Own { up_to, delays_truncation: false };
     }

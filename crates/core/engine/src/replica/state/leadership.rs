@@ -57,14 +57,19 @@ pub(crate) enum Followers {
 }
 
 /// The conditions for ISR changes.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct IsrRules {
+    pub(crate) leader: NodeId,
+    /// From the leader's log start offset to its log end offset.
+    pub(crate) leader_log: Range<Offset>,
     /// The log end offset that a follower needs to join.
     pub(crate) min_end_offset: Offset,
     /// Whether a follower must also be caught up to join, by the same rule that keeps a member in the ISR.
     pub(crate) must_be_caught_up: bool,
     /// The size below which no excluded member is removed.
     pub(crate) min_kept_size: usize,
+    /// `replica.lag.time.max.ms`.
+    pub(crate) lag_max_ms: i64,
 }
 
 /// How far a follower has replicated the leader's log.
@@ -76,6 +81,13 @@ pub(crate) struct FollowerProgress {
     pub(crate) is_in_sync: bool,
 }
 
+/// When a follower has fetched, and where the leader's log ended at that time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct LastFetch {
+    at: Mono,
+    leader_end: Offset,
+}
+
 /// The leader's state for one follower.
 #[derive(Debug, Clone, Default)]
 struct Follower {
@@ -84,8 +96,7 @@ struct Follower {
     log_start_offset: Offset,
     /// When the follower was last caught up, or `None` if it has not caught up in this leader epoch.
     caught_up_at: Option<Mono>,
-    /// The time of the last fetch, and the leader's log end offset at that time.
-    last_fetch: Option<(Mono, Offset)>,
+    last_fetch: Option<LastFetch>,
     broker_epoch: Option<BrokerEpoch>,
     is_eligible: bool,
     /// Whether the leader keeps the follower out of the ISR, because it has stalled or is slow.
@@ -101,9 +112,55 @@ impl Follower {
         self.log_end_offset.is_some_and(|end| end >= leader_end)
             || self.caught_up_at.is_some_and(|at| now <= at.plus_ms(lag_max_ms))
     }
+
+    /// Returns the latest time at which the leader had no records beyond `log_end_offset`, the offset of a new fetch.
+    ///
+    /// Under constant writes, a follower never reaches the leader's current end. It then counts as caught up at its
+    /// previous fetch, if it has all that the leader had at that time.
+    fn caught_up_time(&self, log_end_offset: Offset, leader_end: Offset, now: Mono) -> Option<Mono> {
+        if log_end_offset >= leader_end {
+            return Some(now);
+        }
+
+        let previous = self.last_fetch?;
+        (log_end_offset >= previous.leader_end).then_some(previous.at)
+    }
+
+    /// Returns whether a follower outside the ISR should join it.
+    fn is_ready_to_join(&self, rules: &IsrRules, now: Mono) -> bool {
+        // While the ISR is smaller than `min.insync.replicas`, the high watermark does not advance, so a follower that
+        // has stopped fetching could still satisfy `min_end_offset`.
+        let is_fetching = self.last_fetch.is_some_and(|fetch| now <= fetch.at.plus_ms(rules.lag_max_ms));
+        if !self.may_join() || !is_fetching {
+            return false;
+        }
+
+        // With a lower log start offset, it would serve deleted records if it were elected.
+        if self.log_start_offset < rules.leader_log.start {
+            return false;
+        }
+
+        if rules.must_be_caught_up && !self.is_caught_up(rules.leader_log.end, now, rules.lag_max_ms) {
+            return false;
+        }
+
+        self.log_end_offset.is_some_and(|end| end >= rules.min_end_offset)
+    }
+
+    /// Returns whether a consumer can fetch at `offset` from this follower.
+    fn can_serve(&self, offset: Offset) -> bool {
+        self.log_start_offset <= offset && self.log_end_offset.is_some_and(|end| offset <= end)
+    }
 }
 
 /// The leader's replication state, reset at each leader epoch.
+///
+/// The ISR is either *stable*, or a proposal is *in flight*. [`Self::propose`] starts a proposal, and [`Self::confirm`]
+/// or [`Self::clear_proposal`] ends it. Invariants:
+///
+/// - `followers` has the replicas other than the leader.
+/// - At most one proposal is in flight. It either removes members or adds one follower, and never removes the leader.
+/// - Every replica that the controller may have in the ISR is in `isr` or in `proposed`.
 #[derive(Debug, Default)]
 pub(crate) struct Leadership {
     followers: OrdMap<NodeId, Follower>,
@@ -185,17 +242,12 @@ impl Leadership {
             follower.last_fetch = None;
         }
 
-        let caught_up_at = match follower.last_fetch {
-            _ if position.log_end_offset >= leader_end => Some(now),
-            Some((at, end)) if position.log_end_offset >= end => Some(at),
-            Some(_) | None => None,
-        };
-
+        let caught_up_at = follower.caught_up_time(position.log_end_offset, leader_end, now);
         let has_changed =
             follower.log_end_offset != Some(position.log_end_offset) || follower.is_eligible != position.is_eligible;
 
         follower.caught_up_at = follower.caught_up_at.max(caught_up_at);
-        follower.last_fetch = Some((now, leader_end));
+        follower.last_fetch = Some(LastFetch { at: now, leader_end });
         follower.log_end_offset = Some(position.log_end_offset);
         follower.log_start_offset = position.log_start_offset;
         follower.broker_epoch = position.broker_epoch;
@@ -206,33 +258,41 @@ impl Leadership {
     /// Updates a follower's timestamps if it has fetched in this leader epoch and its log end offset has not changed
     /// since.
     pub(crate) fn on_idle_fetch(&mut self, fetch: IdleFetch) {
-        let follower = self.followers.get_mut(&fetch.node);
-        if let Some(follower) = follower.filter(|it| it.log_end_offset == Some(fetch.log_end_offset)) {
+        if let Some(follower) = self.followers.get_mut(&fetch.node)
+            && follower.log_end_offset == Some(fetch.log_end_offset)
+        {
+            let last_fetch = LastFetch { at: fetch.at, leader_end: fetch.log_end_offset };
             follower.caught_up_at = follower.caught_up_at.max(Some(fetch.at));
-            follower.last_fetch = follower.last_fetch.max(Some((fetch.at, fetch.log_end_offset)));
+            follower.last_fetch = follower.last_fetch.max(Some(last_fetch));
         }
     }
 
     /// Returns whether the leader has already recorded this position. If so, another fetch at the position would only
     /// update the follower's timestamps, and would not cause an ISR expansion.
     pub(crate) fn has_recorded(&self, position: FollowerPosition) -> bool {
-        let FollowerPosition { node, broker_epoch, log_end_offset, log_start_offset, is_eligible } = position;
-        let is_same = self.followers.get(&node).is_some_and(|known| {
-            (known.broker_epoch, known.log_end_offset, known.log_start_offset, known.is_eligible)
-                == (broker_epoch, Some(log_end_offset), log_start_offset, is_eligible)
-        });
-        is_same && (self.isr.contains(&node) || !is_eligible || self.proposed.is_some())
+        let Some(follower) = self.followers.get(&position.node) else { return false };
+        let is_unchanged = follower.broker_epoch == position.broker_epoch
+            && follower.log_end_offset == Some(position.log_end_offset)
+            && follower.log_start_offset == position.log_start_offset
+            && follower.is_eligible == position.is_eligible;
+
+        let may_expand_isr = position.is_eligible && !self.isr.contains(&position.node) && self.proposed.is_none();
+        is_unchanged && !may_expand_isr
     }
 
     /// Returns whether the passage of time alone can change the ISR or the high watermark.
     pub(crate) fn depends_on_time(&self, leader: NodeId, leader_end: Offset) -> bool {
-        let is_unsettled = |(node, follower): (&NodeId, &Follower)| {
-            let is_behind = follower.log_end_offset.is_none_or(|end| end < leader_end);
-            if self.isr.contains(node) { is_behind } else { follower.is_eligible }
-        };
+        for (node, follower) in &self.followers {
+            let is_member = self.isr.contains(node);
+            let may_time_out = is_member && follower.log_end_offset.is_none_or(|end| end < leader_end);
+            let may_join = !is_member && follower.is_eligible;
+            if may_time_out || may_join {
+                return true;
+            }
+        }
 
-        let is_unassigned = |node: &NodeId| *node != leader && !self.followers.contains_key(node);
-        self.followers.iter().any(is_unsettled) || self.isr.iter().any(is_unassigned)
+        // A member that is no longer a replica has to be removed.
+        self.isr.iter().any(|node| *node != leader && !self.followers.contains_key(node))
     }
 
     pub(crate) fn has_follower(&self, node: NodeId) -> bool {
@@ -259,14 +319,13 @@ impl Leadership {
     pub(crate) fn min_replicated_offset(&self, leader_end: Offset, now: Mono, lag_max_ms: i64) -> Option<Offset> {
         let mut end = leader_end;
         for (node, follower) in &self.followers {
-            let is_member = self.is_in_maximal_isr(*node);
-            match follower.log_end_offset {
-                Some(offset) if is_member => end = end.min(offset),
-                None if is_member => return None,
-                Some(offset) if follower.may_join() && follower.is_caught_up(leader_end, now, lag_max_ms) => {
-                    end = end.min(offset);
-                }
-                Some(_) | None => {}
+            if self.is_in_maximal_isr(*node) {
+                end = end.min(follower.log_end_offset?);
+            } else if let Some(offset) = follower.log_end_offset
+                && follower.may_join()
+                && follower.is_caught_up(leader_end, now, lag_max_ms)
+            {
+                end = end.min(offset);
             }
         }
 
@@ -274,65 +333,69 @@ impl Leadership {
     }
 
     /// Returns a new ISR, with each member's broker epoch, if the committed ISR should change and no proposal is in
-    /// flight.
-    ///
-    /// To join, a follower must meet `rules`, and its log start offset must have reached the leader's. A follower with
-    /// a lower log start offset would serve deleted records if it were elected.
+    /// flight. Shrinking takes precedence over expanding. `own_epoch` is the leader's broker epoch.
     pub(crate) fn propose(
         &mut self,
-        leader: (NodeId, BrokerEpoch),
-        leader_log: Range<Offset>,
-        rules: IsrRules,
+        rules: &IsrRules,
+        own_epoch: BrokerEpoch,
         now: Mono,
-        lag_max_ms: i64,
     ) -> Option<Vec<(NodeId, Option<BrokerEpoch>)>> {
         if self.proposed.is_some() {
             return None;
         }
 
-        let stays = |node: &NodeId| match self.followers.get(node) {
-            Some(follower) => follower.is_caught_up(leader_log.end, now, lag_max_ms),
-            None => *node == leader.0,
-        };
+        let mut isr = self.remaining_members(rules, now);
+        if isr.len() == self.isr.len() {
+            isr.push(self.next_to_join(rules, now)?);
+        }
+        isr.sort_unstable();
 
-        let mut isr: Vec<NodeId> = self.isr.iter().copied().filter(stays).collect();
+        let leader = rules.leader;
+        assert_eq!(
+            isr.contains(&leader),
+            self.isr.contains(&leader),
+            "{isr:?} changes the membership of leader {leader}"
+        );
+
+        let mut members = Vec::new();
+        for node in &isr {
+            let broker_epoch = if *node == leader { Some(own_epoch) } else { self.followers[node].broker_epoch };
+            members.push((*node, broker_epoch));
+        }
+
+        self.proposed = Some(isr);
+        Some(members)
+    }
+
+    /// Returns the ISR without the members that lag, that are no longer replicas, or that are excluded and not needed.
+    fn remaining_members(&self, rules: &IsrRules, now: Mono) -> Vec<NodeId> {
+        let mut isr = self.isr.clone();
+        isr.retain(|node| match self.followers.get(node) {
+            Some(follower) => follower.is_caught_up(rules.leader_log.end, now, rules.lag_max_ms),
+            None => *node == rules.leader,
+        });
+
         for excluded in self.excluded() {
             if isr.len() > rules.min_kept_size {
                 isr.retain(|node| *node != excluded);
             }
         }
 
-        if isr.len() == self.isr.len() {
-            let can_join = |(node, follower): &(&NodeId, &Follower)| {
-                // Require a recent fetch. While the ISR is smaller than `min.insync.replicas`, the high watermark does
-                // not advance, so a stalled follower could still satisfy `min_end_offset`.
-                let fetches = follower.last_fetch.is_some_and(|(at, _)| now <= at.plus_ms(lag_max_ms));
-                let has_enough = follower.log_end_offset.is_some_and(|end| end >= rules.min_end_offset)
-                    && (!rules.must_be_caught_up || stays(node));
-                let has_deleted = follower.log_start_offset >= leader_log.start;
-                !self.isr.contains(node) && follower.may_join() && fetches && has_enough && has_deleted
-            };
+        isr
+    }
 
-            let joining = self.followers.iter().find(can_join).map(|(node, _)| *node)?;
-            isr.push(joining);
-        }
-
-        isr.sort_unstable();
-
-        let epoch = |node: &NodeId| {
-            if *node == leader.0 { Some(leader.1) } else { self.followers.get(node).and_then(|it| it.broker_epoch) }
-        };
-        let with_epochs = isr.iter().map(|node| (*node, epoch(node))).collect();
-        self.proposed = Some(isr);
-        Some(with_epochs)
+    fn next_to_join(&self, rules: &IsrRules, now: Mono) -> Option<NodeId> {
+        let mut outside = self.followers.iter().filter(|(node, _)| !self.isr.contains(node));
+        outside.find(|(_, follower)| follower.is_ready_to_join(rules, now)).map(|(node, _)| *node)
     }
 
     /// Returns the lowest log start offset among these followers, if there are any.
     pub(crate) fn lowest_log_start(&self, among: Followers) -> Option<Offset> {
-        let counts = |(node, follower): &(&NodeId, &Follower)| {
-            self.is_in_maximal_isr(**node) || (among == Followers::Live && follower.may_join())
-        };
-        self.followers.iter().filter(counts).map(|(_, follower)| follower.log_start_offset).min()
+        let selected = self.followers.iter().filter(|(node, follower)| match among {
+            Followers::InSync => self.is_in_maximal_isr(**node),
+            Followers::Live => self.is_in_maximal_isr(**node) || follower.may_join(),
+        });
+        selected.map(|(_, follower)| follower.log_start_offset).min()
     }
 
     /// Returns the log start offset that a follower has last reported.
@@ -349,11 +412,11 @@ impl Leadership {
     /// Among the in-sync followers that satisfy `is_candidate` and can serve offset `from`, returns the one with the
     /// highest log end offset.
     pub(crate) fn preferred_read_replica(&self, is_candidate: impl Fn(NodeId) -> bool, from: Offset) -> Option<NodeId> {
-        let can_serve = |(node, follower): &(&NodeId, &Follower)| {
-            let has_it = follower.log_end_offset.is_some_and(|end| end >= from) && follower.log_start_offset <= from;
-            has_it && self.isr.contains(node) && is_candidate(**node)
-        };
-        let found = self.followers.iter().filter(can_serve);
-        found.max_by_key(|(_, follower)| (follower.log_end_offset, follower.caught_up_at)).map(|(node, _)| *node)
+        let (node, _) = self
+            .followers
+            .iter()
+            .filter(|(node, follower)| follower.can_serve(from) && self.isr.contains(node) && is_candidate(**node))
+            .max_by_key(|(_, follower)| (follower.log_end_offset, follower.caught_up_at))?;
+        Some(*node)
     }
 }

@@ -12,21 +12,32 @@ use crate::primitives::time::Mono;
 /// A record is recent for at most this long, and for at least half as long.
 const RECENT_MS: i64 = Verification::RECENT_MS as i64;
 
-/// When two appends stop being recent, and their base offsets. The older one is first.
+/// The recent records, as two overlapping windows. A new window opens every half of [`RECENT_MS`], and replaces the
+/// older one.
 #[derive(Debug, Default)]
-pub(super) struct RecentAppends([(Mono, Offset); 2]);
+pub(super) struct RecentAppends {
+    older: Window,
+    newer: Window,
+}
+
+/// The records from `base` on are recent before `until`.
+#[derive(Debug, Clone, Copy, Default)]
+struct Window {
+    base: Offset,
+    until: Mono,
+}
 
 impl RecentAppends {
     pub(super) fn on_append(&mut self, base: Offset, now: Mono) {
-        let [older, newer] = &mut self.0;
-        if newer.0 <= now.plus_ms(RECENT_MS / 2) {
-            *older = core::mem::replace(newer, (now.plus_ms(RECENT_MS), base));
+        if self.newer.until <= now.plus_ms(RECENT_MS / 2) {
+            self.older = self.newer;
+            self.newer = Window { base, until: now.plus_ms(RECENT_MS) };
         }
     }
 
     /// Returns whether all records from `offset` on are recent.
     pub(super) fn contains(&self, offset: Offset, now: Mono) -> bool {
-        self.0.iter().any(|(until, base)| *base <= offset && now < *until)
+        [self.older, self.newer].iter().any(|window| window.base <= offset && now < window.until)
     }
 }
 

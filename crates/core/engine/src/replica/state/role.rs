@@ -19,7 +19,16 @@ pub(crate) enum IsrOutcome {
     Outdated,
 }
 
-/// A replica's role. It has a [`Leadership`] exactly while it leads, and a new one in each leader epoch.
+/// A replica's role.
+///
+/// | state | condition | ends when |
+/// |---|---|---|
+/// | leader | `leader == Some(node)` | the metadata names another leader or none, or the replica resigns |
+/// | resigned | `has_resigned`, and `leader` is `None` | the leader epoch increases |
+/// | follower | otherwise | the metadata names this replica as the leader |
+///
+/// Invariants: it has a [`Leadership`] exactly while it leads, and a new one in each leader epoch. Metadata with an
+/// older partition epoch is ignored.
 #[derive(Debug)]
 pub(crate) struct Role {
     node: NodeId,
@@ -72,27 +81,29 @@ impl Role {
 
         self.partition_epoch = hosted.partition_epoch;
         self.leader_epoch = hosted.leader_epoch;
-        self.has_resigned &= !is_new_epoch;
-        self.leader = if self.has_resigned { None } else { hosted.leader };
         self.replica_count = hosted.replicas.len();
         self.adding.clone_from(&hosted.adding);
         self.has_eligible_replicas = hosted.has_eligible_replicas;
         self.is_in_sync = hosted.isr.contains(&self.node);
 
-        match &mut self.leadership {
-            _ if self.leader != Some(self.node) => self.leadership = None,
-            Some(leadership) if !is_new_epoch => {
-                leadership.set_replicas(self.node, &hosted.replicas);
-                // Confirm the ISR only if this state is new. The AlterPartition response may already have delivered the
-                // same state, and confirming the ISR again would clear a newer ISR proposal that is in flight.
-                if has_changed {
-                    leadership.confirm(&hosted.isr);
-                }
+        if is_new_epoch {
+            self.has_resigned = false;
+        }
+        self.leader = if self.has_resigned { None } else { hosted.leader };
+
+        if self.leader != Some(self.node) {
+            self.leadership = None;
+        } else if !is_new_epoch && let Some(leadership) = &mut self.leadership {
+            leadership.set_replicas(self.node, &hosted.replicas);
+
+            // The AlterPartition response may already have delivered the same state. Confirming the ISR again would
+            // then clear a newer proposal that is in flight.
+            if has_changed {
+                leadership.confirm(&hosted.isr);
             }
-            Some(_) | None => {
-                self.leadership = Some(Leadership::begin(self.node, &hosted.replicas, &hosted.isr, now));
-                self.epoch_start = next_offset;
-            }
+        } else {
+            self.leadership = Some(Leadership::begin(self.node, &hosted.replicas, &hosted.isr, now));
+            self.epoch_start = next_offset;
         }
 
         true

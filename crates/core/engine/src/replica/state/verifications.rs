@@ -45,6 +45,13 @@ pub(crate) enum TransactionCheck {
     Marker(Marker),
 }
 
+impl TransactionCheck {
+    /// Returns the content of the batch, if it is a marker.
+    pub(crate) const fn marker(&self) -> Option<&EndTxn> {
+        if let Self::Marker(marker) = self { Some(&marker.end) } else { None }
+    }
+}
+
 /// The verifications of the current leader epoch that have not led to an append yet.
 #[derive(Debug, Default)]
 pub(crate) struct Verifications {
@@ -85,9 +92,13 @@ impl Verifications {
     /// the batch is accepted when it arrives for the second time. The error is NOT_ENOUGH_REPLICAS, because every
     /// client retries it, whereas OUT_OF_ORDER_SEQUENCE_NUMBER is fatal for librdkafka.
     pub(crate) fn check_first_batch(&mut self, batch: &BatchSummary, now: Mono) -> Result<(), AppendError> {
-        let is_ahead = |it: &ProducerBatch| !batch.is_transactional && it.base_sequence > Some(Sequence::new(0));
-        let Some(ProducerBatch { id, epoch, base_sequence }) = batch.producer.filter(is_ahead) else { return Ok(()) };
-        if self.pending.get(&(id, epoch)).is_some_and(|it| it.lowest_sequence == base_sequence) {
+        let Some(ProducerBatch { id, epoch, base_sequence }) = batch.producer else { return Ok(()) };
+        if batch.is_transactional || base_sequence <= Some(Sequence::new(0)) {
+            return Ok(());
+        }
+
+        let is_retry = self.pending.get(&(id, epoch)).is_some_and(|pending| pending.lowest_sequence == base_sequence);
+        if is_retry {
             return Ok(());
         }
 
@@ -111,7 +122,8 @@ impl Verifications {
             TransactionCheck::None | TransactionCheck::Verified { .. } => producer.epoch.get(),
         };
 
-        let [first, last] = [i16::MIN, last_epoch].map(|epoch| (producer.id, ProducerEpoch::new(epoch)));
+        let first = (producer.id, ProducerEpoch::new(i16::MIN));
+        let last = (producer.id, ProducerEpoch::new(last_epoch));
         while let Some(key) = self.pending.range(first..=last).next().map(|(key, _)| *key) {
             self.pending.remove(&key);
         }
@@ -168,34 +180,45 @@ impl Verifications {
         }
         let Some(producer) = batch.producer else { return Ok(()) };
 
-        match (*check, state) {
-            (TransactionCheck::None, _) | (TransactionCheck::Marker(_), None) => Ok(()),
-            (TransactionCheck::Marker(marker), Some(state)) => {
-                state.check_marker(&marker.end).map_err(|error| error.code())?;
-                // A marker with a bumped epoch ends a transaction of the previous epoch. If a transaction is open in
-                // the marker's own epoch, the marker is late and must not end that transaction. Epoch `i16::MAX` is
-                // exempt because it cannot be bumped, so a transaction and its marker have the same epoch.
-                let is_late = marker.has_bumped_epoch && is_open(state, producer.epoch);
-                if is_late && producer.epoch.get() < i16::MAX { Err(ErrorCode::InvalidProducerEpoch) } else { Ok(()) }
-            }
-            (TransactionCheck::Verified { guard, starts_at_zero }, state) => {
-                let opens_transaction = state.is_none_or(|state| {
-                    let is_duplicate = state.check(batch).is_ok_and(|result| result != SequenceCheck::New);
-                    producer.epoch >= state.epoch && !is_open(state, producer.epoch) && !is_duplicate
-                });
-                if !opens_transaction {
+        match *check {
+            TransactionCheck::None => Ok(()),
+            TransactionCheck::Marker(marker) => check_marker(&marker, producer.epoch, state),
+            TransactionCheck::Verified { guard, starts_at_zero } => {
+                if !opens_transaction(batch, producer.epoch, state) {
                     return Ok(());
                 }
 
                 let pending = self.pending.get(&(producer.id, producer.epoch));
-                let verification = pending.filter(|it| Some(it.guard) == guard);
-                let lowest = verification.ok_or(ErrorCode::ConcurrentTransactions)?.lowest_sequence;
-                let first = if starts_at_zero { Some(Sequence::new(0)) } else { lowest };
-                let is_ahead = state.is_none() && producer.base_sequence > first;
-                if is_ahead { Err(ErrorCode::OutOfOrderSequenceNumber) } else { Ok(()) }
+                let Some(verification) = pending.filter(|pending| Some(pending.guard) == guard) else {
+                    return Err(ErrorCode::ConcurrentTransactions);
+                };
+
+                let first_sequence = if starts_at_zero { Some(Sequence::new(0)) } else { verification.lowest_sequence };
+                let has_overtaken = state.is_none() && producer.base_sequence > first_sequence;
+                if has_overtaken { Err(ErrorCode::OutOfOrderSequenceNumber) } else { Ok(()) }
             }
         }
     }
+}
+
+/// Rejects a marker with `epoch` that is stale, or that would end a later transaction than its own.
+fn check_marker(marker: &Marker, epoch: ProducerEpoch, state: Option<&ProducerState>) -> Result<(), ErrorCode> {
+    let Some(state) = state else { return Ok(()) };
+    state.check_marker(&marker.end).map_err(|error| error.code())?;
+
+    // A marker with a bumped epoch ends a transaction of the previous epoch. If a transaction is open in the marker's
+    // own epoch, the marker is late. Epoch `i16::MAX` is exempt because it cannot be bumped, so a transaction and its
+    // marker have the same epoch.
+    let is_late = marker.has_bumped_epoch && is_open(state, epoch) && epoch.get() < i16::MAX;
+    if is_late { Err(ErrorCode::InvalidProducerEpoch) } else { Ok(()) }
+}
+
+/// Returns whether a batch with `epoch` is the first of a transaction on this partition. A duplicate is not, and
+/// neither is a batch that its stale epoch will fail.
+fn opens_transaction(batch: &BatchSummary, epoch: ProducerEpoch, state: Option<&ProducerState>) -> bool {
+    let Some(state) = state else { return true };
+    let is_duplicate = state.check(batch).is_ok_and(|result| result != SequenceCheck::New);
+    epoch >= state.epoch && !is_open(state, epoch) && !is_duplicate
 }
 
 /// Returns whether the producer has an open transaction in this epoch.
