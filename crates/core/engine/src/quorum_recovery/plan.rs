@@ -100,7 +100,7 @@ impl Plan {
             old_voters: survivor.voters.iter().map(|voter| voter.key.id).collect(),
             was_voter: survivor.is_voter(),
             last_change: survivor.last_timestamp,
-            has_lost_records: lost_end.is_some_and(|lost_end| lost_end > survivor.log_end()),
+            has_lost_records: lost_end.is_some_and(|lost| (lost.epoch, lost.offset) > survivor.log_end()),
             is_secured: image.security.has_credentials() || !image.security.acls().is_empty(),
             unchecked: peers.keys().copied().filter(is_unchecked).collect(),
             endangered: endangered_partitions(image, lost),

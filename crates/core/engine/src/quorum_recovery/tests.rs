@@ -17,8 +17,8 @@ use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::publisher::Publisher;
 use crate::quorum::raft::batches::{Control, VersionedRecord, encode_records};
 use crate::quorum::raft::peers::ReplicaKey;
-use crate::quorum::raft::snapshot_file;
 use crate::quorum::raft::state_file::QuorumState;
+use crate::quorum::raft::{LogEnd, snapshot_file};
 
 const NOW: Timestamp = Timestamp::new(1000);
 const SNAPSHOT: SnapshotId = SnapshotId { end_offset: Offset::new(100), epoch: 7 };
@@ -84,6 +84,7 @@ fn batch(base_offset: i64, record: MetadataRecord) -> Bytes {
 }
 
 fn read(stored: &StoredMetadata, recovering: Option<(i32, Offset)>) -> Result<Survivor, Refusal> {
+    let recovering = recovering.map(|(epoch, offset)| LogEnd { epoch, offset });
     let state = QuorumState { leader_epoch: 7, leader: None, voted: None, data_version: 1, recovering };
     Survivor::read(key(1), &NodeConfig::default(), stored, Some(&state.to_json(&[])))
 }

@@ -47,7 +47,7 @@ impl Raft {
             return self.responses.push((request, response.into()));
         }
 
-        if position.epoch < 0 || position.log_end.0 < 0 || position.log_end.1 < Offset::ZERO {
+        if position.epoch < 0 || position.log_end.epoch < 0 || position.log_end.offset < Offset::ZERO {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::InvalidRequest));
         }
 
@@ -80,7 +80,7 @@ impl Raft {
         }
 
         match position.replica {
-            Some(replica) => self.record_progress(now, replica, position.log_end.1, effects),
+            Some(replica) => self.record_progress(now, replica, position.log_end.offset, effects),
             None => self.complete_fetches(effects),
         }
 
@@ -110,11 +110,11 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
 
         let is_ready = |fetch: &mut ParkedFetch| {
-            fetch.position.log_end.1 < written || high_watermark > fetch.position.high_watermark
+            fetch.position.log_end.offset < written || high_watermark > fetch.position.high_watermark
         };
         let due: Vec<ParkedFetch> = leader.parked.extract_if(.., is_ready).collect();
         for ParkedFetch { request, position, .. } in due {
-            let from = position.log_end.1;
+            let from = position.log_end.offset;
             if from < written {
                 self.log.load(from, LoadPurpose::Fetch(request, Some(position.epoch)), effects);
             } else {

@@ -40,7 +40,7 @@ impl Raft {
     /// become a candidate then, because the old voters could elect it in a later epoch than the recovered quorum's.
     /// `quorum-state` has the epoch, so this outlasts a restart.
     pub(super) const fn is_superseded(&self) -> bool {
-        is_between_epochs(self.log.end().0, self.epoch())
+        is_between_epochs(self.log.end().epoch, self.epoch())
     }
 
     /// Returns whether this voter must give every other voter the chance to respond to its pre-vote. The quorum may

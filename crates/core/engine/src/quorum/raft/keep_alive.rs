@@ -8,6 +8,7 @@
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::FetchResponse;
 
+use super::log_end::LogEnd;
 use super::messages::{self, FetchPosition, FetchResult};
 use super::peers::RequestState;
 use super::{Raft, Role};
@@ -21,7 +22,7 @@ const REPEATS_PER_TIMEOUT: i64 = 4;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct KeepAlive {
     /// The log's last epoch and end offset before the fetched records were appended.
-    log_end: (i32, Offset),
+    log_end: LogEnd,
     pub(super) request: RequestState,
 }
 
@@ -45,7 +46,7 @@ impl Raft {
 
         // Repeat the fetch only if the log is persisted up to the fetch offset. Observers do not flush, so the log may
         // be unflushed if the fetched records have just turned this member into a voter.
-        let request = if self.is_persisted(log_end.1) {
+        let request = if self.is_persisted(log_end.offset) {
             let position = FetchPosition { log_end, max_wait_ms: 0, ..self.fetch_position() };
             let body = messages::build_fetch_request(&self.setup.cluster_id, position);
             RequestState::Sent(self.calls.send(&follower.endpoint, body))

@@ -15,6 +15,7 @@ use ottla_protocol::log::{
 };
 use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
 
+use super::log_end::LogEnd;
 use super::{AppendError, Fatal};
 use crate::config::MetadataLogConfig;
 use crate::interface::effect::{Effect, Effects};
@@ -183,10 +184,9 @@ impl MetadataLog {
         self.end_offset
     }
 
-    /// Returns the last epoch and the log end offset. Comparing these tuples shows which of two logs is more up to
-    /// date.
-    pub(super) const fn end(&self) -> (i32, Offset) {
-        (self.last_epoch, self.end_offset)
+    /// Returns the last epoch and the log end offset, including the appends in flight.
+    pub(super) const fn end(&self) -> LogEnd {
+        LogEnd { epoch: self.last_epoch, offset: self.end_offset }
     }
 
     pub(super) const fn written_offset(&self) -> Offset {
@@ -274,7 +274,7 @@ impl MetadataLog {
     }
 
     /// Returns whether this log has written records that continue a log with this last epoch and end offset.
-    pub(super) fn continues(&self, (epoch, end_offset): (i32, Offset)) -> bool {
+    pub(super) fn continues(&self, LogEnd { epoch, offset: end_offset }: LogEnd) -> bool {
         let last = self.derived.with_epochs(|epochs| epochs.epoch_at(Offset::new(end_offset.get() - 1)));
         let is_same_epoch =
             |offset| self.derived.with_epochs(|it| it.epoch_at(offset)) == Some(LeaderEpoch::new(epoch));
@@ -383,7 +383,7 @@ impl MetadataLog {
     /// offset.
     pub(super) fn compare(
         &self,
-        (epoch, end_offset): (i32, Offset),
+        LogEnd { epoch, offset: end_offset }: LogEnd,
         own: (i32, Offset),
         newest: Option<SnapshotId>,
     ) -> LogComparison {

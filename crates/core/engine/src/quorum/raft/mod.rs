@@ -35,6 +35,7 @@ mod kraft_version;
 mod leader;
 mod listeners;
 mod log;
+mod log_end;
 mod messages;
 mod observer;
 pub mod peers;
@@ -80,6 +81,7 @@ use crate::interface::input::RequestId;
 use crate::primitives::random::Random;
 use crate::primitives::time::{Mono, Now};
 
+pub use log_end::LogEnd;
 pub use messages::VoterChange;
 pub use setup::{RaftSetup, Timeouts};
 pub(crate) use spare_voters::VoterReplacement;

@@ -15,21 +15,19 @@
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Offset};
 
+use super::log_end::LogEnd;
 use super::messages::Candidacy;
 use super::{Raft, RaftEvent};
 use crate::interface::effect::Effects;
 use crate::primitives::coverage;
 
-/// The last epoch and the end offset of an empty log.
-pub(super) const EMPTY_LOG: (i32, Offset) = (0, Offset::ZERO);
-
 /// The state of a recovery.
 #[derive(Debug, Default)]
 pub(super) struct Recovery {
-    /// A last epoch and end offset that this member's log had reached, or `EMPTY_LOG` if no record is known to be lost.
-    pub(super) lost_end: (i32, Offset),
+    /// A last epoch and end offset that this member's log had reached, or [`LogEnd::EMPTY`] if no record is known to be lost.
+    pub(super) lost_end: LogEnd,
     /// The log end in each other voter's latest Vote request to this incarnation.
-    log_ends: OrdMap<NodeId, (i32, Offset)>,
+    log_ends: OrdMap<NodeId, LogEnd>,
     /// The highest epoch among each voter's first Vote request. This member cannot have voted in a later epoch.
     last_uncertain_epoch: i32,
 }
@@ -42,7 +40,7 @@ impl Raft {
     }
 
     /// Starts recovery, or raises the `lost_end` of the one in progress. The caller persists the quorum state.
-    pub(super) fn begin_recovery(&mut self, lost_end: (i32, Offset)) {
+    pub(super) fn begin_recovery(&mut self, lost_end: LogEnd) {
         coverage::QUORUM_VOTER_RECOVERS.hit();
         if self.setup.is_controller {
             let recovery = self.recovery.get_or_insert_default();
@@ -53,8 +51,12 @@ impl Raft {
     /// Starts recovery if this voter has an empty log although the quorum already exists. The voter cannot tell whether
     /// it is new or has lost its disk, because static voters are not identified by their directory ids.
     pub(super) fn recover_if_empty(&mut self, effects: &mut Effects) {
-        if self.log.end() == EMPTY_LOG && self.setup.is_controller && self.is_in_voter_set() && !self.is_recovering() {
-            self.begin_recovery(EMPTY_LOG);
+        if self.log.end() == LogEnd::EMPTY
+            && self.setup.is_controller
+            && self.is_in_voter_set()
+            && !self.is_recovering()
+        {
+            self.begin_recovery(LogEnd::EMPTY);
             self.persist_quorum_state(effects);
             self.events.push_back(RaftEvent::Recovering);
         }
@@ -67,7 +69,7 @@ impl Raft {
 
     /// Records what a Vote request reveals about its sender.
     pub(super) fn observe_candidacy(&mut self, candidacy: Candidacy, effects: &mut Effects) {
-        if candidacy.log_end != EMPTY_LOG {
+        if candidacy.log_end != LogEnd::EMPTY {
             self.recover_if_empty(effects);
         }
 
@@ -97,12 +99,12 @@ impl Raft {
 
     /// Returns the log end that this member reports in a pre-vote. It includes the lost records, so that other
     /// recovering voters do not elect a log without them.
-    pub(super) fn claimed_log_end(&self) -> (i32, Offset) {
-        self.log.end().max(self.recovery.as_ref().map_or(EMPTY_LOG, |recovery| recovery.lost_end))
+    pub(super) fn claimed_log_end(&self) -> LogEnd {
+        self.log.end().max(self.recovery.as_ref().map_or(LogEnd::EMPTY, |recovery| recovery.lost_end))
     }
 
     /// Returns the log end that a candidate, including this member, needs for this member's vote.
-    pub(super) fn required_log_end(&self) -> (i32, Offset) {
+    pub(super) fn required_log_end(&self) -> LogEnd {
         let others = self.recovery.iter().flat_map(|recovery| recovery.log_ends.values().copied());
         others.fold(self.claimed_log_end(), Ord::max)
     }

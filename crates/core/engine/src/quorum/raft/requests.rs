@@ -178,7 +178,7 @@ impl Raft {
         match &self.role {
             _ if !self.is_trusted_in(candidacy.epoch.saturating_add(candidacy.is_pre_vote.into())) => false,
             // An Apache Kafka voter does not notice that its log predates a forced recovery.
-            _ if forced_recovery::is_between_epochs(candidacy.log_end.0, candidacy.epoch) => false,
+            _ if forced_recovery::is_between_epochs(candidacy.log_end.epoch, candidacy.epoch) => false,
             // A sole voter has ignored the candidate's epoch, and could still elect itself in it.
             _ if self.is_only_voter() => false,
             Role::Starting | Role::Leader(_) => false,

@@ -15,6 +15,7 @@ use ottla_protocol::records::{Records, batches};
 
 use super::follower::FetchState;
 use super::log::{LOAD_BYTES, LoadPurpose};
+use super::log_end::LogEnd;
 use super::messages::{self, FetchPosition, FetchResult};
 use super::peers::RequestState;
 use super::{Fatal, Raft, Role};
@@ -32,7 +33,7 @@ pub(super) struct Salvage {
     pub(super) batches: Bytes,
     request: RequestState,
     /// The log end in the latest fetch.
-    requested_from: (i32, Offset),
+    requested_from: LogEnd,
     /// The number of fetches so far, which selects the next voter.
     attempts: usize,
 }
@@ -46,7 +47,7 @@ impl Default for Salvage {
 
 impl Salvage {
     /// Returns the contiguous batches that are known to continue a log with this last epoch and end offset.
-    fn continuation(&self, (epoch, end_offset): (i32, Offset)) -> Bytes {
+    fn continuation(&self, LogEnd { epoch, offset: end_offset }: LogEnd) -> Bytes {
         let mut from = 0;
         let mut to = 0;
         let mut previous = None;
@@ -141,7 +142,7 @@ impl Raft {
         &mut self,
         request: RequestId,
         body: &FetchRequest,
-        log_end: (i32, Offset),
+        log_end: LogEnd,
         effects: &mut Effects,
     ) -> bool {
         if body.replica_state.replica_id != DEBUGGING_REPLICA_ID {
@@ -149,7 +150,7 @@ impl Raft {
         }
 
         if self.log.continues(log_end) {
-            self.log.load(log_end.1, LoadPurpose::Fetch(request, None), effects);
+            self.log.load(log_end.offset, LoadPurpose::Fetch(request, None), effects);
         } else {
             let salvaged = self.salvage.continuation(log_end);
             self.send_fetch_response(request, FetchResult::Records(Records::Memory(salvaged)));

@@ -8,6 +8,7 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogState, MetadataRebuild, StartupScan, StorageError};
 
 use super::log::LoadPurpose;
+use super::log_end::LogEnd;
 use super::messages::LeaderAndEpoch;
 use super::peers::ReplicaKey;
 use super::snapshot_file;
@@ -87,7 +88,7 @@ impl Raft {
         self.log.on_opened(&state, newest);
 
         if let Some(flushed) = state.lost_below.filter(|flushed| *flushed > self.snapshot_end()) {
-            self.begin_recovery((self.log.end().0, flushed));
+            self.begin_recovery(LogEnd { offset: flushed, ..self.log.end() });
         }
 
         match newest.filter(|id| state.log_end_offset < id.end_offset || !self.log.matches_snapshot(*id)) {
@@ -183,7 +184,7 @@ impl Raft {
             }
         }
 
-        self.enter_epoch(self.log.end().0);
+        self.enter_epoch(self.log.end().epoch);
         self.confirm_recovery()?;
         self.schedule_verification(now);
         self.check_epoch()?;

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, MetadataFile, MetadataLoss, StartupScan};
 
-use super::recovery::EMPTY_LOG;
+use super::log_end::LogEnd;
 use super::state_file::QuorumState;
 use super::{Fatal, Raft, RaftEvent, batches};
 use crate::interface::effect::{Effect, Effects};
@@ -28,8 +28,10 @@ impl Raft {
         let loss = found.metadata_damage.as_ref().map_or(MetadataLoss::None, |damage| damage.loss);
         let has_lost_log = !found.has_metadata_records && (found.has_metadata_checkpoint || !found.logs.is_empty());
         let lost_end = match loss {
-            MetadataLoss::Certain(epoch, end_offset) => Some((epoch, end_offset)),
-            MetadataLoss::None | MetadataLoss::Possible => has_lost_log.then_some((0, Offset::new(1))),
+            MetadataLoss::Certain(epoch, offset) => Some(LogEnd { epoch, offset }),
+            MetadataLoss::None | MetadataLoss::Possible => {
+                has_lost_log.then_some(LogEnd { epoch: 0, offset: Offset::new(1) })
+            }
         };
 
         let may_have_forgotten = match self.persisted_state {
@@ -41,7 +43,7 @@ impl Raft {
         if let Some(lost_end) = lost_end.max(resumed) {
             self.begin_recovery(lost_end);
         } else if may_have_forgotten || loss == MetadataLoss::Possible {
-            self.begin_recovery(EMPTY_LOG);
+            self.begin_recovery(LogEnd::EMPTY);
         }
 
         if self.is_recovering() {
@@ -100,7 +102,7 @@ impl Raft {
         match &self.recovery {
             None => {}
             Some(_) if !self.peer_endpoints().is_empty() => self.events.push_back(RaftEvent::Recovering),
-            Some(recovery) if recovery.lost_end == EMPTY_LOG => self.recovery = None,
+            Some(recovery) if recovery.lost_end == LogEnd::EMPTY => self.recovery = None,
             Some(_) => return Err(missing_log()),
         }
         Ok(())

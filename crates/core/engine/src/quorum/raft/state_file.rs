@@ -12,6 +12,8 @@ use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::records::crc32c;
 use serde_json::{Map, Value};
 
+use super::log_end::LogEnd;
+
 /// The contents of `quorum-state`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuorumState {
@@ -24,7 +26,7 @@ pub struct QuorumState {
     /// The version of the file: 0 or 1.
     pub data_version: i16,
     /// Present while the member is recovering. Holds a last epoch and an end offset that its log had reached.
-    pub recovering: Option<(i32, Offset)>,
+    pub recovering: Option<LogEnd>,
 }
 
 /// Starts the last field, which holds the CRC-32C of everything before it.
@@ -38,7 +40,7 @@ impl QuorumState {
         let (voted, directory) = self.voted.map_or((-1, Uuid::ZERO), |(node, directory)| (node.get(), directory));
 
         let epoch = self.leader_epoch;
-        let recovering = self.recovering.map_or_else(String::new, |(epoch, offset)| {
+        let recovering = self.recovering.map_or_else(String::new, |LogEnd { epoch, offset }| {
             format!(r#","recovering":true,"lostEpoch":{epoch},"lostEndOffset":{offset}"#)
         });
         let text = if self.data_version == 0 {
@@ -70,7 +72,10 @@ impl QuorumState {
         }
 
         let optional = |name: &str| file.get(name).and_then(Value::as_i64).unwrap_or(0);
-        let lost_end = (i32::try_from(optional("lostEpoch")).unwrap_or(0), Offset::new(optional("lostEndOffset")));
+        let lost_end = LogEnd {
+            epoch: i32::try_from(optional("lostEpoch")).unwrap_or(0),
+            offset: Offset::new(optional("lostEndOffset")),
+        };
 
         let number = |name: &str| {
             let value = file.get(name).ok_or_else(|| format!("{name} is missing"))?;
@@ -131,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_flipped_bit_never_changes_the_state() {
-        let recovering = Some((3, Offset::new(70)));
+        let recovering = Some(LogEnd { epoch: 3, offset: Offset::new(70) });
         let state = QuorumState { recovering, ..QuorumState::from_json(KAFKA_V1.as_bytes()).unwrap() };
         let file = state.to_json(&[]);
         assert_eq!(QuorumState::from_json(&file), Ok(state));

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::{NodeId, Offset};
 
+use super::log_end::LogEnd;
 use super::peers::ReplicaKey;
 use super::{Raft, Role};
 
@@ -33,7 +34,7 @@ impl Raft {
     /// Describes this member's log, and what it means for an election.
     #[must_use]
     pub fn member_status(&self) -> MemberStatus {
-        let (last_epoch, end_offset) = self.log.end();
+        let LogEnd { epoch: last_epoch, offset: end_offset } = self.log.end();
         let is_trusted = !self.is_recovering() && !self.is_superseded();
         MemberStatus {
             log_dir: self.setup.log_dir_path.clone(),

@@ -13,6 +13,7 @@ use ottla_protocol::records::Records;
 use super::{FETCH_BYTES, LeaderAndEpoch};
 use crate::interface::peer::Endpoint;
 use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::raft::log_end::LogEnd;
 use crate::quorum::raft::peers::ReplicaKey;
 
 /// The parameters of a metadata Fetch request.
@@ -24,7 +25,7 @@ pub(in crate::quorum::raft) struct FetchPosition {
     pub(in crate::quorum::raft) stalled_node: Option<NodeId>,
     pub(in crate::quorum::raft) epoch: i32,
     /// The replica's last fetched epoch and log end offset.
-    pub(in crate::quorum::raft) log_end: (i32, Offset),
+    pub(in crate::quorum::raft) log_end: LogEnd,
     /// The replica's high watermark, if known.
     pub(in crate::quorum::raft) high_watermark: Option<Offset>,
     pub(in crate::quorum::raft) max_wait_ms: i32,
@@ -33,8 +34,8 @@ pub(in crate::quorum::raft) struct FetchPosition {
 pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, position: FetchPosition) -> FetchRequest {
     let partition = fetch_request::FetchPartition {
         current_leader_epoch: position.epoch,
-        fetch_offset: position.log_end.1.get(),
-        last_fetched_epoch: position.log_end.0,
+        fetch_offset: position.log_end.offset.get(),
+        last_fetched_epoch: position.log_end.epoch,
         replica_directory_id: position.replica.map_or(Uuid::ZERO, |replica| replica.directory),
         high_watermark: position.high_watermark.map_or(-1, Offset::get),
         ..Default::default()
@@ -74,7 +75,7 @@ pub(in crate::quorum::raft) fn parse_fetch_request(request: &FetchRequest) -> Op
         replica: id.map(|id| ReplicaKey { id, directory: partition.replica_directory_id }),
         stalled_node: hung_disk.and_then(|(_, data)| NodeId::from_wire(i32::from_be_bytes(*data.first_chunk()?))),
         epoch: partition.current_leader_epoch,
-        log_end: (partition.last_fetched_epoch, Offset::new(partition.fetch_offset)),
+        log_end: LogEnd { epoch: partition.last_fetched_epoch, offset: Offset::new(partition.fetch_offset) },
         high_watermark: Offset::from_wire(partition.high_watermark),
         max_wait_ms: request.max_wait_ms,
     })

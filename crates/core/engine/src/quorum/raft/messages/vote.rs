@@ -9,6 +9,7 @@ use ottla_protocol::messages::{VoteRequest, VoteResponse, vote_request, vote_res
 
 use super::LeaderAndEpoch;
 use crate::metadata::METADATA_TOPIC;
+use crate::quorum::raft::log_end::LogEnd;
 use crate::quorum::raft::peers::ReplicaKey;
 
 /// The parameters of a Vote request.
@@ -17,7 +18,7 @@ pub(in crate::quorum::raft) struct Candidacy {
     pub(in crate::quorum::raft) candidate: ReplicaKey,
     pub(in crate::quorum::raft) epoch: i32,
     /// The candidate's last epoch and log end offset.
-    pub(in crate::quorum::raft) log_end: (i32, Offset),
+    pub(in crate::quorum::raft) log_end: LogEnd,
     /// Whether this is a non-binding pre-vote (KIP-996).
     pub(in crate::quorum::raft) is_pre_vote: bool,
 }
@@ -32,8 +33,8 @@ pub(in crate::quorum::raft) fn build_vote_request(
         replica_id: candidacy.candidate.id.get(),
         replica_directory_id: candidacy.candidate.directory,
         voter_directory_id: voter.directory,
-        last_offset_epoch: candidacy.log_end.0,
-        last_offset: candidacy.log_end.1.get(),
+        last_offset_epoch: candidacy.log_end.epoch,
+        last_offset: candidacy.log_end.offset.get(),
         pre_vote: candidacy.is_pre_vote,
         ..Default::default()
     };
@@ -57,7 +58,7 @@ pub(in crate::quorum::raft) fn parse_vote_request(request: &VoteRequest) -> Opti
     let partition = request.topics.first().filter(|topic| topic.topic_name == METADATA_TOPIC)?.partitions.first()?;
     let candidate =
         ReplicaKey { id: NodeId::from_wire(partition.replica_id)?, directory: partition.replica_directory_id };
-    let log_end = (partition.last_offset_epoch, Offset::new(partition.last_offset));
+    let log_end = LogEnd { epoch: partition.last_offset_epoch, offset: Offset::new(partition.last_offset) };
     let candidacy = Candidacy { candidate, epoch: partition.replica_epoch, log_end, is_pre_vote: partition.pre_vote };
     Some((candidacy, partition.voter_directory_id))
 }

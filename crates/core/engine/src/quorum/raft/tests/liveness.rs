@@ -16,7 +16,7 @@ use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::batches::VersionedRecord;
 use crate::quorum::raft::log::LogComparison;
 use crate::quorum::raft::messages::{self, FetchPosition, FetchResult, LeaderAndEpoch};
-use crate::quorum::raft::{RaftEvent, Role};
+use crate::quorum::raft::{LogEnd, RaftEvent, Role};
 
 /// Returns voter 1 as the leader, elected with the vote of voter 2.
 fn leader(disk: Disk) -> Member {
@@ -42,7 +42,7 @@ fn leader(disk: Disk) -> Member {
 }
 
 fn fetch(member: &Member, from: i32, log_end: (i32, i64)) -> RequestBody {
-    let log_end = (log_end.0, Offset::new(log_end.1));
+    let log_end = LogEnd { epoch: log_end.0, offset: Offset::new(log_end.1) };
     let epoch = member.raft.epoch();
     messages::build_fetch_request(
         CLUSTER,
@@ -71,12 +71,12 @@ fn grants_vote(member: &mut Member, request: RequestBody) -> bool {
 #[test]
 fn parked_fetch_gets_new_records_before_the_leader_has_flushed_them() {
     let mut member = leader(Disk::default());
-    let (epoch, end) = member.raft.log.end();
+    let LogEnd { epoch, offset: end } = member.raft.log.end();
     let position = FetchPosition {
         replica: Some(key(2)),
         stalled_node: None,
         epoch,
-        log_end: (epoch, end),
+        log_end: LogEnd { epoch, offset: end },
         high_watermark: Some(end),
         max_wait_ms: 500,
     };
@@ -94,16 +94,18 @@ fn parked_fetch_gets_new_records_before_the_leader_has_flushed_them() {
 fn replica_at_the_log_start_needs_a_snapshot_only_if_its_epoch_differs() {
     let disk = Disk { quorum_state: state(3, None, None), log: [batch(0, 3)].into(), ..Disk::default() };
     let mut member = leader(disk);
-    let (epoch, end_offset) = member.raft.log.end();
+    let LogEnd { epoch, offset: end_offset } = member.raft.log.end();
     let start = SnapshotId { end_offset: Offset::new(1), epoch: 3 };
     let newest = SnapshotId { end_offset, epoch };
     member.raft.log.trim(start, &mut Effects::new());
     member.jobs.extend([DiskJob::TrimMetadata(start.end_offset)]);
     member.run_disk_jobs();
-    let compare = |log_end| member.raft.log.compare(log_end, (epoch, start.end_offset), Some(newest));
-    assert!(matches!(compare((3, start.end_offset)), LogComparison::Prefix));
-    assert!(matches!(compare((2, start.end_offset)), LogComparison::NeedsSnapshot(_)));
-    assert!(matches!(compare((0, Offset::ZERO)), LogComparison::NeedsSnapshot(_)));
+    let compare = |last_epoch, offset| {
+        member.raft.log.compare(LogEnd { epoch: last_epoch, offset }, (epoch, start.end_offset), Some(newest))
+    };
+    assert!(matches!(compare(3, start.end_offset), LogComparison::Prefix));
+    assert!(matches!(compare(2, start.end_offset), LogComparison::NeedsSnapshot(_)));
+    assert!(matches!(compare(0, Offset::ZERO), LogComparison::NeedsSnapshot(_)));
 }
 
 #[test]

@@ -6,6 +6,7 @@ use ottla_protocol::messages::TopicRecord;
 use crate::config::NodeConfig;
 use crate::interface::effect::Effects;
 use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::raft::LogEnd;
 use crate::quorum::raft::batches::{VersionedRecord, encode_records};
 use crate::quorum::raft::log::MetadataLog;
 
@@ -20,9 +21,9 @@ fn log_truncated_to_its_snapshot_ends_with_the_snapshot_epoch() {
     let now = Timestamp::new(1_700_000_000_000);
     let batch = encode_records(&[VersionedRecord::of(TopicRecord::default().into())], now).unwrap();
     log.append(batch, 2, now, &mut effects);
-    assert_eq!(log.end(), (2, Offset::new(66)));
+    assert_eq!(log.end(), LogEnd { epoch: 2, offset: Offset::new(66) });
     log.truncate(snapshot.end_offset, &mut effects);
-    assert_eq!(log.end(), (1, snapshot.end_offset));
+    assert_eq!(log.end(), LogEnd { epoch: 1, offset: snapshot.end_offset });
 }
 
 /// A flush runs outside the log's job queue, so its report can arrive after a truncation and later appends.

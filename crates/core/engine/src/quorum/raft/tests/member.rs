@@ -20,7 +20,7 @@ use crate::quorum::raft::messages::{self, LeaderAndEpoch};
 use crate::quorum::raft::peers::ReplicaKey;
 use crate::quorum::raft::state_file::QuorumState;
 use crate::quorum::raft::voters::Voter;
-use crate::quorum::raft::{Raft, RaftSetup, Timeouts};
+use crate::quorum::raft::{LogEnd, Raft, RaftSetup, Timeouts};
 
 pub(super) const CLUSTER: &str = "cluster";
 
@@ -187,7 +187,7 @@ pub(super) fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> Opti
 
 /// Builds a Vote request to voter 1.
 pub(super) fn vote(candidate: i32, epoch: i32, log_end: (i32, i64), is_pre_vote: bool) -> RequestBody {
-    let log_end = (log_end.0, Offset::new(log_end.1));
+    let log_end = LogEnd { epoch: log_end.0, offset: Offset::new(log_end.1) };
     messages::build_vote_request(
         CLUSTER,
         key(1),
