@@ -60,6 +60,10 @@ struct BatchDelta {
 }
 
 /// Maintains a node's committed metadata image.
+///
+/// It is *loading* until [`Self::catch_up`], and *publishing* from then on. In either state, the records of an open
+/// metadata transaction are buffered. Invariant: the image has exactly the committed records below its end offset,
+/// without those of a transaction that is open or was aborted.
 #[derive(Debug)]
 pub(crate) struct Publisher {
     node: NodeId,
@@ -167,31 +171,33 @@ impl Publisher {
         self.features_offset = Offset::new(id.end_offset.get() - 1);
 
         if was_caught_up {
-            // A running broker would delete the logs that the snapshot lacks. At startup, it keeps them as strays.
-            if forced_recovery::is_between_epochs(before.epoch, id.epoch)
-                && is_rolled_back(&before, &self.image, self.node)
-            {
-                return Err(Fatal(
-                    "the quorum was recovered with metadata that lacks this broker's registration, or some of its \
-                     replicas. Start the broker again; it keeps those replicas as stray directories"
-                        .into(),
-                ));
+            self.publish_snapshot(&before)?;
+        }
+        Ok(())
+    }
+
+    /// Resumes publishing, with the changes between the image `before` a snapshot and the snapshot.
+    fn publish_snapshot(&mut self, before: &Image) -> Result<(), Fatal> {
+        // A running broker would delete the logs that the snapshot lacks. At startup, it keeps them as strays.
+        let was_recovered = forced_recovery::is_between_epochs(before.epoch, self.image.epoch);
+        if was_recovered && is_rolled_back(before, &self.image, self.node) {
+            return Err(Fatal(
+                "the quorum was recovered with metadata that lacks this broker's registration, or some of its \
+                 replicas. Start the broker again; it keeps those replicas as stray directories"
+                    .into(),
+            ));
+        }
+
+        self.check()?;
+        self.has_caught_up = true;
+
+        for change in changes_between(before, &self.image, self.node) {
+            // Observers release their state for a topic on this event.
+            if let Change::TopicDeleted { topic_id, ref name, .. } = change {
+                self.report(&MetadataCause::Node, MetadataEventKind::TopicDeleted { topic: name.clone(), topic_id });
             }
 
-            self.check()?;
-            self.has_caught_up = true;
-
-            for change in changes_between(&before, &self.image, self.node) {
-                // Observers release their state for a topic on this event.
-                if let Change::TopicDeleted { topic_id, ref name, .. } = change {
-                    self.report(
-                        &MetadataCause::Node,
-                        MetadataEventKind::TopicDeleted { topic: name.clone(), topic_id },
-                    );
-                }
-
-                self.changes.push(change);
-            }
+            self.changes.push(change);
         }
 
         Ok(())
@@ -435,10 +441,11 @@ impl Publisher {
         self.partition_changes.count(self.node, before.leader, &before.isr, partition);
 
         partition_events(&topic.name, id, before, partition, |kind| self.report(cause, kind));
-        delta.changed.extend(match HostedPartition::of(&topic, id, self.node) {
-            Some(hosted) => Some(Change::PartitionChanged(hosted)),
-            None => was_hosted.then_some(Change::ReplicaRemoved(LogId { topic_id: topic.id, partition: id })),
-        });
+        if let Some(hosted) = HostedPartition::of(&topic, id, self.node) {
+            delta.changed.push(Change::PartitionChanged(hosted));
+        } else if was_hosted {
+            delta.changed.push(Change::ReplicaRemoved(LogId { topic_id: topic.id, partition: id }));
+        }
     }
 
     fn on_topic_removed(&mut self, topic: &Arc<Topic>, cause: &MetadataCause, delta: &mut BatchDelta) {
@@ -491,8 +498,11 @@ impl Publisher {
         }
 
         for name in delta.topic_configs {
-            let id = self.image.topics.by_name(&name).map(|topic| topic.id);
-            self.changes.extend(id.filter(|id| !delta.created.contains(id)).map(Change::TopicConfigChanged));
+            if let Some(topic) = self.image.topics.by_name(&name)
+                && !delta.created.contains(&topic.id)
+            {
+                self.changes.push(Change::TopicConfigChanged(topic.id));
+            }
         }
 
         if delta.broker_config {

@@ -12,6 +12,9 @@ use crate::interface::peer::CallId;
 use crate::primitives::time::{Mono, Now};
 
 /// The state of one election or pre-vote.
+///
+/// Invariant: each voter is in at most one of `granted` and `rejected`, because its request is done once it has
+/// responded.
 #[derive(Debug)]
 pub(super) struct Ballot {
     requests: OrdMap<ReplicaKey, RequestState>,
@@ -22,9 +25,50 @@ pub(super) struct Ballot {
     pub(super) deadline: Mono,
 }
 
+/// Where a ballot stands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Undecided,
+    Won,
+    /// So many voters have rejected it that the others are too few.
+    Lost,
+}
+
 impl Ballot {
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         self.requests.values().filter_map(|request| request.due()).chain([self.deadline]).min()
+    }
+
+    /// Returns the voter to which the request in flight `id` was sent.
+    fn voter_of(&self, id: CallId) -> Option<ReplicaKey> {
+        self.requests.iter().find(|(_, request)| **request == RequestState::Sent(id)).map(|(voter, _)| *voter)
+    }
+
+    /// Counts a voter's response. A request that has failed (`None`) is sent again at `retry_at`.
+    fn record(&mut self, voter: ReplicaKey, response: Option<&VoteResponse>, retry_at: Mono) {
+        self.awaited.remove(&voter);
+
+        let Some(response) = response else {
+            self.requests.insert(voter, RequestState::Due(retry_at));
+            return;
+        };
+
+        self.requests.insert(voter, RequestState::Done);
+        if messages::is_granted(response) {
+            self.granted.insert(voter);
+        } else {
+            self.rejected.insert(voter);
+        }
+    }
+
+    fn outcome(&self, needed: usize, voter_count: usize) -> Outcome {
+        if self.granted.len() >= needed && self.awaited.is_empty() {
+            Outcome::Won
+        } else if self.rejected.len() + needed > voter_count {
+            Outcome::Lost
+        } else {
+            Outcome::Undecided
+        }
     }
 }
 
@@ -111,31 +155,18 @@ impl Raft {
         effects: &mut Effects,
     ) {
         let needed = self.votes_needed();
-        let voters = self.voters.current().len();
-        let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
+        let is_pre_vote = matches!(self.role, Role::Prospective(_));
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else { return };
-        let Some((voter, request)) =
-            ballot.requests.iter_mut().find(|(_, request)| **request == RequestState::Sent(id))
-        else {
-            return;
-        };
-        ballot.awaited.remove(voter);
-        if let Some(response) = response {
-            *request = RequestState::Done;
-            let tally = if messages::is_granted(response) { &mut ballot.granted } else { &mut ballot.rejected };
-            tally.insert(*voter);
-        } else {
-            *request = RequestState::Due(retry_at);
-        }
+        let Some(voter) = ballot.voter_of(id) else { return };
 
-        let is_won = ballot.granted.len() >= needed && ballot.awaited.is_empty();
-        let is_lost = ballot.rejected.len() + needed > voters;
-        // A candidate that has lost waits for the election timeout or for the winner's BeginQuorumEpoch.
-        match matches!(self.role, Role::Prospective(_)) {
-            true if is_won => self.become_candidate(now, effects),
-            true if is_lost => self.abandon_pre_vote(now, effects),
-            false if is_won => self.on_election_won(now, effects),
-            true | false => {}
+        ballot.record(voter, response, now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms));
+
+        match ballot.outcome(needed, self.voters.current().len()) {
+            Outcome::Won if is_pre_vote => self.become_candidate(now, effects),
+            Outcome::Won => self.on_election_won(now, effects),
+            Outcome::Lost if is_pre_vote => self.abandon_pre_vote(now, effects),
+            // A candidate that has lost waits for the election timeout or for the winner's BeginQuorumEpoch.
+            Outcome::Lost | Outcome::Undecided => {}
         }
     }
 }

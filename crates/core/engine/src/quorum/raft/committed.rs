@@ -18,6 +18,9 @@ use super::log::LOAD_BYTES;
 const MAX_BUFFERED_BYTES: u64 = 4 * LOAD_BYTES as u64;
 
 /// The batches that have not been delivered yet.
+///
+/// Invariants: `buffered` is in offset order and has no gaps, `buffered_bytes` is its size, and at most one read is in
+/// flight. While `next` lies before the first buffered batch, the batches in between come from disk.
 #[derive(Debug, Default)]
 pub(super) struct Committed {
     /// The first offset that has not been delivered.
@@ -81,25 +84,29 @@ impl Committed {
     /// flight, returns the offset to read from.
     pub(super) fn deliver(&mut self, high_watermark: Offset, events: &mut VecDeque<RaftEvent>) -> Option<Offset> {
         while self.next < high_watermark {
-            if self.buffered.front().is_none_or(|batch| batch.base_offset > self.next) {
-                if self.is_loading {
-                    return None;
-                }
-                self.is_loading = true;
-                return Some(self.next);
+            let Some(front) = self.buffered.front().filter(|batch| batch.base_offset <= self.next) else {
+                return self.begin_load();
+            };
+            if front.end_offset > high_watermark {
+                break;
             }
 
-            if self.buffered.front().is_some_and(|batch| batch.end_offset > high_watermark) {
-                return None;
-            }
-
-            if let Some(batch) = self.buffered.pop_front() {
-                self.buffered_bytes -= u64::from(batch.size_bytes);
-                self.emit(batch, events);
-            }
+            let batch = self.buffered.pop_front().expect("the buffer has a first batch");
+            self.buffered_bytes -= u64::from(batch.size_bytes);
+            self.emit(batch, events);
         }
 
         None
+    }
+
+    /// Returns the offset to read from, unless a read is already in flight.
+    const fn begin_load(&mut self) -> Option<Offset> {
+        if self.is_loading {
+            return None;
+        }
+
+        self.is_loading = true;
+        Some(self.next)
     }
 
     /// Delivers the committed batches among those read from disk.

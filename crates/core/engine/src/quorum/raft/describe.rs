@@ -104,17 +104,20 @@ impl Raft {
 
     /// Describes a voter's endpoint. All voters are assumed to use the same listener name.
     fn node(&self, voter: &Voter) -> Node {
-        let own = self.setup.endpoints.first();
         let endpoint = if voter.key.matches(self.me()) { self.setup.endpoint() } else { voter.endpoint.clone() };
-        let listener = |(name, endpoint): (_, crate::interface::peer::Endpoint)| Listener {
-            name,
-            host: endpoint.host,
-            port: endpoint.port,
-            ..Default::default()
-        };
 
-        let listeners: Vec<Listener> =
-            own.map(|own| own.name.clone()).zip(endpoint).map(listener).into_iter().collect();
+        let mut listeners = Vec::new();
+        if let Some(own) = self.setup.endpoints.first()
+            && let Some(endpoint) = endpoint
+        {
+            listeners.push(Listener {
+                name: own.name.clone(),
+                host: endpoint.host,
+                port: endpoint.port,
+                ..Default::default()
+            });
+        }
+
         Node { node_id: voter.key.id.get(), listeners, ..Default::default() }
     }
 }

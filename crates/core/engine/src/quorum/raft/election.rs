@@ -13,45 +13,56 @@ use crate::interface::effect::{Effect, Effects};
 use crate::interface::peer::Endpoint;
 use crate::primitives::time::{Mono, Now};
 
+/// What another member's report of a leader and an epoch means to this member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Report {
+    /// It is stale, adds nothing, or names a second leader in the current epoch.
+    Irrelevant,
+    /// A later epoch has begun, and its leader is unknown.
+    LaterEpoch,
+    /// This member has to follow this leader: it is new, or has become reachable again.
+    Leader(NodeId),
+    /// It names the leader that this member already knows, possibly with another endpoint.
+    KnownLeader,
+}
+
 impl Raft {
-    /// Applies the leader and epoch reported in a request or response. Returns whether this member changed state.
-    ///
-    /// Reports of an older epoch, or of a second leader in the current epoch, are ignored. A sole voter ignores all
-    /// reports, because no other node can have been elected.
-    pub(super) fn maybe_transition(&mut self, now: Now, reported: LeaderAndEpoch, effects: &mut Effects) -> bool {
-        if self.is_only_voter() {
-            return false;
-        }
-
-        let is_later = reported.epoch > self.leader_and_epoch.epoch;
-        let leader = reported.leader.filter(|leader| *leader != self.setup.node);
-        if !is_later && (reported.epoch < self.leader_and_epoch.epoch || leader.is_none()) {
-            return false;
-        }
-
-        match leader {
-            None => {
+    /// Applies the leader and epoch reported in a request or response.
+    pub(super) fn maybe_transition(&mut self, now: Now, reported: LeaderAndEpoch, effects: &mut Effects) {
+        match self.classify(&reported) {
+            Report::Irrelevant => {}
+            Report::LaterEpoch => {
                 let election_at = self.current_election_deadline(now);
                 self.become_unattached(now, reported.epoch, election_at, effects);
             }
-            Some(leader) => {
-                let known = reported.endpoint.as_ref().or(self.leader_and_epoch.endpoint.as_ref());
-                let is_reachable = known.is_some() || self.endpoint_of(leader).is_some();
-                let is_rediscovered = self.leader_and_epoch.leader == Some(leader)
-                    && matches!(self.role, Role::Unattached(_))
-                    && is_reachable;
-                if !is_later && self.leader_and_epoch.leader.is_some() && !is_rediscovered {
-                    if self.leader_and_epoch.leader == Some(leader) {
-                        self.update_leader_endpoint(reported.endpoint);
-                    }
-                    return false;
-                }
+            Report::Leader(leader) => self.become_follower(now, reported.epoch, leader, reported.endpoint, effects),
+            Report::KnownLeader => self.update_leader_endpoint(reported.endpoint),
+        }
+    }
 
-                self.become_follower(now, reported.epoch, leader, reported.endpoint, effects);
-            }
+    fn classify(&self, reported: &LeaderAndEpoch) -> Report {
+        // A sole voter ignores all reports, because no other node can have been elected.
+        if self.is_only_voter() || reported.epoch < self.epoch() {
+            return Report::Irrelevant;
         }
 
-        true
+        let is_later = reported.epoch > self.epoch();
+        let Some(leader) = reported.leader.filter(|leader| *leader != self.setup.node) else {
+            return if is_later { Report::LaterEpoch } else { Report::Irrelevant };
+        };
+
+        if is_later || self.leader_and_epoch.leader.is_none() {
+            return Report::Leader(leader);
+        }
+        if self.leader_and_epoch.leader != Some(leader) {
+            return Report::Irrelevant;
+        }
+
+        let has_endpoint = reported.endpoint.is_some()
+            || self.leader_and_epoch.endpoint.is_some()
+            || self.endpoint_of(leader).is_some();
+        let is_rediscovered = matches!(self.role, Role::Unattached(_)) && has_endpoint;
+        if is_rediscovered { Report::Leader(leader) } else { Report::KnownLeader }
     }
 
     /// Switches to the leader endpoint that another node has reported. A prospective member always switches. A follower
@@ -112,10 +123,11 @@ impl Raft {
     /// Writes `quorum-state` if the election state has changed.
     pub(super) fn persist_quorum_state(&mut self, effects: &mut Effects) {
         let previous = self.persisted_state.as_ref();
+
         // A joining member writes this file before it has read `kraft.version` from the log, so the file's version may
         // have to increase later. The version never decreases.
         let data_version =
-            i16::from(self.voters.latest().kraft_version() > 0).max(previous.map_or(0, |f| f.data_version));
+            i16::from(self.voters.latest().kraft_version() > 0).max(previous.map_or(0, |state| state.data_version));
         let next = QuorumState {
             leader_epoch: self.leader_and_epoch.epoch,
             leader: self.leader_and_epoch.leader,
@@ -124,11 +136,16 @@ impl Raft {
             recovering: self.recovery.as_ref().map(|recovery| recovery.lost_end),
         };
 
-        if previous != Some(&next) {
-            self.persisted_file = next.to_json(&self.voter_ids().collect::<Vec<_>>());
-            self.persisted_state = Some(next);
-            self.write_quorum_state(effects);
+        if previous == Some(&next) {
+            return;
         }
+        if let Some(previous) = previous {
+            assert!(next.may_follow(previous), "the election state has regressed from {previous:?} to {next:?}");
+        }
+
+        self.persisted_file = next.to_json(&self.voter_ids().collect::<Vec<_>>());
+        self.persisted_state = Some(next);
+        self.write_quorum_state(effects);
     }
 
     pub(super) fn write_quorum_state(&mut self, effects: &mut Effects) {

@@ -54,18 +54,24 @@ impl Raft {
         if self.serve_salvage(request, body, position.log_end, effects) {
             return;
         }
-        if let Err(code) = self.check_leader_epoch(position.epoch) {
-            return self.send_fetch_response(request, FetchResult::Error(code));
-        }
 
+        match self.check_leader_epoch(position.epoch) {
+            Ok(()) => self.serve_fetch(now, request, position, effects),
+            Err(code) => self.send_fetch_response(request, FetchResult::Error(code)),
+        }
+    }
+
+    /// Serves a valid fetch as the leader. Unless the replica must first truncate or load a snapshot, the fetch is
+    /// parked, and completes at once if there is something to return.
+    fn serve_fetch(&mut self, now: Now, request: RequestId, position: FetchPosition, effects: &mut Effects) {
         if let Some(replica) = position.replica {
             self.record_contact(now, replica);
         } else if let Some(node) = position.stalled_node {
             self.record_hung_disk(now, node);
         }
 
-        let epoch_start = if let Role::Leader(leader) = &self.role { leader.epoch_start } else { Offset::ZERO };
-        let own = (self.leader_and_epoch.epoch, epoch_start);
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
+        let own = (self.leader_and_epoch.epoch, leader.epoch_start);
         match self.log.compare(position.log_end, own, self.snapshots.newest()) {
             LogComparison::Prefix => {}
             LogComparison::Diverging(epoch, end_offset) => {
@@ -75,9 +81,7 @@ impl Raft {
         }
 
         let deadline = now.mono.plus_ms(position.max_wait_ms.into());
-        if let Role::Leader(leader) = &mut self.role {
-            leader.parked.push(ParkedFetch { request, position, deadline });
-        }
+        leader.parked.push(ParkedFetch { request, position, deadline });
 
         match position.replica {
             Some(replica) => self.record_progress(now, replica, position.log_end.offset, effects),
@@ -149,7 +153,9 @@ impl Raft {
         from: Offset,
         loaded: Result<Bytes, StorageError>,
     ) -> Result<(), Fatal> {
-        if let Some(Err(code)) = epoch.map(|epoch| self.check_leader_epoch(epoch)) {
+        if let Some(epoch) = epoch
+            && let Err(code) = self.check_leader_epoch(epoch)
+        {
             self.send_fetch_response(request, FetchResult::Error(code));
             return Ok(());
         }
@@ -191,20 +197,12 @@ impl Raft {
         let part = messages::parse_fetch_snapshot_request(body);
         let (id, position, epoch) = part.unwrap_or((SnapshotId { end_offset: Offset::ZERO, epoch: 0 }, 0, 0));
 
-        // Accept a request for an older snapshot too. The previous snapshot is retained for replicas that are still
-        // downloading it.
-        let is_known = self.snapshots.newest().is_some_and(|newest| id.end_offset <= newest.end_offset);
-        let error_code = if part.is_none() {
-            Some(ErrorCode::UnknownTopicOrPartition)
-        } else if let Err(code) = self.check_leader_epoch(epoch) {
-            Some(code)
-        } else if !is_known {
-            Some(ErrorCode::SnapshotNotFound)
+        let checked = if part.is_some() {
+            self.check_snapshot_request(id, epoch)
         } else {
-            None
+            Err(ErrorCode::UnknownTopicOrPartition)
         };
-
-        if let Some(code) = error_code {
+        if let Err(code) = checked {
             let response = messages::build_fetch_snapshot_response(Err(code), id, &self.leader_and_epoch);
             self.responses.push((request, response.into()));
             return;
@@ -215,10 +213,20 @@ impl Raft {
         }
         self.snapshots.reads.push_back((request, id, position));
 
-        let end_offset = id.end_offset;
-        let epoch = id.epoch;
+        let SnapshotId { end_offset, epoch } = id;
         let max_bytes = FETCH_BYTES.unsigned_abs();
         effects.push(Effect::Disk(DiskJob::ReadSnapshot { end_offset, epoch, position, max_bytes }));
+    }
+
+    /// Checks that this member leads in `epoch`, and may have the snapshot.
+    fn check_snapshot_request(&self, id: SnapshotId, epoch: i32) -> Result<(), ErrorCode> {
+        self.check_leader_epoch(epoch)?;
+
+        // The previous snapshot is retained for replicas that are still downloading it.
+        match self.snapshots.newest() {
+            Some(newest) if id.end_offset <= newest.end_offset => Ok(()),
+            Some(_) | None => Err(ErrorCode::SnapshotNotFound),
+        }
     }
 
     /// Responds to a FetchSnapshot request once its chunk has been read. Reads complete in request order.

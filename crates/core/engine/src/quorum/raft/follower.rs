@@ -26,7 +26,7 @@ use super::keep_alive::KeepAlive;
 use super::messages::{self, FetchPosition, FetchResult, MAX_WAIT_MS};
 use super::peers::RequestState;
 use super::unattached::Unattached;
-use super::{Fatal, Raft, Role, batches, voters};
+use super::{Fatal, Raft, Role, batches};
 use crate::interface::effect::Effects;
 use crate::interface::peer::{CallId, Endpoint};
 use crate::primitives::coverage;
@@ -113,8 +113,7 @@ impl Raft {
         self.dead_leader = self.dead_leader.filter(|dead| *dead == leader);
 
         let is_same_leader = self.leader_and_epoch.leader == Some(leader);
-        let previous = self.leader_and_epoch.endpoint.take();
-        let known = if is_same_leader { previous } else { None };
+        let known = if is_same_leader { self.leader_and_epoch.endpoint.take() } else { None };
         self.leader_and_epoch.leader = Some(leader);
         self.leader_and_epoch.endpoint = endpoint.or(known).or_else(|| self.endpoint_of(leader));
 
@@ -133,9 +132,14 @@ impl Raft {
                 let fetch_state =
                     if self.may_fetch() { FetchState::Due(now.mono) } else { FetchState::Writing(end_offset) };
                 let voter_request = self.initial_voter_request(now);
-                let has_fetched = false;
-                let keep_alive = None;
-                Role::Follower(Follower { endpoint, deadline, has_fetched, fetch_state, keep_alive, voter_request })
+                Role::Follower(Follower {
+                    endpoint,
+                    deadline,
+                    has_fetched: false,
+                    fetch_state,
+                    keep_alive: None,
+                    voter_request,
+                })
             }
             None => Role::Unattached(Unattached::new(deadline, now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms))),
         };
@@ -144,7 +148,8 @@ impl Raft {
 
     pub(super) fn tick_follower(&mut self, now: Now, effects: &mut Effects) {
         let Role::Follower(follower) = &self.role else { unreachable!("the caller is a follower") };
-        if follower.next_deadline().is_some() && follower.deadline <= now.mono {
+        let is_timeout_suspended = matches!(follower.fetch_state, FetchState::PersistingSnapshot(..));
+        if follower.deadline <= now.mono && !is_timeout_suspended {
             return self.on_fetch_timeout(now, effects);
         }
 
@@ -161,11 +166,10 @@ impl Raft {
     /// Handles a refused connection to the leader. This member assumes that the leader's process has died. The voters
     /// skip the fetch timeout and start elections one after another, in order of node id.
     pub(super) fn on_leader_connection_refused(&mut self, now: Now, id: CallId) {
-        let me = self.me();
         let leader = self.leader_and_epoch.leader;
-        let has_lower_id = |voter: &&voters::Voter| voter.key.id < me.id && Some(voter.key.id) != leader;
-        let rank = self.voters.current().iter().filter(has_lower_id).count();
+        let rank = self.voter_ids().filter(|voter| *voter < self.setup.node && Some(*voter) != leader).count();
         let election_at = now.mono.plus_ms(i64::try_from(rank).unwrap_or(0) * ELECTION_STAGGER_MS);
+
         if let Role::Follower(follower) = &mut self.role
             && matches!(follower.fetch_state, FetchState::Sent(sent) if sent == id)
         {
@@ -200,8 +204,12 @@ impl Raft {
         // Cap `max_wait_ms`, so that the leader responds before the fetch timeout or the request timeout expires.
         let shortest_ms = self.setup.timeouts.fetch_ms.min(self.setup.timeouts.request_ms);
         let max_wait_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
+
+        // The leader counts a fetch with a replica id toward the majority.
+        let may_acknowledge = self.is_trusted_in(self.epoch()) && !self.disk.is_stalled;
+
         FetchPosition {
-            replica: (self.is_trusted_in(self.epoch()) && !self.disk.is_stalled).then_some(self.me()),
+            replica: may_acknowledge.then_some(self.me()),
             stalled_node: self.disk.is_stalled.then_some(self.setup.node),
             epoch: self.leader_and_epoch.epoch,
             log_end: self.log.end(),
@@ -235,70 +243,79 @@ impl Raft {
             return Ok(());
         }
 
-        let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
-        let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         let Role::Follower(follower) = &mut self.role else { return Ok(()) };
         if !matches!(follower.fetch_state, FetchState::Sent(sent) if sent == id) {
             return Ok(());
         }
 
+        let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         follower.fetch_state = FetchState::Due(retry_at);
         let Some((result, leader_high_watermark)) = response.and_then(messages::parse_fetch_response) else {
             return Ok(());
         };
 
-        if let FetchResult::Error(code) = result {
-            if code == ErrorCode::InconsistentClusterId && !self.has_other_endpoints() {
-                return Err(Fatal(format!(
-                    "the quorum leader does not belong to cluster {}: check controller.quorum.bootstrap.servers and \
-                     the cluster id that the log directories were formatted with",
-                    self.setup.cluster_id
-                )));
-            }
-
-            if code == ErrorCode::NotLeaderOrFollower {
-                self.on_leader_resigned(now);
-            }
-
-            return Ok(());
+        if !matches!(result, FetchResult::Error(_)) {
+            follower.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
+            follower.has_fetched = true;
+            follower.fetch_state = FetchState::Due(now.mono);
+            self.speed.leaderless_epochs = 0;
         }
 
-        follower.deadline = deadline;
-        follower.has_fetched = true;
-        follower.fetch_state = FetchState::Due(now.mono);
-        self.speed.leaderless_epochs = 0;
-
         match result {
-            FetchResult::Records(mut records) => {
-                if let Some(limit) = self.append_limit(leader_high_watermark)
-                    && let Some(bytes) = records.in_memory().filter(|bytes| !bytes.is_empty())
-                {
-                    records = Records::Memory(batches::batches_below(bytes, limit));
-                    // The leader would return the uncommitted records again at once.
-                    self.schedule_fetch(retry_at);
-                }
-
-                self.append_fetched(now, &records, effects)?;
-                self.catching_up_to = self.catching_up_to.or(leader_high_watermark);
-
-                // Advance the high watermark only here, where the local log is known to be a prefix of the leader's.
-                let leader_high_watermark = leader_high_watermark.unwrap_or(Offset::ZERO);
-                self.leader_high_watermark = self.leader_high_watermark.max(leader_high_watermark);
-                self.high_watermark = self.high_watermark.max(leader_high_watermark.min(self.log.end_offset()));
-                self.deliver_committed(effects);
-            }
+            FetchResult::Error(code) => return self.on_fetch_error(now, code),
+            FetchResult::Records(records) => self.on_fetched_records(now, records, leader_high_watermark, effects)?,
             FetchResult::Diverging(..) if !self.log.knows_all_epochs() => self.schedule_fetch(retry_at),
             FetchResult::Diverging(epoch, end_offset) => self.truncate_diverging(epoch, end_offset, effects)?,
             FetchResult::Snapshot(id) => {
                 let download = SnapshotDownload { id, bytes: BytesMut::new(), request: RequestState::Due(now.mono) };
-                if let Role::Follower(follower) = &mut self.role {
-                    follower.fetch_state = FetchState::Snapshot(download);
-                }
+                follower.fetch_state = FetchState::Snapshot(download);
             }
-            FetchResult::Error(_) => {}
         }
 
         self.tick_follower(now, effects);
+        Ok(())
+    }
+
+    fn on_fetch_error(&mut self, now: Now, code: ErrorCode) -> Result<(), Fatal> {
+        if code == ErrorCode::InconsistentClusterId && !self.has_other_endpoints() {
+            return Err(Fatal(format!(
+                "the quorum leader does not belong to cluster {}: check controller.quorum.bootstrap.servers and the \
+                 cluster id that the log directories were formatted with",
+                self.setup.cluster_id
+            )));
+        }
+
+        if code == ErrorCode::NotLeaderOrFollower {
+            self.on_leader_resigned(now);
+        }
+        Ok(())
+    }
+
+    /// Appends fetched records, and adopts the leader's high watermark. A follower does that nowhere else, because only
+    /// a response with records, even with none, shows that the local log is a prefix of the leader's.
+    fn on_fetched_records(
+        &mut self,
+        now: Now,
+        mut records: Records,
+        leader_high_watermark: Option<Offset>,
+        effects: &mut Effects,
+    ) -> Result<(), Fatal> {
+        if let Some(limit) = self.append_limit(leader_high_watermark)
+            && let Some(bytes) = records.in_memory().filter(|bytes| !bytes.is_empty())
+        {
+            records = Records::Memory(batches::batches_below(bytes, limit));
+            // The leader would return the uncommitted records again at once.
+            self.schedule_fetch(now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms));
+        }
+        self.append_fetched(now, &records, effects)?;
+
+        if let Some(committed_end) = leader_high_watermark {
+            self.catching_up_to.get_or_insert(committed_end);
+            self.leader_high_watermark = self.leader_high_watermark.max(committed_end);
+            self.high_watermark = self.high_watermark.max(committed_end.min(self.log.end_offset()));
+        }
+
+        self.deliver_committed(effects);
         Ok(())
     }
 

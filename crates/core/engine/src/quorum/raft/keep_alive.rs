@@ -5,7 +5,6 @@
 //! help, because votes need flushes too. The follower therefore repeats its previous fetch, which acknowledges nothing
 //! new, and discards the records in the response.
 
-use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::FetchResponse;
 
 use super::log_end::LogEnd;

@@ -87,7 +87,9 @@ impl Progress {
         self.end_offset = Some(end_offset);
         if end_offset >= leader_end {
             self.caught_up_at = Some(now);
-        } else if let Some((at, _)) = self.last_fetch.filter(|(_, previous_end)| end_offset >= *previous_end) {
+        } else if let Some((at, previous_end)) = self.last_fetch
+            && end_offset >= previous_end
+        {
             self.caught_up_at = Some(at);
         }
 
@@ -106,22 +108,23 @@ impl Leader {
 
     /// Returns when the check-quorum timeout expires, or `None` if the leader is a majority by itself.
     fn check_quorum_deadline(&self, needed: usize) -> Option<Mono> {
-        let mut seen: Vec<Mono> = self
-            .replicas
-            .values()
-            .filter(|replica| replica.begin_epoch_request.is_some())
-            .map(|replica| replica.last_contact)
-            .collect();
-        seen.sort_unstable_by(|a, b| b.cmp(a));
-
-        let majority_seen_at = seen.get(needed.checked_sub(1)?)?;
+        let voters = self.replicas.values().filter(|replica| replica.is_voter());
+        let majority_seen_at = reached_by(voters.map(|voter| voter.last_contact).collect(), needed)?;
         Some(majority_seen_at.plus_ms(self.check_quorum_timeout_ms).max(self.no_quorum_check_before))
+    }
+
+    /// Returns the end of the records that another voter has acknowledged in this epoch.
+    fn acknowledged_end(&self, voter: ReplicaKey) -> Offset {
+        let replica = self.replicas.iter().find(|(key, _)| voter.matches(**key));
+        replica.and_then(|(_, progress)| progress.end_offset).unwrap_or(Offset::ZERO)
     }
 }
 
 impl Raft {
     /// Becomes the leader and appends the LeaderChange record. In a new quorum, also appends the initial voter set.
     pub(super) fn become_leader(&mut self, now: Now, granting: impl Iterator<Item = NodeId>, effects: &mut Effects) {
+        assert_eq!(self.leader_and_epoch.leader, None, "epoch {} already has a leader", self.epoch());
+
         let me = self.me();
         let current = self.voters.current().to_vec();
         self.leader_and_epoch.leader = Some(self.setup.node);
@@ -161,8 +164,7 @@ impl Raft {
         let has_lost_quorum = leader.check_quorum_deadline(needed).is_some_and(|at| at <= now.mono);
 
         leader.replicas.retain(|_, replica| {
-            replica.begin_epoch_request.is_some()
-                || now.mono < replica.last_contact.plus_ms(OBSERVER_SESSION_TIMEOUT_MS)
+            replica.is_voter() || now.mono < replica.last_contact.plus_ms(OBSERVER_SESSION_TIMEOUT_MS)
         });
 
         if has_lost_quorum || self.must_resign() {
@@ -197,24 +199,27 @@ impl Raft {
     pub(super) fn update_voter_states(&mut self, now: Now) {
         let me = self.me();
         let Role::Leader(leader) = &mut self.role else { return };
-
         let voters = self.voters.current();
+
         // The keys of static voters have no directory ids, but the upgrade to `kraft.version` 1 adds them. Move each
         // voter's progress from its old key to its new key.
-        let named = |key: ReplicaKey| voters.iter().find(|voter| key.matches(voter.key)).map_or(key, |voter| voter.key);
-        leader.replicas = core::mem::take(&mut leader.replicas).into_iter().map(|(key, it)| (named(key), it)).collect();
+        for (old_key, progress) in core::mem::take(&mut leader.replicas) {
+            let voter = voters.iter().find(|voter| old_key.matches(voter.key));
+            leader.replicas.insert(voter.map_or(old_key, |voter| voter.key), progress);
+        }
 
+        // Promote observers, and demote former voters.
         for (key, replica) in &mut leader.replicas {
-            match voters.iter().any(|voter| voter.key.matches(*key)) {
-                true if replica.begin_epoch_request.is_none() => {
-                    replica.begin_epoch_request = Some(RequestState::Due(now.mono));
-                    replica.last_contact = now.mono;
-                }
-                true => {}
-                false => replica.begin_epoch_request = None,
+            let is_listed = voters.iter().any(|voter| voter.key.matches(*key));
+            if !is_listed {
+                replica.begin_epoch_request = None;
+            } else if !replica.is_voter() {
+                replica.begin_epoch_request = Some(RequestState::Due(now.mono));
+                replica.last_contact = now.mono;
             }
         }
 
+        // Start to track the voters that have never fetched.
         for voter in voters.iter().filter(|voter| !voter.key.matches(me)) {
             if !leader.replicas.keys().any(|key| voter.key.matches(*key)) {
                 leader.replicas.insert(voter.key, Progress::new(now.mono, Some(RequestState::Due(now.mono))));
@@ -261,8 +266,9 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
         if let Some((_, progress)) = leader.replicas.iter_mut().find(|(known, _)| known.matches(replica)) {
             progress.last_contact = now.mono;
-            let silent_at = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
-            progress.begin_epoch_request = progress.begin_epoch_request.map(|_| RequestState::Due(silent_at));
+            if let Some(request) = &mut progress.begin_epoch_request {
+                *request = RequestState::Due(now.mono.plus_ms(self.setup.timeouts.fetch_ms));
+            }
         }
     }
 
@@ -276,6 +282,7 @@ impl Raft {
         let progress = leader.replicas.entry(known).or_insert(Progress::new(now.mono, None));
         progress.last_contact = now.mono;
         progress.record_fetch(now.mono, end_offset, leader_end);
+
         self.maybe_add_new_voter(now, effects);
         self.advance_high_watermark(effects);
     }
@@ -351,31 +358,16 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if self.high_watermark > leader.epoch_start)
     }
 
-    /// Advances the high watermark to the offset that a majority of the voters has flushed.
-    ///
-    /// Records of earlier epochs commit only together with a record of this epoch; otherwise a later leader might lack
-    /// them. A sole voter is exempt from this rule, because no other node can become the leader. For records of this
-    /// epoch, the leader counts itself toward the majority only once the epoch is persisted in `quorum-state`.
+    /// Commits the records that a majority of the voters has flushed, and completes what has waited for them. Does
+    /// nothing unless this member is the leader.
     pub(super) fn advance_high_watermark(&mut self, effects: &mut Effects) {
-        let me = self.me();
-        let majority = self.majority();
         let Role::Leader(leader) = &self.role else { return };
+        let reached = self.majority_end(leader);
 
-        let durable = self.log.flushed_offset();
-        let own = if self.pending_state_writes == 0 { durable } else { durable.min(leader.epoch_start) };
-        let end_of = |voter: &voters::Voter| {
-            if voter.key.matches(me) {
-                return own;
-            }
-            let replica = leader.replicas.iter().find(|(key, _)| voter.key.matches(**key));
-            replica.and_then(|(_, progress)| progress.end_offset).unwrap_or(Offset::ZERO)
-        };
-
-        let mut ends: Vec<Offset> = self.voters.current().iter().map(end_of).collect();
-        ends.sort_unstable_by(|a, b| b.cmp(a));
-
-        let reached = ends.get(majority - 1).copied().unwrap_or(Offset::ZERO);
-        if reached > self.high_watermark && (reached > leader.epoch_start || self.is_own_majority()) {
+        // Records of earlier epochs commit only together with a record of this epoch; otherwise a later leader might
+        // lack them (Raft paper, section 5.4.2). A sole voter is exempt, because no other node can become the leader.
+        let may_commit = reached > leader.epoch_start || self.is_own_majority();
+        if may_commit && reached > self.high_watermark {
             self.high_watermark = reached;
             self.speed.leaderless_epochs = 0;
         }
@@ -383,6 +375,21 @@ impl Raft {
         self.complete_fetches(effects);
         self.deliver_committed(effects);
         self.finish_change();
+    }
+
+    /// Returns the end of the records that a majority of the voters has flushed.
+    fn majority_end(&self, leader: &Leader) -> Offset {
+        // For records of this epoch, the leader counts itself only once the epoch is persisted in `quorum-state`.
+        let flushed = self.log.flushed_offset();
+        let own_end = if self.pending_state_writes == 0 { flushed } else { flushed.min(leader.epoch_start) };
+
+        let me = self.me();
+        let mut ends = Vec::new();
+        for voter in self.voters.current() {
+            ends.push(if voter.key.matches(me) { own_end } else { leader.acknowledged_end(voter.key) });
+        }
+
+        reached_by(ends, self.majority()).unwrap_or(Offset::ZERO)
     }
 
     /// Rolls back the append that failed on a full disk, and all later ones.
@@ -406,4 +413,10 @@ impl Raft {
         }
         Ok(())
     }
+}
+
+/// Returns the highest value that at least `count` of the `values` have reached, or `None` if `count` is 0 or too high.
+fn reached_by<T: Ord + Copy>(mut values: Vec<T>, count: usize) -> Option<T> {
+    values.sort_unstable_by(|a, b| b.cmp(a));
+    values.get(count.checked_sub(1)?).copied()
 }

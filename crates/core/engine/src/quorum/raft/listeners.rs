@@ -35,13 +35,10 @@ impl Raft {
         macro_rules! translate {
             ($body:ident) => {
                 $body.node_endpoints.retain_mut(|node| {
-                    let found = self.endpoint_on(node.node_id, &listener);
-                    found
-                        .map(|it| {
-                            node.host = it.host;
-                            node.port = From::from(it.port);
-                        })
-                        .is_some()
+                    let Some(endpoint) = self.endpoint_on(node.node_id, &listener) else { return false };
+                    node.host = endpoint.host;
+                    node.port = From::from(endpoint.port);
+                    true
                 })
             };
         }

@@ -13,7 +13,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
     CleanupPolicy, DerivedState, DiskJob, LogConfig, LogId, LogOpen, LogState, LogWrite, MetadataRebuild, PendingBatch,
 };
-use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
+use ottla_protocol::records::{BatchBuilder, BatchView, batches};
 
 use super::log_end::LogEnd;
 use super::{AppendError, Fatal};
@@ -50,6 +50,13 @@ pub(super) enum LogComparison {
 }
 
 /// `__cluster_metadata-0` on this node.
+///
+/// An offset is first *assigned* (below `end_offset`), then *written*, and then *flushed*. The log is *stable* unless a
+/// truncation or a rollback is pending. It accepts the leader's appends and flushes only while it is stable, and no
+/// appends once it is *offline*, which is final.
+///
+/// Invariants: `written_offset <= end_offset` and `flushed_offset <= end_offset`, and at most one flush is in flight.
+/// The storage reports truncations in the order of `pending_truncations`, and reads in the order of `loads`.
 #[derive(Debug)]
 pub(super) struct MetadataLog {
     config: MetadataLogConfig,
@@ -150,8 +157,7 @@ impl MetadataLog {
     /// snapshot's epoch. A log that starts after that offset is also consistent.
     pub(super) fn matches_snapshot(&self, snapshot: SnapshotId) -> bool {
         let last = Offset::new(snapshot.end_offset.get() - 1);
-        last < self.start_offset
-            || self.derived.with_epochs(|epochs| epochs.epoch_at(last)) == Some(LeaderEpoch::new(snapshot.epoch))
+        last < self.start_offset || self.epoch_at(last) == Some(LeaderEpoch::new(snapshot.epoch))
     }
 
     /// Initializes the offsets and epochs from the opened log.
@@ -259,27 +265,40 @@ impl MetadataLog {
     pub(super) fn check_loaded(&self, from: Offset, bytes: &[u8]) -> Result<(), String> {
         let mut next = from;
         for view in batches(bytes) {
-            let epoch = self.derived.with_epochs(|epochs| epochs.epoch_at(next));
-            let header = view.ok().filter(|view| view.check_crc().is_ok()).map(|view| *view.header());
-
-            let is_next =
-                |it: &BatchHeader| it.base_offset == next || (it.base_offset..it.next_offset()).contains(&from);
-            let header = header.filter(|it| is_next(it) && (epoch.is_none() || it.leader_epoch == epoch));
-            next = header
-                .ok_or_else(|| format!("the batch at offset {next} of {METADATA_TOPIC}-0 is corrupt"))?
-                .next_offset();
+            match view {
+                Ok(view) if self.is_intact(&view, from, next) => next = view.header().next_offset(),
+                Ok(_) | Err(_) => return Err(format!("the batch at offset {next} of {METADATA_TOPIC}-0 is corrupt")),
+            }
         }
 
         Ok(())
     }
 
+    /// Returns whether `view` is the batch that a read from `from` must have at offset `next`. The CRC covers neither
+    /// the base offset nor the leader epoch.
+    fn is_intact(&self, view: &BatchView<'_>, from: Offset, next: Offset) -> bool {
+        let header = view.header();
+        let has_offset = header.base_offset == next || (header.base_offset..header.next_offset()).contains(&from);
+        let has_epoch = self.epoch_at(next).is_none_or(|epoch| header.leader_epoch == Some(epoch));
+        has_offset && has_epoch && view.check_crc().is_ok()
+    }
+
+    /// Returns the epoch of the written record at `offset`.
+    fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
+        self.derived.with_epochs(|epochs| epochs.epoch_at(offset))
+    }
+
     /// Returns whether this log has written records that continue a log with this last epoch and end offset.
-    pub(super) fn continues(&self, LogEnd { epoch, offset: end_offset }: LogEnd) -> bool {
-        let last = self.derived.with_epochs(|epochs| epochs.epoch_at(Offset::new(end_offset.get() - 1)));
-        let is_same_epoch =
-            |offset| self.derived.with_epochs(|it| it.epoch_at(offset)) == Some(LeaderEpoch::new(epoch));
-        let matches = end_offset == Offset::ZERO || last == Some(LeaderEpoch::new(epoch)) || is_same_epoch(end_offset);
-        matches && self.is_stable() && (self.start_offset..self.written_offset).contains(&end_offset)
+    pub(super) fn continues(&self, other: LogEnd) -> bool {
+        if !self.is_stable() || !(self.start_offset..self.written_offset).contains(&other.offset) {
+            return false;
+        }
+
+        // An epoch has one leader. So the logs agree if this one has that epoch on either side of the other's end.
+        let epoch = Some(LeaderEpoch::new(other.epoch));
+        other.offset == Offset::ZERO
+            || self.epoch_at(Offset::new(other.offset.get() - 1)) == epoch
+            || self.epoch_at(other.offset) == epoch
     }
 
     /// Keeps batches that were read at startup or appended in memory, until [`Self::release`].
@@ -381,36 +400,43 @@ impl MetadataLog {
 
     /// Compares a replica's last epoch and log end offset with this log. `own` is this leader's epoch and its start
     /// offset.
-    pub(super) fn compare(
-        &self,
-        LogEnd { epoch, offset: end_offset }: LogEnd,
-        own: (i32, Offset),
-        newest: Option<SnapshotId>,
-    ) -> LogComparison {
-        let is_at = |id: SnapshotId| (id.epoch, id.end_offset) == (epoch, end_offset);
-        let is_start_known = end_offset == Offset::ZERO || self.trimmed_to.is_some_and(is_at);
-        if (end_offset == self.start_offset && is_start_known) || newest.is_some_and(is_at) {
+    pub(super) fn compare(&self, replica: LogEnd, own: (i32, Offset), newest: Option<SnapshotId>) -> LogComparison {
+        if self.is_known_boundary(replica, newest) {
             return LogComparison::Prefix;
         }
 
-        let (first, found) = self.derived.with_epochs(|epochs| {
-            let epochs = epochs.as_leader(LeaderEpoch::new(own.0), own.1, self.end_offset);
-            let first = epochs.entries().first().map_or(0, |(first, _)| first.get());
-            (first, epochs.end_offset_for(LeaderEpoch::new(epoch), self.end_offset))
+        let (own_epoch, epoch_start) = own;
+        let (first_epoch, shared) = self.derived.with_epochs(|epochs| {
+            let epochs = epochs.as_leader(LeaderEpoch::new(own_epoch), epoch_start, self.end_offset);
+            let first_epoch = epochs.entries().first().map_or(0, |(first, _)| first.get());
+            (first_epoch, epochs.end_offset_for(LeaderEpoch::new(replica.epoch), self.end_offset))
         });
 
         // A replica whose last epoch precedes this log's first retained epoch also needs a snapshot, because the end
         // offsets of earlier epochs are no longer known.
-        let needs_snapshot = self.start_offset > Offset::ZERO && (end_offset < self.start_offset || epoch < first);
-        if needs_snapshot && let Some(id) = newest {
+        let ends_before_log = replica.offset < self.start_offset || replica.epoch < first_epoch;
+        if ends_before_log
+            && self.start_offset > Offset::ZERO
+            && let Some(id) = newest
+        {
             return LogComparison::NeedsSnapshot(id);
         }
 
-        match found {
-            Some(found) if found.leader_epoch.get() == epoch && end_offset <= found.end_offset => LogComparison::Prefix,
-            Some(found) => LogComparison::Diverging(found.leader_epoch.get(), found.end_offset),
-            None => LogComparison::Diverging(0, Offset::ZERO),
+        let Some(shared) = shared else { return LogComparison::Diverging(0, Offset::ZERO) };
+        if shared.leader_epoch.get() == replica.epoch && replica.offset <= shared.end_offset {
+            LogComparison::Prefix
+        } else {
+            LogComparison::Diverging(shared.leader_epoch.get(), shared.end_offset)
         }
+    }
+
+    /// Returns whether a replica ends exactly at the newest snapshot or at the start of this log. The epoch cache may
+    /// no longer cover the record before such an offset, but the snapshot's id has its epoch.
+    fn is_known_boundary(&self, replica: LogEnd, newest: Option<SnapshotId>) -> bool {
+        let replica_id = Some(SnapshotId { end_offset: replica.offset, epoch: replica.epoch });
+        let is_at_log_start =
+            replica.offset == self.start_offset && (replica.offset == Offset::ZERO || self.trimmed_to == replica_id);
+        is_at_log_start || newest == replica_id
     }
 
     /// Returns the offset to truncate to, given the diverging epoch and end offset from the leader.
@@ -442,7 +468,9 @@ impl MetadataLog {
 
         self.written_offset = at;
         self.flushed_offset = at;
-        self.flush_limit = self.flush_limit.map(|_| at);
+        if let Some(limit) = &mut self.flush_limit {
+            *limit = at;
+        }
         self.in_memory.clear();
         self.pending_truncations.push_back(at);
         effects.push(Effect::Disk(DiskJob::TruncateFully(LogId::METADATA, at)));
@@ -458,8 +486,7 @@ impl MetadataLog {
     fn set_end_offset(&mut self, end_offset: Offset) {
         if end_offset < self.end_offset {
             let last = Offset::new(end_offset.get() - 1);
-            let epoch = self.derived.with_epochs(|epochs| epochs.epoch_at(last));
-            self.last_epoch = epoch.map_or(self.epoch_before, LeaderEpoch::get);
+            self.last_epoch = self.epoch_at(last).map_or(self.epoch_before, LeaderEpoch::get);
         }
 
         self.end_offset = end_offset;
@@ -492,19 +519,18 @@ impl MetadataLog {
     pub(super) fn on_truncated(&mut self, state: &LogState) -> Result<(), Fatal> {
         self.derived = state.derived.clone();
 
-        let known = self.pending_truncations.pop_front();
+        let expected = self.pending_truncations.pop_front().unwrap_or(self.end_offset);
         let found = state.log_end_offset;
-        let known = known.unwrap_or(self.end_offset);
 
         // Appends from before the truncation may have been reported after those that replace them were requested.
         self.written_offset = self.written_offset.min(found);
 
-        if found == known {
+        if found == expected {
             return Ok(());
         }
 
         Err(Fatal(format!(
-            "{METADATA_TOPIC}-0 ends at offset {found} after a truncation or a failed append, expected {known}"
+            "{METADATA_TOPIC}-0 ends at offset {found} after a truncation or a failed append, expected {expected}"
         )))
     }
 }

@@ -73,7 +73,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
-use ottla_protocol::log::{DiskReport, LogId, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind};
+use ottla_protocol::log::{
+    DiskReport, FlushReport, LogId, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind,
+};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use crate::interface::effect::Effects;
@@ -179,7 +181,15 @@ enum Role {
     Resigned(Resigned),
 }
 
-/// One member of the quorum.
+/// One member of the quorum. The [module's table](self) has its roles and their transitions.
+///
+/// Invariants:
+///
+/// - The epoch never decreases, and a vote never changes within its epoch.
+/// - A member leads at most once per epoch.
+/// - No vote and no request of a new epoch leaves the node before `quorum-state` has it.
+/// - The log is never truncated below `high_watermark`. A leader that asks for that stops the node with [`Fatal`].
+/// - At most one voter change is uncommitted.
 #[derive(Debug)]
 pub struct Raft {
     setup: RaftSetup,
@@ -327,61 +337,19 @@ impl Raft {
             DiskReport::RecordsLoaded(_, report) => self.on_loaded(now, report, effects)?,
             DiskReport::QuorumStateWritten(report) => {
                 report.map_err(storage_error)?;
-                self.pending_state_writes -= 1;
-                self.disk.is_stalled = false;
-                self.on_state_written(now);
-                self.on_repaired(MetadataFile::QuorumState);
-                self.open_log(effects);
-                self.advance_high_watermark(effects);
+                self.on_quorum_state_written(now, effects);
             }
-            DiskReport::Appended(_, Err(full))
-                if full.kind == StorageErrorKind::Full
-                    && self.other_voters_needed() == 0
-                    && self.has_committed_in_epoch() =>
-            {
-                self.on_no_space(now, full, effects);
-            }
-            DiskReport::Appended(_, Err(full)) if full.kind == StorageErrorKind::Full && !self.is_leader() => {
-                self.on_follower_no_space(now, effects);
-            }
-            DiskReport::Appended(_, Err(full))
-                if full.kind == StorageErrorKind::Full && self.other_voters_needed() > 0 =>
-            {
-                // Resign, because another voter may have space. The backoff avoids an election loop if all disks are
-                // full.
-                self.on_no_space(now, full, effects);
-                self.no_election_before = now.mono.plus_ms(NO_SPACE_BACKOFF_MS);
-                self.resign(now, effects);
-            }
-            DiskReport::Appended(_, report) => {
-                self.log.on_appended(report.map_err(storage_error)?.log_end_offset);
-                self.on_log_written(now, effects);
-                // The followers flush the records while this leader does (Raft thesis, section 10.2.1).
-                if self.is_leader() {
-                    self.complete_fetches(effects);
-                }
-            }
-            DiskReport::Flushed(_, report) => {
-                self.log.on_flushed(match report {
-                    // The flush overlapped with a rebuild, which closes the log for a moment. It is requested again.
-                    Err(error) if error.kind == StorageErrorKind::Missing => Offset::ZERO,
-                    report => report.map_err(storage_error)?.up_to,
-                });
-
-                self.on_log_written(now, effects);
-                self.advance_high_watermark(effects);
-            }
+            DiskReport::Appended(_, Ok(report)) => self.on_appended(now, report.log_end_offset, effects),
+            DiskReport::Appended(_, Err(error)) => self.on_append_failed(now, error, effects)?,
+            DiskReport::Flushed(_, report) => self.on_flushed(now, report, effects)?,
             DiskReport::SnapshotWritten(end_offset, report) if self.snapshots.is_being_written(end_offset) => {
                 match report {
-                    Err(full) if full.kind == StorageErrorKind::Full => {
-                        self.snapshots.postpone(now, self.needs_snapshot_for_repair())
-                    }
-                    report => {
-                        report.map_err(storage_error)?;
-                        self.on_snapshot_written(now, effects);
-                    }
+                    Ok(()) => self.on_snapshot_written(now, effects),
+                    Err(error) if error.kind == StorageErrorKind::Full => self.postpone_snapshot(now),
+                    Err(error) => return Err(storage_error(error)),
                 }
             }
+            // This snapshot was downloaded from the leader.
             DiskReport::SnapshotWritten(end_offset, report) => {
                 report.map_err(storage_error)?;
                 self.on_snapshot_persisted(now, end_offset, effects);
@@ -399,6 +367,73 @@ impl Raft {
         self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
         self.time_state_write(now);
+        Ok(())
+    }
+
+    fn on_quorum_state_written(&mut self, now: Now, effects: &mut Effects) {
+        assert!(
+            self.pending_state_writes > 0,
+            "the storage has reported a write of quorum-state that was not requested"
+        );
+        self.pending_state_writes -= 1;
+        self.disk.is_stalled = false;
+
+        self.on_state_written(now);
+        self.on_repaired(MetadataFile::QuorumState);
+        self.open_log(effects);
+        self.advance_high_watermark(effects);
+    }
+
+    fn on_appended(&mut self, now: Now, log_end_offset: Offset, effects: &mut Effects) {
+        self.log.on_appended(log_end_offset);
+        self.on_log_written(now, effects);
+
+        // The followers flush the records while this leader does (Raft thesis, section 10.2.1).
+        if self.is_leader() {
+            self.complete_fetches(effects);
+        }
+    }
+
+    /// Rolls back the appends after a full disk. Any other error is fatal.
+    fn on_append_failed(&mut self, now: Now, error: StorageError, effects: &mut Effects) -> Result<(), Fatal> {
+        if error.kind != StorageErrorKind::Full {
+            return Err(storage_error(error));
+        }
+
+        if !self.is_leader() {
+            self.on_follower_no_space(now, effects);
+        } else if self.other_voters_needed() > 0 {
+            // Resign, because another voter may have space. The backoff avoids an election loop if all disks are full.
+            self.on_no_space(now, error, effects);
+            self.no_election_before = now.mono.plus_ms(NO_SPACE_BACKOFF_MS);
+            self.resign(now, effects);
+        } else if self.has_committed_in_epoch() {
+            // A sole voter keeps leading, and rejects changes until it has space.
+            self.on_no_space(now, error, effects);
+        } else {
+            // A sole voter cannot even start its epoch.
+            return Err(storage_error(error));
+        }
+
+        Ok(())
+    }
+
+    fn on_flushed(
+        &mut self,
+        now: Now,
+        report: Result<FlushReport, StorageError>,
+        effects: &mut Effects,
+    ) -> Result<(), Fatal> {
+        let up_to = match report {
+            Ok(report) => report.up_to,
+            // The flush overlapped with a rebuild, which closes the log for a moment. It is requested again.
+            Err(error) if error.kind == StorageErrorKind::Missing => Offset::ZERO,
+            Err(error) => return Err(storage_error(error)),
+        };
+
+        self.log.on_flushed(up_to);
+        self.on_log_written(now, effects);
+        self.advance_high_watermark(effects);
         Ok(())
     }
 
@@ -456,7 +491,9 @@ impl Raft {
             self.responses = responses.extract_if(.., |(_, response)| !self.may_respond_early(response)).collect();
         }
 
-        responses.iter_mut().for_each(|(request, response)| self.translate_endpoints(*request, response));
+        for (request, response) in &mut responses {
+            self.translate_endpoints(*request, response);
+        }
         responses
     }
 
@@ -579,7 +616,8 @@ impl Raft {
     }
 
     fn mark_caught_up(&mut self) {
-        if !core::mem::replace(&mut self.has_caught_up, true) {
+        if !self.has_caught_up {
+            self.has_caught_up = true;
             self.events.push_back(RaftEvent::CaughtUp);
         }
     }

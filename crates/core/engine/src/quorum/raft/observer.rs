@@ -4,7 +4,7 @@ use super::{Raft, Role};
 use crate::primitives::time::Now;
 
 impl Raft {
-    /// Restarts the election timer when this member cannot be a candidate. The member continues leader discovery.
+    /// Restarts the election timer of an unattached member, which continues leader discovery.
     pub(super) fn defer_election(&mut self, now: Now) {
         let later = self.random_election_deadline(now);
         if let Role::Unattached(unattached) = &mut self.role {

@@ -24,7 +24,8 @@ use crate::primitives::coverage;
 /// The state of a recovery.
 #[derive(Debug, Default)]
 pub(super) struct Recovery {
-    /// A last epoch and end offset that this member's log had reached, or [`LogEnd::EMPTY`] if no record is known to be lost.
+    /// A last epoch and end offset that this member's log had reached, or [`LogEnd::EMPTY`] if no record is known to be
+    /// lost.
     pub(super) lost_end: LogEnd,
     /// The log end in each other voter's latest Vote request to this incarnation.
     log_ends: OrdMap<NodeId, LogEnd>,
@@ -81,9 +82,9 @@ impl Raft {
             self.founders.insert(candidacy.candidate.id);
         }
 
-        if let Some(recovery) = &mut self.recovery
-            && recovery.log_ends.insert(candidacy.candidate.id, candidacy.log_end).is_none()
-        {
+        let Some(recovery) = &mut self.recovery else { return };
+        let is_first_request = recovery.log_ends.insert(candidacy.candidate.id, candidacy.log_end).is_none();
+        if is_first_request {
             recovery.last_uncertain_epoch = recovery.last_uncertain_epoch.max(candidacy.epoch);
         }
     }

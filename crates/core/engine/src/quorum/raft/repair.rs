@@ -103,22 +103,39 @@ impl Raft {
             return;
         }
 
-        if is_verification_due && self.repair.damaged.is_empty() {
-            let snapshot = self.snapshots.newest().map(|id| (id.end_offset, id.epoch));
-            let quorum_state = self.persisted_file.clone();
-            effects.push(Effect::Disk(DiskJob::VerifyMetadata { snapshot, quorum_state }));
-        } else if is_verification_due {
-            self.schedule_verification(now);
+        if is_verification_due {
+            self.start_verification(now, effects);
         }
 
-        // Wait for the pending appends. If one of them fails on a full disk, the new log must not contain its batch.
-        let is_quiet = self.log.is_stable() && self.log.written_offset() == self.log.end_offset();
-        let is_covered = !self.needs_snapshot_for_repair() && self.snapshot_end() <= self.log.end_offset();
-        let may_rebuild = !self.repair.is_rebuilding && self.repair.rebuild_at.is_none();
-        if self.is_log_damaged() && is_quiet && is_covered && may_rebuild {
+        if self.is_log_damaged() && self.may_rebuild() {
             self.repair.is_rebuilding = true;
             self.log.rebuild_from_memory(self.snapshots.newest(), effects);
         }
+    }
+
+    /// Verifies the files, unless some are already known to be damaged.
+    fn start_verification(&mut self, now: Now, effects: &mut Effects) {
+        if !self.repair.damaged.is_empty() {
+            return self.schedule_verification(now);
+        }
+
+        let snapshot = self.snapshots.newest().map(|id| (id.end_offset, id.epoch));
+        let quorum_state = self.persisted_file.clone();
+        effects.push(Effect::Disk(DiskJob::VerifyMetadata { snapshot, quorum_state }));
+    }
+
+    fn may_rebuild(&self) -> bool {
+        if self.repair.is_rebuilding || self.repair.rebuild_at.is_some() {
+            return false;
+        }
+
+        // Wait for the pending appends. If one of them fails on a full disk, the new log must not contain its batch.
+        if !self.log.is_stable() || self.log.written_offset() != self.log.end_offset() {
+            return false;
+        }
+
+        // The snapshot and the batches in memory must add up to the whole log.
+        !self.needs_snapshot_for_repair() && self.snapshot_end() <= self.log.end_offset()
     }
 
     pub(super) fn on_rebuilt(&mut self, now: Now, report: Result<LogState, StorageError>) -> Result<(), Fatal> {

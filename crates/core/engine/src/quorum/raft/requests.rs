@@ -98,15 +98,7 @@ impl Raft {
             Some(ResponseBody::AddRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
             Some(ResponseBody::RemoveRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
             Some(ResponseBody::UpdateRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
-            Some(_) | None => {
-                self.on_probe_response(now, id, None, effects);
-                self.on_voter_response(now, id, false);
-                self.on_vote_response(now, id, None, effects);
-                self.on_begin_epoch_response(now, id, false);
-                self.on_end_epoch_response(now, id, false);
-                self.on_fetch_response(now, id, None, effects)?;
-                self.on_fetch_snapshot_response(now, id, None, effects)?;
-            }
+            Some(_) | None => self.on_request_failed(now, id, effects)?,
         }
 
         self.tick(now, effects);
@@ -123,43 +115,57 @@ impl Raft {
         self.on_response(now, id, None, effects)
     }
 
+    /// Tells every sender of requests that `id` has failed. Only the one that waits for it reacts.
+    fn on_request_failed(&mut self, now: Now, id: CallId, effects: &mut Effects) -> Result<(), Fatal> {
+        self.on_probe_response(now, id, None, effects);
+        self.on_voter_response(now, id, false);
+        self.on_vote_response(now, id, None, effects);
+        self.on_begin_epoch_response(now, id, false);
+        self.on_end_epoch_response(now, id, false);
+        self.on_fetch_response(now, id, None, effects)?;
+        self.on_fetch_snapshot_response(now, id, None, effects)
+    }
+
     fn on_vote_request(&mut self, now: Now, request: RequestId, body: &VoteRequest, effects: &mut Effects) {
-        let response = match messages::parse_vote_request(body) {
-            None => messages::build_vote_response(ErrorCode::UnknownTopicOrPartition, &self.leader_and_epoch, false),
-            Some((it, _)) if it.epoch < self.leader_and_epoch.epoch => {
-                messages::build_vote_response(ErrorCode::FencedLeaderEpoch, &self.leader_and_epoch, false)
-            }
-            Some((it, _)) if self.is_implausible_epoch(it.epoch) => {
-                messages::build_vote_response(ErrorCode::InvalidRequest, &self.leader_and_epoch, false)
-            }
-            Some((_, directory)) if !self.is_addressed_to_me(body.voter_id, directory) => {
-                messages::build_vote_response(ErrorCode::InvalidVoterKey, &self.leader_and_epoch, false)
-            }
-            Some((candidacy, _)) => {
-                self.maybe_transition(
-                    now,
-                    LeaderAndEpoch { epoch: candidacy.epoch, leader: None, endpoint: None },
-                    effects,
-                );
-                self.observe_candidacy(candidacy, effects);
-
-                let is_granted = self.can_grant_vote(candidacy);
-                if is_granted && !candidacy.is_pre_vote && self.voted.is_none() {
-                    self.voted = Some(candidacy.candidate);
-                    self.reset_election_timeout(now);
-                    self.persist_quorum_state(effects);
-                }
-
-                messages::build_vote_response(ErrorCode::None, &self.leader_and_epoch, is_granted)
-            }
+        let response = match self.vote(now, body, effects) {
+            Ok(is_granted) => messages::build_vote_response(ErrorCode::None, &self.leader_and_epoch, is_granted),
+            Err(code) => messages::build_vote_response(code, &self.leader_and_epoch, false),
         };
         self.responses.push((request, response.into()));
     }
 
-    /// Returns whether `epoch` is too far ahead to result from real elections. Accepting it could exhaust the quorum's
-    /// epochs.
-    const fn is_implausible_epoch(&self, epoch: i32) -> bool {
-        epoch.saturating_sub(self.leader_and_epoch.epoch) > MAX_EPOCH_JUMP
+    /// Adopts the candidate's epoch, and returns whether the vote or pre-vote is granted. A new vote is persisted.
+    fn vote(&mut self, now: Now, body: &VoteRequest, effects: &mut Effects) -> Result<bool, ErrorCode> {
+        let (candidacy, directory) = messages::parse_vote_request(body).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        self.check_request_epoch(candidacy.epoch)?;
+        if !self.is_addressed_to_me(body.voter_id, directory) {
+            return Err(ErrorCode::InvalidVoterKey);
+        }
+
+        self.maybe_transition(now, LeaderAndEpoch { epoch: candidacy.epoch, leader: None, endpoint: None }, effects);
+        self.observe_candidacy(candidacy, effects);
+
+        let is_granted = self.can_grant_vote(candidacy);
+        if is_granted && !candidacy.is_pre_vote && self.voted.is_none() {
+            self.voted = Some(candidacy.candidate);
+            // Give the candidate time to win.
+            self.defer_election(now);
+            self.persist_quorum_state(effects);
+        }
+
+        Ok(is_granted)
+    }
+
+    /// Rejects an epoch that is stale, or too far ahead to result from real elections. Accepting the latter could
+    /// exhaust the quorum's epochs.
+    const fn check_request_epoch(&self, epoch: i32) -> Result<(), ErrorCode> {
+        if epoch < self.epoch() {
+            Err(ErrorCode::FencedLeaderEpoch)
+        } else if epoch.saturating_sub(self.epoch()) > MAX_EPOCH_JUMP {
+            Err(ErrorCode::InvalidRequest)
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns whether a request's voter key matches this replica. A request without a voter id matches.
@@ -174,32 +180,40 @@ impl Raft {
     /// member votes for one candidate per epoch, and casts no new vote once the epoch has a leader. A follower that is
     /// fetching successfully rejects pre-votes. A leader grants neither votes nor pre-votes.
     fn can_grant_vote(&self, candidacy: Candidacy) -> bool {
+        if !self.may_vote_on(candidacy) {
+            return false;
+        }
+
         let is_up_to_date = candidacy.log_end >= self.required_log_end();
-        match &self.role {
-            _ if !self.is_trusted_in(candidacy.epoch.saturating_add(candidacy.is_pre_vote.into())) => false,
-            // An Apache Kafka voter does not notice that its log predates a forced recovery.
-            _ if forced_recovery::is_between_epochs(candidacy.log_end.epoch, candidacy.epoch) => false,
-            // A sole voter has ignored the candidate's epoch, and could still elect itself in it.
-            _ if self.is_only_voter() => false,
-            Role::Starting | Role::Leader(_) => false,
-            Role::Candidate(_) | Role::Resigned(_) if candidacy.is_pre_vote => is_up_to_date,
-            Role::Follower(follower) if candidacy.is_pre_vote => is_up_to_date && !follower.has_fetched,
-            Role::Unattached(_) | Role::Prospective(_) if candidacy.is_pre_vote => is_up_to_date,
-            Role::Unattached(_) | Role::Prospective(_) | Role::Candidate(_) | Role::Follower(_) | Role::Resigned(_) => {
-                match self.voted {
-                    Some(voted) => voted.matches(candidacy.candidate),
-                    None => self.leader_and_epoch.leader.is_none() && is_up_to_date,
-                }
-            }
+        if candidacy.is_pre_vote {
+            let has_live_leader = matches!(&self.role, Role::Follower(follower) if follower.has_fetched);
+            return is_up_to_date && !has_live_leader;
+        }
+
+        match self.voted {
+            Some(voted) => voted.matches(candidacy.candidate),
+            None => is_up_to_date && self.leader_and_epoch.leader.is_none(),
         }
     }
 
-    /// Restarts the election timer after granting a vote, to give the candidate time to win.
-    fn reset_election_timeout(&mut self, now: Now) {
-        let later = self.random_election_deadline(now);
-        if let Role::Unattached(unattached) = &mut self.role {
-            unattached.election_at = later;
+    /// Returns whether this member takes part in the candidate's election at all.
+    fn may_vote_on(&self, candidacy: Candidacy) -> bool {
+        if matches!(self.role, Role::Starting | Role::Leader(_)) {
+            return false;
         }
+
+        // A sole voter has ignored the candidate's epoch, and could still elect itself in it.
+        if self.is_only_voter() {
+            return false;
+        }
+
+        // An Apache Kafka voter does not notice that its log predates a forced recovery.
+        if forced_recovery::is_between_epochs(candidacy.log_end.epoch, candidacy.epoch) {
+            return false;
+        }
+
+        let election_epoch = if candidacy.is_pre_vote { candidacy.epoch.saturating_add(1) } else { candidacy.epoch };
+        self.is_trusted_in(election_epoch)
     }
 
     fn on_begin_epoch_request(
@@ -209,19 +223,25 @@ impl Raft {
         body: &BeginQuorumEpochRequest,
         effects: &mut Effects,
     ) {
-        let code = match messages::parse_begin_epoch(body) {
-            None => ErrorCode::UnknownTopicOrPartition,
-            Some(reported) if reported.epoch < self.leader_and_epoch.epoch => ErrorCode::FencedLeaderEpoch,
-            Some(reported) if self.is_implausible_epoch(reported.epoch) => ErrorCode::InvalidRequest,
-            Some(mut reported) => {
-                if let Some(endpoint) = body.leader_endpoints.iter().find(|it| it.name == self.setup.listener) {
-                    reported.endpoint = Some(Endpoint { host: endpoint.host.clone(), port: endpoint.port });
-                }
-                self.maybe_transition(now, reported, effects);
-                ErrorCode::None
-            }
-        };
+        let code = self.follow_new_leader(now, body, effects).err().unwrap_or(ErrorCode::None);
         self.responses.push((request, messages::build_begin_epoch_response(code, &self.leader_and_epoch).into()));
+    }
+
+    fn follow_new_leader(
+        &mut self,
+        now: Now,
+        body: &BeginQuorumEpochRequest,
+        effects: &mut Effects,
+    ) -> Result<(), ErrorCode> {
+        let mut reported = messages::parse_begin_epoch(body).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        self.check_request_epoch(reported.epoch)?;
+
+        if let Some(endpoint) = body.leader_endpoints.iter().find(|endpoint| endpoint.name == self.setup.listener) {
+            reported.endpoint = Some(Endpoint { host: endpoint.host.clone(), port: endpoint.port });
+        }
+
+        self.maybe_transition(now, reported, effects);
+        Ok(())
     }
 
     fn on_end_epoch_request(
@@ -231,21 +251,26 @@ impl Raft {
         body: &EndQuorumEpochRequest,
         effects: &mut Effects,
     ) {
-        let code = match messages::parse_end_epoch(body) {
-            None => ErrorCode::UnknownTopicOrPartition,
-            Some((reported, _)) if reported.epoch < self.leader_and_epoch.epoch => ErrorCode::FencedLeaderEpoch,
-            Some((reported, _)) if self.is_implausible_epoch(reported.epoch) => ErrorCode::InvalidRequest,
-            Some((reported, candidates)) => {
-                let leader = reported.leader;
-                self.maybe_transition(now, reported, effects);
-
-                if self.leader_and_epoch.leader == leader {
-                    self.schedule_successor_election(now, &candidates);
-                }
-                ErrorCode::None
-            }
-        };
+        let code = self.accept_resignation(now, body, effects).err().unwrap_or(ErrorCode::None);
         self.responses.push((request, messages::build_end_epoch_response(code, &self.leader_and_epoch).into()));
+    }
+
+    fn accept_resignation(
+        &mut self,
+        now: Now,
+        body: &EndQuorumEpochRequest,
+        effects: &mut Effects,
+    ) -> Result<(), ErrorCode> {
+        let (reported, candidates) = messages::parse_end_epoch(body).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        self.check_request_epoch(reported.epoch)?;
+
+        let leader = reported.leader;
+        self.maybe_transition(now, reported, effects);
+        if self.leader_and_epoch.leader == leader {
+            self.schedule_successor_election(now, &candidates);
+        }
+
+        Ok(())
     }
 
     /// Schedules an election after the leader has resigned. The first preferred successor starts immediately, and the

@@ -9,7 +9,7 @@
 
 use bytes::Bytes;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::{FetchRequest, FetchResponse};
 use ottla_protocol::records::{Records, batches};
 
@@ -46,31 +46,41 @@ impl Default for Salvage {
 }
 
 impl Salvage {
-    /// Returns the contiguous batches that are known to continue a log with this last epoch and end offset.
-    fn continuation(&self, LogEnd { epoch, offset: end_offset }: LogEnd) -> Bytes {
-        let mut from = 0;
-        let mut to = 0;
-        let mut previous = None;
-        for view in batches(&self.batches).map_while(Result::ok) {
-            let header = view.header();
-            let size = view.bytes().len();
-            let batch_epoch = header.leader_epoch.map_or(0, LeaderEpoch::get);
-            let is_first =
-                header.base_offset == end_offset && (batch_epoch == epoch || previous == Some((epoch, end_offset)));
+    /// Returns the contiguous batches that are known to continue a log with this `end`, up to about [`LOAD_BYTES`].
+    fn continuation(&self, end: LogEnd) -> Bytes {
+        let Some(from) = self.find_continuation(end) else { return Bytes::new() };
 
-            let is_next =
-                previous.is_some_and(|(_, next)| next == header.base_offset) && to - from < LOAD_BYTES as usize;
-            if from == to && !is_first {
-                from += size;
-            } else if from < to && !is_next {
+        let mut size_bytes = 0;
+        let mut next = end.offset;
+        for view in batches(&self.batches[from..]).map_while(Result::ok) {
+            if view.header().base_offset != next || size_bytes >= LOAD_BYTES as usize {
                 break;
             }
 
-            to += size;
-            previous = Some((batch_epoch, header.next_offset()));
+            size_bytes += view.bytes().len();
+            next = view.header().next_offset();
         }
 
-        self.batches.slice(from..to)
+        self.batches.slice(from..from + size_bytes)
+    }
+
+    /// Returns the position of the batch that follows `end`. An equal offset alone does not prove that: either the
+    /// batch has the epoch of `end`, which has only one leader, or the salvaged batch before it ends exactly at `end`.
+    fn find_continuation(&self, end: LogEnd) -> Option<usize> {
+        let mut position = 0;
+        let mut previous_end = None;
+        for view in batches(&self.batches).map_while(Result::ok) {
+            let header = view.header();
+            let epoch = header.leader_epoch.map_or(0, LeaderEpoch::get);
+            if header.base_offset == end.offset && (epoch == end.epoch || previous_end == Some(end)) {
+                return Some(position);
+            }
+
+            position += view.bytes().len();
+            previous_end = Some(LogEnd { epoch, offset: header.next_offset() });
+        }
+
+        None
     }
 }
 
@@ -104,14 +114,18 @@ impl Raft {
         }
 
         let peers = self.peer_endpoints();
-        if let Some(to) = self.salvage.attempts.checked_rem(peers.len()).and_then(|at| peers.get(at)) {
-            let position = FetchPosition { replica: None, max_wait_ms: 0, ..self.fetch_position() };
-            let mut request = messages::build_fetch_request(&self.setup.cluster_id, position);
-            request.replica_state.replica_id = DEBUGGING_REPLICA_ID;
-            self.salvage.request = RequestState::Sent(self.calls.send(to, request));
-            self.salvage.requested_from = position.log_end;
-            self.salvage.attempts += 1;
+        if peers.is_empty() {
+            return;
         }
+
+        let position = FetchPosition { replica: None, max_wait_ms: 0, ..self.fetch_position() };
+        let mut request = messages::build_fetch_request(&self.setup.cluster_id, position);
+        request.replica_state.replica_id = DEBUGGING_REPLICA_ID;
+
+        let to = &peers[self.salvage.attempts % peers.len()];
+        self.salvage.request = RequestState::Sent(self.calls.send(to, request));
+        self.salvage.requested_from = position.log_end;
+        self.salvage.attempts += 1;
     }
 
     /// Handles a Fetch response, or a failed request (`None`), if it belongs to [`Self::tick_salvage`].

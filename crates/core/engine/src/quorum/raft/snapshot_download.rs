@@ -103,13 +103,17 @@ impl Raft {
         follower.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
 
         // The recovery has dropped this member from the voter set, and not an operator's decision against it.
-        self.was_voter &= !forced_recovery::is_between_epochs(self.log.end().epoch, id.epoch);
+        if forced_recovery::is_between_epochs(self.log.end().epoch, id.epoch) {
+            self.was_voter = false;
+        }
+
         self.log.reset_to_snapshot(id, effects);
         self.voters.reset_to_snapshot(end_offset, &entries);
         self.committed.reset_to(end_offset);
         self.high_watermark = end_offset;
         self.snapshots.set_newest(id);
         self.events.push_back(RaftEvent::Snapshot(id, entries));
+
         self.await_log_writes(effects);
     }
 }

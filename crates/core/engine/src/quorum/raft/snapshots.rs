@@ -173,28 +173,25 @@ impl Raft {
 
     /// Handles a durable snapshot and trims the log up to the previous snapshot.
     pub(super) fn on_snapshot_written(&mut self, now: Now, effects: &mut Effects) {
-        if let Some(id) = self.snapshots.being_written.take() {
-            // If a newer snapshot was fetched during the write, the fetched snapshot remains the newest and the log is
-            // not trimmed.
-            let before = self.snapshots.newest.filter(|newest| newest.end_offset < id.end_offset);
-            if before.is_some() || self.snapshots.newest.is_none() {
-                self.snapshots.newest = Some(id);
-            }
+        let id = self.snapshots.being_written.take().expect("the caller has matched the report with this snapshot");
 
-            self.snapshots.postponed_until = None;
-            self.on_repaired(MetadataFile::Snapshot);
-            self.snapshots.schedule_next(now);
+        // If a newer snapshot was fetched during the write, that one remains the newest and the log is not trimmed.
+        let is_newest = self.snapshots.newest.is_none_or(|newest| newest.end_offset < id.end_offset);
+        let previous = if is_newest { self.snapshots.newest.replace(id) } else { None };
 
-            // Retain the records after the previous snapshot, so that slightly lagging replicas do not need to fetch a
-            // snapshot. A damaged segment is set aside instead of being deleted.
-            if let Some(before) = before
-                && !self.is_log_damaged()
-            {
-                self.log.trim(before, effects);
-            }
+        self.snapshots.postponed_until = None;
+        self.on_repaired(MetadataFile::Snapshot);
+        self.snapshots.schedule_next(now);
 
-            self.events.push_back(RaftEvent::SnapshotWritten(id));
+        // Retain the records after the previous snapshot, so that slightly lagging replicas do not need to fetch a
+        // snapshot. A damaged segment is set aside instead of being deleted.
+        if let Some(previous) = previous
+            && !self.is_log_damaged()
+        {
+            self.log.trim(previous, effects);
         }
+
+        self.events.push_back(RaftEvent::SnapshotWritten(id));
     }
 }
 

@@ -6,7 +6,7 @@ use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::voters_record::Endpoint;
 
 use super::messages::VoterChange;
-use super::peers::ReplicaKey;
+
 use super::voter_changes::find_by_address;
 use super::{Raft, Role, voters};
 use crate::primitives::time::Mono;
@@ -39,25 +39,27 @@ impl Raft {
         if self.voters.latest().kraft_version() == 0 || leader.voter_change.is_some() {
             return None;
         }
+
         let fetch_ms = self.setup.timeouts.fetch_ms;
         let (dead, _) = leader.replicas.iter().find(|(key, replica)| {
             replica.is_voter() && replica.last_contact.plus_ms(timeout_ms.max(fetch_ms)) <= now && may_replace(key.id)
         })?;
-        let current = self.voters.current();
+
+        // An even number of voters tolerates no more failures than the odd number below it.
         let removal = VoterReplacement { dead: dead.id, spare: None, change: VoterChange::Remove(*dead) };
-        if current.len().is_multiple_of(2) {
+        if self.voters.current().len().is_multiple_of(2) {
             return Some(removal);
         }
 
-        let is_voter = |key: &ReplicaKey| current.iter().any(|voter| voter.key.id == key.id);
-        let observers = leader
-            .replicas
-            .iter()
-            .filter(|(key, it)| !is_voter(key) && it.caught_up_at.is_some_and(|at| now < at.plus_ms(fetch_ms)));
         let latest = self.voters.latest();
         let entries = &latest.record()?.voters;
         let mut is_address_reused = false;
-        for (spare, _) in observers {
+        for (spare, progress) in &leader.replicas {
+            let is_caught_up = progress.caught_up_at.is_some_and(|at| now < at.plus_ms(fetch_ms));
+            if !is_caught_up || self.voter_ids().any(|id| id == spare.id) {
+                continue;
+            }
+
             let Some(endpoints) = endpoints_of(spare.id) else { continue };
             if let Some(owner) = find_by_address(entries, &endpoints) {
                 is_address_reused |= owner == dead.id;

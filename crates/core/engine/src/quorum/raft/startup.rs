@@ -32,8 +32,8 @@ impl Raft {
             let entries = snapshot_file::read(bytes).map_err(|reason| {
                 Fatal(format!("the metadata snapshot that ends at {end_offset} cannot be read: {reason}"))
             })?;
-            self.voters.reset_to_snapshot(id.end_offset, &entries);
 
+            self.voters.reset_to_snapshot(id.end_offset, &entries);
             self.committed.reset_to(id.end_offset);
             self.high_watermark = id.end_offset;
             self.snapshots.set_newest(id);
@@ -74,34 +74,41 @@ impl Raft {
 
     /// Handles an `Opened` report, which storage sends at startup and after a truncation or rollback.
     pub(super) fn on_opened(&mut self, now: Now, state: LogState, effects: &mut Effects) -> Result<(), Fatal> {
-        if self.log.directory().is_some() {
-            self.log.on_truncated(&state)?;
-            if matches!(self.role, Role::Starting) {
-                return self.continue_loading(now, self.committed.next(), effects);
-            }
-
-            self.on_log_written(now, effects);
-            return Ok(());
+        if self.log.directory().is_none() {
+            return self.on_first_opened(now, &state, effects);
         }
 
+        self.log.on_truncated(&state)?;
+        if matches!(self.role, Role::Starting) {
+            return self.continue_loading(now, self.committed.next(), effects);
+        }
+
+        self.on_log_written(now, effects);
+        Ok(())
+    }
+
+    /// Reconciles the log with the newest snapshot at startup, and begins to read it.
+    fn on_first_opened(&mut self, now: Now, state: &LogState, effects: &mut Effects) -> Result<(), Fatal> {
         let newest = self.snapshots.newest();
-        self.log.on_opened(&state, newest);
+        self.log.on_opened(state, newest);
 
         if let Some(flushed) = state.lost_below.filter(|flushed| *flushed > self.snapshot_end()) {
             self.begin_recovery(LogEnd { offset: flushed, ..self.log.end() });
         }
 
-        match newest.filter(|id| state.log_end_offset < id.end_offset || !self.log.matches_snapshot(*id)) {
-            // A sole voter appends as soon as it starts, so it has to wait until the old log is gone.
+        // The log can be behind the snapshot or diverge from it, if the node has crashed before flushing the log, or
+        // before resetting it to a fetched snapshot.
+        let superseding = newest.filter(|id| state.log_end_offset < id.end_offset || !self.log.matches_snapshot(*id));
+        match superseding {
+            // A forced recovery makes this node the sole voter, which appends as soon as it starts. So it has to wait
+            // until the old log is gone.
             Some(id) if forced_recovery::is_between_offsets(state.log_end_offset, id.end_offset) => {
                 self.log.reset_to_snapshot(id, effects);
                 return Ok(());
             }
-            // The log is behind the snapshot or diverges from it: the node crashed before flushing the log, or before
-            // resetting it to a fetched snapshot. Discard the log, and fetch the records after the snapshot from the
-            // leader.
+            // The leader has the records after the snapshot.
             Some(id) if !self.is_standalone() => self.log.reset_to_snapshot(id, effects),
-            _ => self.log.check_covers_snapshot(newest)?,
+            Some(_) | None => self.log.check_covers_snapshot(newest)?,
         }
 
         self.continue_loading(now, self.committed.next(), effects)
@@ -166,74 +173,94 @@ impl Raft {
 
     /// Enters the initial role.
     fn restore_role(&mut self, now: Now, effects: &mut Effects) -> Result<(), Fatal> {
-        let me = self.me();
         if self.voters.current().is_empty() && self.setup.bootstrap.is_empty() {
-            if self.setup.sole_voter != SoleVoter::Allowed {
-                return Err(Fatal(format!(
-                    "this node belongs to the existing cluster {}, but knows none of its controllers. Start it with \
-                     --join, and with a controller address that no other node advertises. To create a new cluster \
-                     instead, use an empty data directory",
-                    self.setup.cluster_id
-                )));
-            }
-
-            if self.log.is_new() {
-                self.voters.bootstrap(Voters::standalone(me, self.setup.endpoints.clone()));
-            } else {
-                self.voters.set_standalone(me);
-            }
+            self.become_sole_voter()?;
         }
 
         self.enter_epoch(self.log.end().epoch);
         self.confirm_recovery()?;
         self.schedule_verification(now);
         self.check_epoch()?;
-
-        let current = self.voters.current();
-        let is_reachable = |voter: &voters::Voter| voter.key.id != me.id && voter.endpoint.is_some();
-        if !self.is_voter() && self.setup.bootstrap.is_empty() && !current.iter().any(is_reachable) {
-            return Err(Fatal(format!(
-                "the voters in the metadata log are {}, and this node ({me}) is not one of them: start it with --join \
-                 to run it as a broker of that cluster",
-                voters::names(current)
-            )));
-        }
+        self.check_can_reach_quorum()?;
 
         if self.is_only_voter() {
-            if !self.setup.is_controller {
-                return Err(Fatal(format!(
-                    "this node ({me}) is the only voter in its metadata log, but is not a controller: add \
-                     --controller-port, and controller to its process.roles if that is set"
-                )));
-            }
-
-            if self.setup.sole_voter == SoleVoter::Forbidden {
-                return Err(Fatal(format!(
-                    "this node ({me}) is the only voter in its metadata log, so it would run a cluster of its own \
-                     instead of joining one. To join, use an empty data directory. If this is the cluster's only \
-                     controller, start it without --join"
-                )));
-            }
-
-            return self.elect_self(now, effects);
+            self.check_may_run_alone()?;
+            self.elect_self(now, effects);
+            return Ok(());
         }
 
         match self.leader_and_epoch.leader {
-            Some(leader) if leader == me.id => self.resign(now, effects),
-            Some(leader) => self.become_follower(now, self.leader_and_epoch.epoch, leader, None, effects),
+            // A leader that has restarted may have lost records of its epoch, and must not lead in it again.
+            Some(leader) if leader == self.setup.node => self.resign(now, effects),
+            Some(leader) => self.become_follower(now, self.epoch(), leader, None, effects),
             None => {
                 let election_at = self.random_election_deadline(now);
-                self.become_unattached(now, self.leader_and_epoch.epoch, election_at, effects);
+                self.become_unattached(now, self.epoch(), election_at, effects);
             }
         }
 
         Ok(())
     }
 
+    /// Makes this node the voter set, because neither its log nor its configuration names a controller.
+    fn become_sole_voter(&mut self) -> Result<(), Fatal> {
+        if self.setup.sole_voter != SoleVoter::Allowed {
+            return Err(Fatal(format!(
+                "this node belongs to the existing cluster {}, but knows none of its controllers. Start it with \
+                 --join, and with a controller address that no other node advertises. To create a new cluster \
+                 instead, use an empty data directory",
+                self.setup.cluster_id
+            )));
+        }
+
+        if self.log.is_new() {
+            self.voters.bootstrap(Voters::standalone(self.me(), self.setup.endpoints.clone()));
+        } else {
+            self.voters.set_standalone(self.me());
+        }
+        Ok(())
+    }
+
+    /// Fails if this node is not a voter, and has no address at which to find one.
+    fn check_can_reach_quorum(&self) -> Result<(), Fatal> {
+        let me = self.me();
+        let voters = self.voters.current();
+        let knows_other_voter = voters.iter().any(|voter| voter.key.id != me.id && voter.endpoint.is_some());
+        if self.is_voter() || knows_other_voter || !self.setup.bootstrap.is_empty() {
+            return Ok(());
+        }
+
+        Err(Fatal(format!(
+            "the voters in the metadata log are {}, and this node ({me}) is not one of them: start it with --join to \
+             run it as a broker of that cluster",
+            voters::names(voters)
+        )))
+    }
+
+    /// Fails if the configuration of the only voter shows that it was not meant to be a quorum by itself.
+    fn check_may_run_alone(&self) -> Result<(), Fatal> {
+        let me = self.me();
+        if !self.setup.is_controller {
+            return Err(Fatal(format!(
+                "this node ({me}) is the only voter in its metadata log, but is not a controller: add \
+                 --controller-port, and controller to its process.roles if that is set"
+            )));
+        }
+
+        if self.setup.sole_voter == SoleVoter::Forbidden {
+            return Err(Fatal(format!(
+                "this node ({me}) is the only voter in its metadata log, so it would run a cluster of its own instead \
+                 of joining one. To join, use an empty data directory. If this is the cluster's only controller, \
+                 start it without --join"
+            )));
+        }
+
+        Ok(())
+    }
+
     /// Makes a sole voter the leader in one step, with a single write of `quorum-state`.
-    fn elect_self(&mut self, now: Now, effects: &mut Effects) -> Result<(), Fatal> {
+    fn elect_self(&mut self, now: Now, effects: &mut Effects) {
         self.enter_epoch(self.leader_and_epoch.epoch.saturating_add(1));
         self.become_leader(now, core::iter::once(self.setup.node), effects);
-        Ok(())
     }
 }

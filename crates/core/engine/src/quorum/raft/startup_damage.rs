@@ -14,6 +14,40 @@ use crate::interface::effect::{Effect, Effects};
 use crate::interface::peer::Endpoint;
 use crate::metadata::METADATA_TOPIC;
 
+/// What a member may have lost while it was down.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Loss {
+    Nothing,
+    /// It cannot rule out that it has cast votes or acknowledged records that it no longer has.
+    Uncertain,
+    /// Its log had reached at least this end.
+    Records(LogEnd),
+}
+
+impl Loss {
+    /// Assesses the files. `saved` is the content of `quorum-state`, if that file exists and is intact.
+    fn of(found: &StartupScan, saved: Option<QuorumState>) -> Self {
+        let damage = found.metadata_damage.as_ref().map_or(MetadataLoss::None, |damage| damage.loss);
+        if let MetadataLoss::Certain(epoch, offset) = damage {
+            return Self::Records(LogEnd { epoch, offset });
+        }
+
+        // Checkpoints and partitions exist only after at least one record.
+        let has_had_records = found.has_metadata_checkpoint || !found.logs.is_empty();
+        if has_had_records && !found.has_metadata_records {
+            return Self::Records(LogEnd { epoch: 0, offset: Offset::new(1) });
+        }
+
+        let may_have_forgotten = match saved {
+            // It has followed a leader, and has nothing to show for it.
+            Some(saved) => saved.leader.is_some() && !found.has_metadata_records,
+            // It has taken part in the quorum, and its votes are gone.
+            None => found.has_metadata_records || found.quorum_state.is_some(),
+        };
+        if may_have_forgotten || damage == MetadataLoss::Possible { Self::Uncertain } else { Self::Nothing }
+    }
+}
+
 impl Raft {
     /// Loads `quorum-state`, and starts recovery if the member may have lost votes or acknowledged records.
     ///
@@ -25,25 +59,16 @@ impl Raft {
         self.persisted_state = saved.clone().and_then(Result::ok);
         self.persisted_file = found.quorum_state.clone().unwrap_or_default();
 
-        let loss = found.metadata_damage.as_ref().map_or(MetadataLoss::None, |damage| damage.loss);
-        let has_lost_log = !found.has_metadata_records && (found.has_metadata_checkpoint || !found.logs.is_empty());
-        let lost_end = match loss {
-            MetadataLoss::Certain(epoch, offset) => Some(LogEnd { epoch, offset }),
-            MetadataLoss::None | MetadataLoss::Possible => {
-                has_lost_log.then_some(LogEnd { epoch: 0, offset: Offset::new(1) })
-            }
-        };
+        let loss = Loss::of(found, self.persisted_state);
+        match loss {
+            Loss::Nothing => {}
+            Loss::Uncertain => self.begin_recovery(LogEnd::EMPTY),
+            Loss::Records(lost_end) => self.begin_recovery(lost_end),
+        }
 
-        let may_have_forgotten = match self.persisted_state {
-            Some(saved) => saved.leader.is_some() && !found.has_metadata_records,
-            None => found.has_metadata_records || saved.is_some(),
-        };
-
-        let resumed = self.persisted_state.and_then(|saved| saved.recovering);
-        if let Some(lost_end) = lost_end.max(resumed) {
+        // An earlier recovery may not have finished.
+        if let Some(lost_end) = self.persisted_state.and_then(|saved| saved.recovering) {
             self.begin_recovery(lost_end);
-        } else if may_have_forgotten || loss == MetadataLoss::Possible {
-            self.begin_recovery(LogEnd::EMPTY);
         }
 
         if self.is_recovering() {
@@ -52,7 +77,7 @@ impl Raft {
             self.setup.bootstrap.extend(salvaged_voters);
         }
 
-        if lost_end.is_some() && self.peer_endpoints().is_empty() {
+        if matches!(loss, Loss::Records(_)) && self.peer_endpoints().is_empty() {
             return Err(match &found.metadata_damage {
                 Some(damage) => Fatal(format!(
                     "the metadata log is damaged, and no other controller is known: {}. No file was changed. If the \

@@ -33,6 +33,13 @@ pub struct QuorumState {
 const CHECKSUM: &str = r#","crc":"#;
 
 impl QuorumState {
+    /// Returns whether this state keeps the promises of an earlier one: the epoch does not decrease, and a vote stands
+    /// for the rest of its epoch.
+    pub(super) fn may_follow(&self, earlier: &Self) -> bool {
+        let keeps_vote = earlier.voted.is_none() || earlier.voted == self.voted;
+        self.leader_epoch > earlier.leader_epoch || (self.leader_epoch == earlier.leader_epoch && keeps_vote)
+    }
+
     /// Serializes the state. Only version 0 includes `voters`.
     #[must_use]
     pub fn to_json(&self, voters: &[NodeId]) -> Bytes {

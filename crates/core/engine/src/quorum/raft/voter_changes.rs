@@ -95,32 +95,14 @@ impl Raft {
             ));
         };
 
-        if !self.has_committed_in_epoch() {
-            let message = "The new quorum leader has not committed a record in its epoch yet: try again in a moment.";
-            return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
-        }
-
-        if self.log.check_appends().is_err() {
-            let message = "The metadata log directory is full or has failed.";
-            return Err(VoterChangeError::new(ErrorCode::KafkaStorageError, message));
-        }
-
-        if matches!(&self.role, Role::Leader(leader) if leader.voter_change.is_some()) {
-            let message = "Another voter change is in progress: try again in a moment.";
-            return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
-        }
+        self.check_ready_for_change()?;
 
         let mut voters = record.voters.clone();
         match change {
             VoterChange::Add { voter, timeout_ms, ack_when_committed } => {
-                // Reject an auto-join (`ack_when_committed` is false) while a voter is unresponsive. The joining node
-                // may be the unresponsive voter, restarted under a new id. With both ids in the voter set, one more
-                // failure could leave the quorum without a majority.
-                if !ack_when_committed && let Some(unresponsive) = self.unresponsive_voters(now.mono).next() {
-                    let message = format!(
-                        "Voter {unresponsive} is not fetching: start it, or remove it from the voter set first."
-                    );
-                    return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
+                let is_auto_join = !ack_when_committed;
+                if is_auto_join {
+                    self.check_voters_respond(now)?;
                 }
                 return self.probe_new_voter(now, change_id, voter, timeout_ms, ack_when_committed, &voters);
             }
@@ -148,6 +130,35 @@ impl Raft {
 
         self.append_voters(now, Some(change_id), voters, effects);
         Ok(())
+    }
+
+    /// Checks that this member leads, can append, and has no other change that may be uncommitted. Until a new leader
+    /// has committed a record, its predecessor's last change may be one.
+    fn check_ready_for_change(&self) -> Result<(), VoterChangeError> {
+        if !self.has_committed_in_epoch() {
+            let message = "The new quorum leader has not committed a record in its epoch yet: try again in a moment.";
+            return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
+        }
+
+        if self.log.check_appends().is_err() {
+            let message = "The metadata log directory is full or has failed.";
+            return Err(VoterChangeError::new(ErrorCode::KafkaStorageError, message));
+        }
+
+        if matches!(&self.role, Role::Leader(leader) if leader.voter_change.is_some()) {
+            let message = "Another voter change is in progress: try again in a moment.";
+            return Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message));
+        }
+
+        Ok(())
+    }
+
+    /// Rejects an auto-join while a voter is unresponsive. The joining node may be that voter, restarted under a new
+    /// id. With both ids in the voter set, one more failure could leave the quorum without a majority.
+    fn check_voters_respond(&self, now: Now) -> Result<(), VoterChangeError> {
+        let Some(unresponsive) = self.unresponsive_voters(now.mono).next() else { return Ok(()) };
+        let message = format!("Voter {unresponsive} is not fetching: start it, or remove it from the voter set first.");
+        Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message))
     }
 
     /// Sends ApiVersions to a new voter, to check that it is reachable and supports the cluster's `kraft.version`.
@@ -258,12 +269,15 @@ impl Raft {
         let Some(Pending { mut change_id, state: State::CatchingUp(new_voter) }) = leader.voter_change.take() else {
             unreachable!("checked above")
         };
-        let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
-        let acks_now = !new_voter.ack_when_committed;
-        voters.push(new_voter.voter);
-        if acks_now && let Some(change_id) = change_id.take() {
+
+        if !new_voter.ack_when_committed
+            && let Some(change_id) = change_id.take()
+        {
             self.events.push_back(RaftEvent::VotersChanged(change_id, Ok(())));
         }
+
+        let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
+        voters.push(new_voter.voter);
         self.append_voters(now, change_id, voters, effects);
     }
 
@@ -283,9 +297,9 @@ impl Raft {
         let end_offset = self.log.end_offset();
         self.update_voter_states(now);
 
-        if let Role::Leader(leader) = &mut self.role {
-            leader.voter_change = Some(Pending { change_id, state: State::Committing(end_offset) });
-        }
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
+        assert!(leader.voter_change.is_none(), "two voter changes overlap: {:?}", leader.voter_change);
+        leader.voter_change = Some(Pending { change_id, state: State::Committing(end_offset) });
 
         // Recompute the high watermark. After a voter is removed, a majority of the remaining voters may already be
         // past it.

@@ -35,11 +35,8 @@ impl Raft {
             return;
         }
 
-        let next = if follower.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering() {
-            self.send_voter_request()
-        } else {
-            RequestState::Due(now.mono.plus_ms(RETRY_MS))
-        };
+        let is_ready = follower.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering();
+        let next = if is_ready { self.send_voter_request() } else { RequestState::Due(now.mono.plus_ms(RETRY_MS)) };
         if let Role::Follower(follower) = &mut self.role {
             follower.voter_request = next;
         }
@@ -48,7 +45,9 @@ impl Raft {
     pub(super) fn remember_voting(&mut self) {
         // Do not set `was_voter` while the log is empty. At that point, only the configuration lists this member as a
         // voter, and the voter set in the leader's log may not include it.
-        self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
+        if self.is_voter() && self.log.end_offset() > Offset::ZERO {
+            self.was_voter = true;
+        }
     }
 
     fn send_voter_request(&mut self) -> RequestState {

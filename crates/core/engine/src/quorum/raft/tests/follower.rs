@@ -31,7 +31,7 @@ fn slow_flush_causes_no_election_and_is_not_acknowledged_early() {
     let fetch_offset = |member: &Member| {
         let [call] = &member.calls[..] else { panic!("{:?}", member.calls) };
         let RequestBody::Fetch(request) = &call.body else { panic!("{call:?}") };
-        messages::parse_fetch_request(request).unwrap().log_end.1
+        messages::parse_fetch_request(request).unwrap().log_end.offset
     };
     for _ in 0..10 {
         assert_eq!(fetch_offset(&member), Offset::ZERO);
