@@ -19,11 +19,11 @@ use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpoch
 
 use super::choice::{LogEnd, ReplicaLog};
 use crate::interface::peer::{CallId, Link};
+use crate::primitives::backoff::{Backoff, Delays};
 use crate::primitives::time::Mono;
 
-/// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.
-const MIN_BACKOFF_MS: i64 = 10;
-const MAX_BACKOFF_MS: i64 = 1000;
+/// The first delay is short, because a query usually fails while the broker's metadata lags briefly.
+const RETRY_DELAYS: Delays = Delays { initial_ms: 10, max_ms: 1000 };
 
 /// Requests the end of one replica's log, up to a leader epoch.
 #[derive(Debug, Clone)]
@@ -56,8 +56,7 @@ pub(super) struct Results {
 #[derive(Debug, Default)]
 struct Channel {
     in_flight: Option<(CallId, BrokerEpoch, Vec<Query>)>,
-    backoff_ms: i64,
-    retry_at: Mono,
+    backoff: Backoff,
 }
 
 /// Per-broker request state.
@@ -83,8 +82,8 @@ impl Queries {
         if channel.in_flight.is_some() {
             return None;
         }
-        if now < channel.retry_at {
-            return Some(channel.retry_at);
+        if channel.backoff.is_running(now) {
+            return Some(channel.backoff.until());
         }
 
         self.last_call += 1;
@@ -123,9 +122,12 @@ impl Queries {
         };
 
         let logs: Vec<_> = queries.into_iter().filter_map(result).collect();
-        let doubled_ms = (channel.backoff_ms * 2).clamp(MIN_BACKOFF_MS, MAX_BACKOFF_MS);
-        channel.backoff_ms = if logs.len() == count { 0 } else { doubled_ms };
-        channel.retry_at = now.plus_ms(channel.backoff_ms);
+        if logs.len() == count {
+            channel.backoff.reset();
+        } else {
+            channel.backoff.record_failure(now, RETRY_DELAYS);
+        }
+
         Some(Results { broker, broker_epoch, logs })
     }
 }

@@ -19,12 +19,13 @@ use ottla_protocol::log::{DiskJob, LogState, MetadataFile, StorageError, Storage
 
 use super::{Fatal, Raft, RaftEvent, Role, storage_error};
 use crate::interface::effect::{Effect, Effects};
+use crate::primitives::backoff::{Backoff, Delays};
 use crate::primitives::coverage;
 use crate::primitives::time::{Mono, Now};
 
-/// The minimum time between two rebuilds of the log, in ms. It doubles with each rebuild until a verification finds no
-/// damage, because every rebuild keeps the old segments.
-const MIN_BACKOFF_MS: i64 = 500;
+/// The minimum time between two rebuilds of the log. It doubles with each rebuild until a verification finds no damage,
+/// because every rebuild keeps the old segments.
+const REBUILD_DELAYS: Delays = Delays { initial_ms: 500, max_ms: i64::MAX };
 
 /// The damage that awaits repair, and the verification timer.
 #[derive(Debug, Default)]
@@ -35,7 +36,7 @@ pub(super) struct Repair {
     is_rebuilding: bool,
     /// The end of the backoff after a rebuild.
     rebuild_at: Option<Mono>,
-    backoff_ms: i64,
+    backoff: Backoff,
 }
 
 impl Raft {
@@ -82,7 +83,7 @@ impl Raft {
         }
 
         if self.repair.damaged.is_empty() {
-            self.repair.backoff_ms = 0;
+            self.repair.backoff.forget_failures();
         }
     }
 
@@ -141,8 +142,8 @@ impl Raft {
     pub(super) fn on_rebuilt(&mut self, now: Now, report: Result<LogState, StorageError>) -> Result<(), Fatal> {
         coverage::QUORUM_REBUILDS_LOG.hit();
         self.repair.is_rebuilding = false;
-        self.repair.backoff_ms = self.repair.backoff_ms.saturating_mul(2).clamp(MIN_BACKOFF_MS, i32::MAX.into());
-        self.repair.rebuild_at = Some(now.mono.plus_ms(self.repair.backoff_ms));
+        self.repair.backoff.record_failure(now.mono, REBUILD_DELAYS);
+        self.repair.rebuild_at = Some(self.repair.backoff.until());
 
         match report {
             Ok(state) => {
