@@ -76,22 +76,31 @@ impl Controller {
     }
 
     fn check_acl(&self, acl: &Acl) -> Result<(), ApiError> {
-        let is_range = acl.host.contains('/');
-        let message = if acl.resource_name.is_empty() {
-            "The resource name must not be empty.".into()
-        } else if acl.resource_type == ResourceType::Cluster && acl.resource_name != CLUSTER_NAME {
-            format!("The name of the CLUSTER resource must be {CLUSTER_NAME}.")
-        } else if Principal::parse(&acl.principal).is_none() {
-            format!("The principal '{}' is invalid: expected Type:name, such as User:alice.", acl.principal)
-        } else if is_range && self.image.feature_level(METADATA.name) < CIDR_METADATA_VERSION {
+        let invalid = |message: &str| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        if acl.resource_name.is_empty() {
+            return invalid("The resource name must not be empty.");
+        }
+        if acl.resource_type == ResourceType::Cluster && acl.resource_name != CLUSTER_NAME {
+            return invalid(&format!("The name of the CLUSTER resource must be {CLUSTER_NAME}."));
+        }
+
+        let Acl { principal, host, .. } = acl;
+        if Principal::parse(principal).is_none() {
+            return invalid(&format!(
+                "The principal '{principal}' is invalid: expected Type:name, such as User:alice."
+            ));
+        }
+
+        let is_range = host.contains('/');
+        if is_range && self.image.feature_level(METADATA.name) < CIDR_METADATA_VERSION {
             let message = "A host in CIDR notation requires metadata.version 4.4-IV1 or later.";
             return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
-        } else if acl.host.is_empty() || (is_range && HostPattern::parse(&acl.host) == HostPattern::Unmatchable) {
-            format!("The host '{}' is invalid: expected *, an IP address or a CIDR range.", acl.host)
-        } else {
-            return Ok(());
-        };
-        Err(ApiError::new(ErrorCode::InvalidRequest, message))
+        }
+        if host.is_empty() || (is_range && HostPattern::parse(host) == HostPattern::Unmatchable) {
+            return invalid(&format!("The host '{host}' is invalid: expected *, an IP address or a CIDR range."));
+        }
+
+        Ok(())
     }
 
     /// Handles DeleteAcls. Filters succeed or fail independently, and each reports all ACLs that it matches, even if
@@ -105,13 +114,14 @@ impl Controller {
         let mut deleted = OrdSet::new();
         let mut filter_results = Vec::new();
         for filter in &request.filters {
-            let mut matching_acls = Vec::new();
-            let outcome = self.select_acls(filter, budget).map(|selected| {
-                budget -= selected.len();
-                deleted.extend(selected.iter().map(|(id, _)| *id));
-                matching_acls.extend(selected.into_iter().map(|(_, acl)| matching_acl(acl)));
-            });
+            let (selected, outcome) = match self.select_acls(filter, budget) {
+                Ok(selected) => (selected, Ok(())),
+                Err(error) => (Vec::new(), Err(error)),
+            };
+            budget -= selected.len();
+            deleted.extend(selected.iter().map(|(id, _)| *id));
 
+            let matching_acls = selected.into_iter().map(|(_, acl)| matching_acl(acl)).collect();
             let (error_code, error_message) = outcome_to_wire(outcome);
             let result = DeleteAclsFilterResult { error_code, error_message, matching_acls, ..Default::default() };
             filter_results.push(result);

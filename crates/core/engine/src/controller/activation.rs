@@ -6,9 +6,9 @@ use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::messages::AbortTransactionRecord;
 
 use super::Controller;
-use super::requests::{Batches, to_api_error};
+use super::requests::{Batches, Origin, to_api_error};
 use crate::interface::effect::Effects;
-use crate::metadata::MetadataCause;
+use crate::metadata::{Image, MetadataCause};
 use crate::primitives::time::{Mono, Now};
 use crate::quorum::publisher::Publisher;
 use crate::quorum::raft::Raft;
@@ -34,15 +34,10 @@ impl Controller {
         self.confirmation_offset = base_offset;
         self.load_histories();
 
-        let mut append = |controller: &mut Self, raft: &mut Raft| {
-            let appended = controller.append_emitted(Batches::Several, committed, now, raft, effects);
-            appended.map_err(|reason| to_api_error(reason).message)
-        };
-
         // Abort the metadata transaction that the previous leader left open (KIP-868).
         if metadata.has_open_transaction() {
             self.emit(AbortTransactionRecord::default());
-            append(self, raft)?;
+            self.append_for_activation(committed, now, raft, effects)?;
         }
 
         if metadata.is_new_cluster() {
@@ -53,7 +48,7 @@ impl Controller {
 
         self.bootstrap_credentials();
         self.register_controller(&Self::registration_request(&self.config, incarnation_id));
-        append(self, raft)?;
+        self.append_for_activation(committed, now, raft, effects)?;
         self.begin_sessions(now.mono, raft.log_end_offset());
 
         // Retry elections for leaderless partitions, because this node's `unclean.leader.election.enable` may differ
@@ -62,9 +57,20 @@ impl Controller {
         self.has_imbalance = self.image.topics.partition_counts().leader_not_preferred > 0;
         self.find_recoveries();
         self.load_balancer();
-        append(self, raft)?;
-        self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
+        self.append_for_activation(committed, now, raft, effects)?;
+        self.wait_for_commit(base_offset, Origin::Controller(MetadataCause::Node), raft);
         Ok(())
+    }
+
+    fn append_for_activation(
+        &mut self,
+        committed: &Image,
+        now: Now,
+        raft: &mut Raft,
+        effects: &mut Effects,
+    ) -> Result<(), String> {
+        let appended = self.append_emitted(Batches::Several, committed, now, raft, effects);
+        appended.map(drop).map_err(|reason| to_api_error(reason).message)
     }
 
     /// Starts a fresh session for every unfenced broker on another node, because heartbeat times do not survive a

@@ -27,7 +27,7 @@ use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse,
 
 use super::Controller;
 use super::leadership::Excluded;
-use super::partition_change::Preference;
+use super::partition_change::{Preference, RECOVERED, RECOVERING};
 use crate::config::ElectionConfig;
 use crate::metadata::{NO_LEADER, Partition, node_ids_to_wire};
 
@@ -99,6 +99,7 @@ impl Controller {
         })
     }
 
+    /// Applies the rules in the module's documentation, in their order.
     fn check_proposal(
         &self,
         node: NodeId,
@@ -106,55 +107,63 @@ impl Controller {
         proposal: &Proposal,
         members: &[BrokerState],
     ) -> Result<(), ErrorCode> {
-        let leader_epoch = partition.leader_epoch.get();
-        let partition_epoch = partition.partition_epoch.get();
-        if proposal.leader_epoch > leader_epoch || proposal.partition_epoch > partition_epoch {
-            return Err(ErrorCode::NotController);
-        }
+        check_current_leader(node, partition, proposal)?;
 
-        if proposal.leader_epoch < leader_epoch {
-            return Err(ErrorCode::FencedLeaderEpoch);
-        }
-        if partition.leader != Some(node) {
+        if !is_valid_isr(members, node, partition) || !is_valid_recovery_state(proposal, members.len(), partition) {
             return Err(ErrorCode::InvalidRequest);
         }
 
-        if proposal.partition_epoch < partition_epoch {
-            return Err(ErrorCode::InvalidUpdateVersion);
+        if !members.iter().all(|member| self.is_eligible_for_isr(member, partition)) {
+            return Err(ErrorCode::IneligibleReplica);
         }
-
-        let mut ids = OrdSet::new();
-        let is_replica = |member: &BrokerState| {
-            let id = NodeId::new(member.broker_id);
-            ids.insert(id) && partition.replicas.contains(&id)
-        };
-        if !members.iter().all(is_replica) || !ids.contains(&node) {
-            return Err(ErrorCode::InvalidRequest);
-        }
-
-        let is_recovering = match proposal.leader_recovery_state {
-            0 => false,
-            1 => true,
-            _ => return Err(ErrorCode::InvalidRequest),
-        };
-        if is_recovering && (members.len() > 1 || partition.leader_recovery_state == 0) {
-            return Err(ErrorCode::InvalidRequest);
-        }
-
-        let is_eligible = |member: &BrokerState| {
-            let id = NodeId::new(member.broker_id);
-            // Another controller may have admitted an offline replica. It must not block later ISR changes.
-            let is_retained = partition.isr.contains(&id) && !partition.is_lost(id);
-            self.is_eligible_for_isr(member) && (is_retained || self.image.is_log_dir_online(id, partition))
-        };
-        if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }
+        Ok(())
     }
 
-    /// Returns whether the broker is active and its epoch matches the one in the proposal (KIP-903).
-    fn is_eligible_for_isr(&self, member: &BrokerState) -> bool {
-        let Some(broker) = self.image.brokers.get(&NodeId::new(member.broker_id)) else { return false };
+    /// Returns whether the broker is active, has the epoch in the proposal (KIP-903), and has a usable replica.
+    fn is_eligible_for_isr(&self, member: &BrokerState, partition: &Partition) -> bool {
+        let id = NodeId::new(member.broker_id);
+        let Some(broker) = self.image.brokers.get(&id) else { return false };
+
         // -1 skips the broker epoch check.
-        broker.is_active() && (member.broker_epoch == -1 || member.broker_epoch == broker.epoch.get())
+        let has_current_epoch = member.broker_epoch == -1 || member.broker_epoch == broker.epoch.get();
+
+        // Another controller may have admitted an offline replica. It must not block later ISR changes.
+        let is_retained = partition.isr.contains(&id) && !partition.is_lost(id);
+
+        broker.is_active() && has_current_epoch && (is_retained || self.image.is_log_dir_online(id, partition))
+    }
+}
+
+/// Checks that `node` leads the partition, and has based its proposal on the current state.
+fn check_current_leader(node: NodeId, partition: &Partition, proposal: &Proposal) -> Result<(), ErrorCode> {
+    let leader_epoch = partition.leader_epoch.get();
+    let partition_epoch = partition.partition_epoch.get();
+
+    if proposal.leader_epoch > leader_epoch || proposal.partition_epoch > partition_epoch {
+        Err(ErrorCode::NotController)
+    } else if proposal.leader_epoch < leader_epoch {
+        Err(ErrorCode::FencedLeaderEpoch)
+    } else if partition.leader != Some(node) {
+        Err(ErrorCode::InvalidRequest)
+    } else if proposal.partition_epoch < partition_epoch {
+        Err(ErrorCode::InvalidUpdateVersion)
+    } else {
+        Ok(())
+    }
+}
+
+/// Returns whether the members are distinct replicas, and include the leader.
+fn is_valid_isr(members: &[BrokerState], leader: NodeId, partition: &Partition) -> bool {
+    let ids: OrdSet<NodeId> = members.iter().map(|member| NodeId::new(member.broker_id)).collect();
+    ids.len() == members.len() && ids.contains(&leader) && ids.iter().all(|id| partition.replicas.contains(id))
+}
+
+/// A leader that recovers from an unclean election is alone in the ISR, and never starts to recover again (KIP-704).
+const fn is_valid_recovery_state(proposal: &Proposal, member_count: usize, partition: &Partition) -> bool {
+    match proposal.leader_recovery_state {
+        RECOVERED => true,
+        RECOVERING => member_count == 1 && partition.leader_recovery_state != RECOVERED,
+        _ => false,
     }
 }
 

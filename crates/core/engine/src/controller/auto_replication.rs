@@ -12,7 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::extension::status::BrokerStatus;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{NodeId, PartitionId};
 
 use super::Controller;
 use super::leadership::Excluded;
@@ -53,7 +53,9 @@ impl Controller {
 
     /// Adds replicas up to the configured replication factor or the number of active brokers, whichever is smaller.
     pub(super) fn expand_system_topics(&mut self) {
-        self.expanding_topics().iter().for_each(|topic| self.expand(topic));
+        for topic in self.expanding_topics() {
+            self.expand(&topic);
+        }
     }
 
     /// Expands a topic that has just been created. The broker that chose its replication factor may not have known of
@@ -103,24 +105,34 @@ impl Controller {
                 continue;
             }
 
-            let mut replicas = partition.replicas.clone();
-            while replicas.len() < target_count {
-                let Some(next) = self.next_replica(&replicas, &brokers, id.get().unsigned_abs()) else { break };
-                replicas.push(next);
-            }
-
-            // Rotate the preferred leader, so that every broker coordinates some groups or transactional ids after a
-            // leader rebalance.
-            replicas.sort_unstable();
-
-            let rotation = usize::try_from(id.get()).unwrap_or(0) % replicas.len();
-            replicas.rotate_left(rotation);
-
-            let next: Partition = reassigned(partition, replicas, &mut load);
+            let replicas = self.expanded_replicas(id, partition, &brokers, target_count);
+            let next = reassigned(partition, replicas, &mut load);
             changes.extend(self.plan_change(&topic, id, next, config, Preference::Leader, Excluded::default()));
         }
 
         self.emit_all(changes);
+    }
+
+    /// Returns a partition's replicas, with enough of `brokers` added to reach `target_count`.
+    fn expanded_replicas(
+        &self,
+        id: PartitionId,
+        partition: &Partition,
+        brokers: &[NodeId],
+        target_count: usize,
+    ) -> Vec<NodeId> {
+        let mut replicas = partition.replicas.clone();
+        while replicas.len() < target_count {
+            let Some(next) = self.next_replica(&replicas, brokers, id.get().unsigned_abs()) else { break };
+            replicas.push(next);
+        }
+
+        // Rotate the preferred leader, so that every broker coordinates some groups or transactional ids after a leader
+        // rebalance.
+        let rotation = usize::try_from(id.get()).unwrap_or(0) % replicas.len();
+        replicas.sort_unstable();
+        replicas.rotate_left(rotation);
+        replicas
     }
 
     /// Picks a broker for an additional replica, preferring a rack that the partition does not use yet.
@@ -129,6 +141,7 @@ impl Controller {
         let free: Vec<NodeId> = brokers.iter().copied().filter(|node| !replicas.contains(node)).collect();
         let is_in_unused_rack = |node: &&NodeId| !replicas.iter().any(|replica| rack(replica) == rack(node));
         let in_other_racks: Vec<NodeId> = free.iter().filter(is_in_unused_rack).copied().collect();
+
         let candidates = if in_other_racks.is_empty() { free } else { in_other_racks };
         let rotation = usize::try_from(rotation).unwrap_or(0).checked_rem(candidates.len())?;
         candidates.get(rotation).copied()

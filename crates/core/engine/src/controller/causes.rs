@@ -7,7 +7,7 @@ use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::RequestBody;
 
 use super::Controller;
-use super::requests::Pending;
+use super::requests::{Origin, Pending};
 use crate::interface::event::ControllerOperation;
 use crate::metadata::{Image, MetadataCause};
 
@@ -46,15 +46,19 @@ impl Controller {
 
 impl Pending {
     fn cause(&self, committed: &Image) -> MetadataCause {
-        let (operation, cause) = match &self.reply {
-            Ok((request, _)) => (broker_operation(&request.body, committed), &request.cause),
-            Err(cause) => (None, cause),
+        let cause = match &self.origin {
+            Origin::Request(request, _) => match broker_operation(&request.body, committed) {
+                Some(operation) => return MetadataCause::Operation(operation),
+                None => &request.cause,
+            },
+            Origin::Controller(cause) => cause,
         };
-        match (operation, cause) {
-            (Some(operation), _) => MetadataCause::Operation(operation),
-            // An event would take `Node` to mean its record, as on the nodes that do not know the cause.
-            (None, MetadataCause::Node) => MetadataCause::Operation(ControllerOperation::Other),
-            (None, cause) => cause.clone(),
+
+        // An event would take `Node` to mean its record, as on the nodes that do not know the cause.
+        if matches!(cause, MetadataCause::Node) {
+            MetadataCause::Operation(ControllerOperation::Other)
+        } else {
+            cause.clone()
         }
     }
 }

@@ -34,14 +34,22 @@ enum Change {
 }
 
 impl Change {
+    /// The codes of the operations in IncrementalAlterConfigs.
+    const SET: i8 = 0;
+    const DELETE: i8 = 1;
+    const APPEND: i8 = 2;
+    const SUBTRACT: i8 = 3;
+
     fn read(code: i8, name: &str, value: Option<&String>) -> Result<Self, ApiError> {
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
         match (code, value.cloned()) {
-            (1, _) => Ok(Self::Delete),
-            (0, Some(value)) => Ok(Self::Set(value)),
-            (2, Some(value)) => Ok(Self::Append(value)),
-            (3, Some(value)) => Ok(Self::Subtract(value)),
-            (0 | 2 | 3, None) => reject(format!("Null value not supported for : {name}")),
+            (Self::DELETE, _) => Ok(Self::Delete),
+            (Self::SET, Some(value)) => Ok(Self::Set(value)),
+            (Self::APPEND, Some(value)) => Ok(Self::Append(value)),
+            (Self::SUBTRACT, Some(value)) => Ok(Self::Subtract(value)),
+            (Self::SET | Self::APPEND | Self::SUBTRACT, None) => {
+                reject(format!("Null value not supported for : {name}"))
+            }
             (other, _) => reject(format!("Unknown operation {other} on {name}")),
         }
     }
@@ -120,7 +128,7 @@ fn full_updates(request: &AlterConfigsRequest) -> Vec<ResourceUpdate<'_>> {
         changes: resource
             .configs
             .iter()
-            .map(|c| Ok((c.name.clone(), Change::read(0, &c.name, c.value.as_ref())?)))
+            .map(|c| Ok((c.name.clone(), Change::read(Change::SET, &c.name, c.value.as_ref())?)))
             .collect(),
         replaces_all: true,
     });
@@ -177,16 +185,18 @@ impl Controller {
         cause: &MetadataCause,
     ) -> Vec<Outcome> {
         let mut seen = OrdSet::new();
-        let duplicates: OrdSet<(i8, String)> = updates
-            .iter()
-            .map(|update| (update.resource_type, update.resource_name.to_string()))
-            .filter(|resource| !seen.insert(resource.clone()))
-            .collect();
+        let mut duplicates = OrdSet::new();
+        for update in &updates {
+            let resource = (update.resource_type, update.resource_name);
+            if !seen.insert(resource) {
+                duplicates.insert(resource);
+            }
+        }
 
         let mut budget = MAX_RECORDS_PER_OPERATION;
         let mut outcomes = Vec::with_capacity(updates.len());
         for update in updates {
-            let is_duplicate = duplicates.contains(&(update.resource_type, update.resource_name.to_string()));
+            let is_duplicate = duplicates.contains(&(update.resource_type, update.resource_name));
             outcomes.push(if is_duplicate {
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Each resource must appear at most once."))
             } else {
@@ -217,10 +227,7 @@ impl Controller {
             self.apply_restore_change(&resource.name, &mut result)?;
         }
 
-        let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
-        let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));
-        let records: Vec<(String, Option<String>)> =
-            removed.chain(set.map(|(name, value)| (name.clone(), Some(value.clone())))).collect();
+        let records = differences(current, &result);
         self.check_min_insync_replicas(&resource, &records)?;
 
         let Some(remaining) = budget.checked_sub(records.len()) else {
@@ -233,25 +240,33 @@ impl Controller {
         *budget = remaining;
 
         if !validate_only {
-            let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));
-            let maintenance = self.settings.maintenance.clone();
-            for (name, value) in records {
-                self.set_config(resource.clone(), &name, value);
-            }
+            self.write_configs(&resource, records, requests_maintenance);
+        }
+        Ok(())
+    }
 
-            if maintenance != self.settings.maintenance {
-                self.apply_maintenance(&maintenance);
-            }
-
-            if requests_maintenance {
-                self.request_confirmation();
-            }
-            if affects_elections {
-                self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
-            }
+    /// Emits the changed configs of a resource, and the leader changes that they cause.
+    fn write_configs(
+        &mut self,
+        resource: &ConfigResource,
+        records: Vec<(String, Option<String>)>,
+        requests_maintenance: bool,
+    ) {
+        let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));
+        let maintenance_before = self.settings.maintenance.clone();
+        for (name, value) in records {
+            self.set_config(resource.clone(), &name, value);
         }
 
-        Ok(())
+        if self.settings.maintenance != maintenance_before {
+            self.apply_maintenance(&maintenance_before);
+        }
+        if requests_maintenance {
+            self.request_confirmation();
+        }
+        if affects_elections {
+            self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
+        }
     }
 
     /// With ELR enabled, `min.insync.replicas` must have a cluster-level value and no broker-level overrides (KIP-966).
@@ -329,6 +344,20 @@ impl Controller {
         };
         checked.map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
     }
+}
+
+/// Returns the configs that `new` removes (`None`), and then those that it adds or changes.
+fn differences(current: &ConfigMap, new: &ConfigMap) -> Vec<(String, Option<String>)> {
+    let mut changes = Vec::new();
+    for name in current.keys().filter(|name| !new.contains_key(*name)) {
+        changes.push((name.clone(), None));
+    }
+
+    for (name, value) in new.iter().filter(|(name, value)| current.get(*name) != Some(*value)) {
+        changes.push((name.clone(), Some(value.clone())));
+    }
+
+    changes
 }
 
 /// Checks that the key can be updated dynamically on this resource.

@@ -1,6 +1,7 @@
 //! AlterUserScramCredentials (KIP-554), and the first credentials of a cluster.
 
 use alloc::format;
+use alloc::vec::Vec;
 use core::slice;
 
 use ottla_access::scram::{ITERATIONS, ScramCredential, ScramMechanism};
@@ -44,23 +45,38 @@ impl Controller {
         let upsertions = request.upsertions.iter().map(|it| (it.name.as_str(), check_upsertion(it)));
         let mut by_user: OrdMap<&str, Alteration> = OrdMap::new();
         for (user, alteration) in deletions.chain(upsertions) {
-            let duplicate = || ApiError::new(ErrorCode::DuplicateResource, "A request may alter a user only once.");
-            let alteration = by_user.remove(user).map_or(alteration, |earlier| earlier.and_then(|_| Err(duplicate())));
+            let alteration = match by_user.remove(user) {
+                None => alteration,
+                Some(Ok(_)) => {
+                    Err(ApiError::new(ErrorCode::DuplicateResource, "A request may alter a user only once."))
+                }
+                Some(Err(earlier)) => Err(earlier),
+            };
             by_user.insert(user, alteration);
         }
 
-        let results = by_user.into_iter().map(|(user, alteration)| {
-            let outcome = self.check_record_limit(1).and(alteration).and_then(|record| {
-                self.check_last_user(&record)?;
-                self.admit_security_records(slice::from_ref(&record), cause)?;
-                self.emit(record);
-                Ok(())
+        let mut results = Vec::new();
+        for (user, alteration) in by_user {
+            let (error_code, error_message) = outcome_to_wire(self.alter_credential(alteration, cause));
+            results.push(AlterUserScramCredentialsResult {
+                user: user.into(),
+                error_code,
+                error_message,
+                ..Default::default()
             });
+        }
 
-            let (error_code, error_message) = outcome_to_wire(outcome);
-            AlterUserScramCredentialsResult { user: user.into(), error_code, error_message, ..Default::default() }
-        });
-        AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
+        AlterUserScramCredentialsResponse { results, ..Default::default() }
+    }
+
+    fn alter_credential(&mut self, alteration: Alteration, cause: &MetadataCause) -> Result<(), ApiError> {
+        self.check_record_limit(1)?;
+        let record = alteration?;
+        self.check_last_user(&record)?;
+        self.admit_security_records(slice::from_ref(&record), cause)?;
+
+        self.emit(record);
+        Ok(())
     }
 
     /// Rejects deleting a credential of the last user, because the bootstrap passwords become valid again in a cluster

@@ -135,28 +135,43 @@ impl Controller {
             return Err(ErrorCode::EligibleLeadersNotAvailable);
         }
 
-        // If an out-of-sync replica changes directory or returns from a withdrawal, its log may have been re-created
-        // and be empty. So the replica must leave the ELR and the last known ELR. But a broker re-creates a log
-        // elsewhere only if the previous directory is gone and another replica has the records. Otherwise, the log was
-        // moved.
-        let had_directory = previous.as_u128() >= RESERVED_DIRECTORY_IDS || previous == LOST_DIRECTORY;
-        let is_online = |log_dir| self.image.brokers[&node].log_dirs.contains(log_dir);
-        let was_moved = is_online(&log_dir) && (is_online(&previous) || partition.replicas.len() == 1);
-        let may_be_empty = had_directory && !was_moved && !partition.isr.contains(&node);
-        let remaining = |nodes: &[NodeId]| {
-            let others: Vec<NodeId> = nodes.iter().copied().filter(|other| *other != node).collect();
-            (may_be_empty && others.len() < nodes.len()).then(|| node_ids_to_wire(&others))
-        };
-
-        self.emit(PartitionChangeRecord {
+        let mut change = PartitionChangeRecord {
             partition_id: partition_index,
             topic_id,
-            eligible_leader_replicas: remaining(&partition.eligible_leader_replicas),
-            last_known_elr: remaining(&partition.last_known_elr),
             directories: Some(directories),
             ..Default::default()
-        });
+        };
 
+        // An empty log is not complete, whatever the metadata says about its predecessor.
+        if !partition.isr.contains(&node) && self.may_have_new_log(node, partition, previous, log_dir) {
+            change.eligible_leader_replicas = removal_of(node, &partition.eligible_leader_replicas);
+            change.last_known_elr = removal_of(node, &partition.last_known_elr);
+        }
+
+        self.emit(change);
         Ok(())
     }
+
+    /// Returns whether a replica that changes from the log directory `from` to `to` may have been re-created empty.
+    ///
+    /// That is possible after a withdrawal too. But a broker re-creates a log elsewhere only if the previous directory
+    /// is gone and another replica has the records. Otherwise, the log was moved.
+    fn may_have_new_log(&self, node: NodeId, partition: &Partition, from: Uuid, to: Uuid) -> bool {
+        let had_directory = from.as_u128() >= RESERVED_DIRECTORY_IDS || from == LOST_DIRECTORY;
+
+        let online = &self.image.brokers[&node].log_dirs;
+        let was_moved = online.contains(&to) && (online.contains(&from) || partition.replicas.len() == 1);
+
+        had_directory && !was_moved
+    }
+}
+
+/// Returns the field of a record that removes `node` from a list, or `None` if the list does not have it.
+fn removal_of(node: NodeId, nodes: &[NodeId]) -> Option<Vec<i32>> {
+    if !nodes.contains(&node) {
+        return None;
+    }
+
+    let others: Vec<NodeId> = nodes.iter().copied().filter(|other| *other != node).collect();
+    Some(node_ids_to_wire(&others))
 }

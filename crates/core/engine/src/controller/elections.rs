@@ -8,7 +8,7 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::vec;
+
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
@@ -55,22 +55,30 @@ impl Controller {
         let Some(partition) = partition.filter(|it| is_imbalanced(it)) else { return };
         self.has_imbalance = true;
 
-        let is_back = |node: &NodeId| self.returning.contains(node) && partition.isr.contains(node);
-        self.is_return_due |= partition.replicas.first().is_some_and(is_back);
+        if let Some(preferred) = partition.replicas.first()
+            && self.returning.contains(preferred)
+            && partition.isr.contains(preferred)
+        {
+            self.is_return_due = true;
+        }
     }
 
     /// Schedules [`Self::rebalance_leaders`] if a partition is imbalanced and automatic rebalancing is enabled.
     pub(super) fn maybe_schedule_rebalance(&mut self, now: Mono) {
+        let has_imbalance = core::mem::take(&mut self.has_imbalance);
+        let is_return_due = core::mem::take(&mut self.is_return_due);
         let RebalanceConfig { is_enabled, check_interval_ms, return_delay_ms } = self.config.leader_rebalance;
-        if core::mem::take(&mut self.has_imbalance) && is_enabled && self.rebalance_at.is_none() {
+        if !is_enabled {
+            return;
+        }
+
+        if has_imbalance && self.rebalance_at.is_none() {
             self.rebalance_at = Some(now.plus_ms(check_interval_ms));
         }
 
-        if core::mem::take(&mut self.is_return_due)
-            && is_enabled
-            && let Some(delay_ms) = return_delay_ms
-        {
-            self.rebalance_at = self.rebalance_at.into_iter().chain([now.plus_ms(delay_ms)]).min();
+        if is_return_due && let Some(delay_ms) = return_delay_ms {
+            let return_at = now.plus_ms(delay_ms);
+            self.rebalance_at = Some(self.rebalance_at.map_or(return_at, |at| at.min(return_at)));
         }
     }
 
@@ -84,19 +92,17 @@ impl Controller {
         'topics: for topic in self.image.topics.iter() {
             for (id, partition) in topic.iter().filter(|(_, partition)| is_imbalanced(partition)) {
                 self.has_imbalance = true;
-                let is_ready = |node: &NodeId| partition.isr.contains(node) && self.status(*node).is_dependable();
-                awaited.extend(partition.replicas.first().filter(|node| !is_ready(node)));
+                if let Some(&preferred) = partition.replicas.first() {
+                    let is_ready = partition.isr.contains(&preferred) && self.status(preferred).is_dependable();
+                    if !is_ready {
+                        awaited.insert(preferred);
+                    }
+                }
 
                 let config = self.election_config(topic, &mut shared);
                 let next = partition.clone();
-                changes.extend(self.plan_change(
-                    topic,
-                    id,
-                    next,
-                    config,
-                    Preference::FirstReplica,
-                    Excluded::default(),
-                ));
+                let change = self.plan_change(topic, id, next, config, Preference::FirstReplica, Excluded::default());
+                changes.extend(change);
 
                 if changes.len() == MAX_CHANGES {
                     self.rebalance_at = Some(now.plus_ms(BATCH_INTERVAL_MS));
@@ -105,6 +111,7 @@ impl Controller {
             }
         }
 
+        // After a complete pass, a broker is still returning only if some partition waits for it.
         if self.rebalance_at.is_none() {
             self.returning.retain(|node| awaited.contains(node));
             self.rebalance_at = self.next_return_of_suspect(now);
@@ -133,42 +140,45 @@ impl Controller {
             }
         };
 
-        let result =
-            |topic: String, partition_result| ReplicaElectionResult { topic, partition_result, ..Default::default() };
         let replica_election_results = match &request.topic_partitions {
-            Some(topics) => {
-                let elected = |requested: &TopicPartitions| {
-                    let mut results = Vec::new();
-                    for &id in &requested.partitions {
-                        if kind == ElectionType::Unclean {
-                            self.prepare_unclean_election(&requested.topic, PartitionId::new(id));
-                        }
-                        results.push(outcome(id, self.elect_leader(&requested.topic, id, kind)));
-                    }
-                    result(requested.topic.clone(), results)
-                };
-                topics.iter().map(elected).collect()
-            }
-            None => {
-                let all: Vec<(String, i32)> = self.image.topics.iter().flat_map(|topic| ids(topic)).collect();
-                let mut results: Vec<ReplicaElectionResult> = Vec::new();
-                for (topic, id) in all {
-                    let elected = self.elect_leader(&topic, id, kind);
-                    // When the request covers all partitions, the response omits those that needed no election.
-                    if matches!(&elected, Err(error) if error.code == ErrorCode::ElectionNotNeeded) {
-                        continue;
-                    }
-
-                    match results.last_mut().filter(|last| last.topic == topic) {
-                        Some(last) => last.partition_result.push(outcome(id, elected)),
-                        None => results.push(result(topic, vec![outcome(id, elected)])),
-                    }
-                }
-
-                results
-            }
+            Some(topics) => topics.iter().map(|requested| self.elect_requested(requested, kind)).collect(),
+            None => self.elect_everywhere(kind),
         };
         ElectLeadersResponse { replica_election_results, ..Default::default() }
+    }
+
+    fn elect_requested(&mut self, requested: &TopicPartitions, kind: ElectionType) -> ReplicaElectionResult {
+        let mut partition_result = Vec::new();
+        for &id in &requested.partitions {
+            if kind == ElectionType::Unclean {
+                self.prepare_unclean_election(&requested.topic, PartitionId::new(id));
+            }
+            partition_result.push(outcome(id, self.elect_leader(&requested.topic, id, kind)));
+        }
+
+        ReplicaElectionResult { topic: requested.topic.clone(), partition_result, ..Default::default() }
+    }
+
+    /// Runs an election in every partition. The results omit those that needed none.
+    fn elect_everywhere(&mut self, kind: ElectionType) -> Vec<ReplicaElectionResult> {
+        let topics: Vec<(String, Vec<i32>)> = self.image.topics.iter().map(|topic| name_and_ids(topic)).collect();
+
+        let mut results = Vec::new();
+        for (topic, ids) in topics {
+            let mut partition_result = Vec::new();
+            for id in ids {
+                match self.elect_leader(&topic, id, kind) {
+                    Err(error) if error.code == ErrorCode::ElectionNotNeeded => {}
+                    elected => partition_result.push(outcome(id, elected)),
+                }
+            }
+
+            if !partition_result.is_empty() {
+                results.push(ReplicaElectionResult { topic, partition_result, ..Default::default() });
+            }
+        }
+
+        results
     }
 
     /// Makes an empty replica available as the last resort, if the partition's other replicas are all unavailable.
@@ -223,8 +233,8 @@ impl Controller {
     }
 }
 
-fn ids(topic: &Topic) -> Vec<(String, i32)> {
-    topic.iter().map(|(id, _)| (topic.name.as_ref().into(), id.get())).collect()
+fn name_and_ids(topic: &Topic) -> (String, Vec<i32>) {
+    (topic.name.as_ref().into(), topic.iter().map(|(id, _)| id.get()).collect())
 }
 
 fn outcome(partition_id: i32, outcome: Result<(), ApiError>) -> PartitionResult {

@@ -61,31 +61,22 @@ impl Controller {
         let check = |update| self.check_update(update, UpgradeType::of(update, version), operation, &voters);
         let outcome: Result<Vec<Option<FeatureLevelRecord>>, String> =
             request.feature_updates.iter().map(check).collect();
-        let failure = outcome
-            .as_ref()
-            .err()
-            .map(|reason| {
-                format!("The update failed for all features since the following feature had an error: {reason}")
-            })
-            .map(truncate_message);
-
-        if let Ok(records) = outcome
-            && !request.validate_only
-        {
-            let raises = |update: &FeatureUpdateKey| {
-                update.feature == KRAFT_VERSION && update.max_version_level > operation.kraft_version
-            };
-            self.voters_for_log = if request.feature_updates.iter().any(raises) { voters.ok() } else { None };
-
-            let had_eligible_replicas = self.has_eligible_leader_replicas();
-            records.into_iter().flatten().for_each(|record| self.emit(MetadataRecord::from(record)));
-
-            if !had_eligible_replicas {
-                self.ensure_cluster_min_insync_replicas();
+        let failure = match outcome {
+            Ok(_) if request.validate_only => None,
+            Ok(records) => {
+                let upgrades_kraft = request.feature_updates.iter().any(|update| {
+                    update.feature == KRAFT_VERSION && update.max_version_level > operation.kraft_version
+                });
+                self.voters_for_log = if upgrades_kraft { voters.ok() } else { None };
+                self.write_feature_levels(records.into_iter().flatten());
+                None
             }
-        }
+            Err(reason) => Some(truncate_message(format!(
+                "The update failed for all features since the following feature had an error: {reason}"
+            ))),
+        };
 
-        let error_code = failure.as_ref().map_or(ErrorCode::None, |_| ErrorCode::InvalidUpdateVersion).code();
+        let error_code = if failure.is_some() { ErrorCode::InvalidUpdateVersion } else { ErrorCode::None }.code();
         let result = |update: &FeatureUpdateKey| UpdatableFeatureResult {
             feature: update.feature.clone(),
             error_code,
@@ -99,6 +90,17 @@ impl Controller {
             Vec::new()
         };
         UpdateFeaturesResponse { error_code, error_message: failure, results, ..Default::default() }
+    }
+
+    fn write_feature_levels(&mut self, records: impl Iterator<Item = FeatureLevelRecord>) {
+        let had_eligible_replicas = self.has_eligible_leader_replicas();
+        for record in records {
+            self.emit(MetadataRecord::from(record));
+        }
+
+        if !had_eligible_replicas {
+            self.ensure_cluster_min_insync_replicas();
+        }
     }
 
     /// Validates an update and returns its metadata record, or `None` if it needs no record.

@@ -17,7 +17,9 @@ impl Controller {
     /// level of every feature. The bootstrap metadata is either in `from_file`, or already in the image.
     pub(crate) fn bootstrap(&mut self, from_file: Vec<MetadataRecord>) {
         if !from_file.is_empty() {
-            from_file.into_iter().for_each(|record| self.emit(record));
+            for record in from_file {
+                self.emit(record);
+            }
         } else if self.image.features.is_empty() {
             self.finalize(FEATURES.iter());
         } else {

@@ -24,6 +24,7 @@ use ottla_protocol::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord, RequestBody,
 };
 
+use super::leadership::Departure;
 use super::{Controller, Operation};
 use crate::metadata::Broker;
 use crate::primitives::time::Now;
@@ -59,11 +60,13 @@ impl Controller {
             self.sessions.touch(node, operation.now);
             self.sessions.update_metadata_offset(node, request.current_metadata_offset);
         }
+
         self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
         if let Some(history) = self.histories.get_mut(&node) {
             history.awaits_followers = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == AWAITS_FOLLOWERS_TAG);
             history.state_bytes = reported_state_bytes(request);
         }
+
         (self.status(node).leader_rank() < previous_rank).then_some(node)
     }
 
@@ -87,10 +90,11 @@ impl Controller {
         let next = if can_proceed { self.next_state(node, request, is_caught_up) } else { BrokerControlState::Fenced };
 
         let was_fenced = self.image.brokers[&node].is_fenced;
-        let is_first = self.sessions.confirm(node);
+        let is_first_heartbeat = self.sessions.confirm(node);
         match next {
             BrokerControlState::Unfenced if was_fenced => self.unfence_broker(node),
-            BrokerControlState::Unfenced if is_first => {
+            // Elections have passed this broker over while it was unconfirmed.
+            BrokerControlState::Unfenced if is_first_heartbeat => {
                 self.elect_missing_leaders(Some(node));
                 self.recoveries.wake();
             }
@@ -116,19 +120,21 @@ impl Controller {
     fn next_state(&self, node: NodeId, request: &BrokerHeartbeatRequest, is_caught_up: bool) -> BrokerControlState {
         let broker = &self.image.brokers[&node];
         if broker.is_fenced {
-            return match request {
-                _ if request.want_shut_down => BrokerControlState::ShutdownNow,
-                _ if request.want_fence || !is_caught_up => BrokerControlState::Fenced,
-                _ => BrokerControlState::Unfenced,
+            return if request.want_shut_down {
+                BrokerControlState::ShutdownNow
+            } else if request.want_fence || !is_caught_up {
+                BrokerControlState::Fenced
+            } else {
+                BrokerControlState::Unfenced
             };
         }
 
         let is_leader = self.image.topics.has_leader_on(node);
         if broker.is_in_controlled_shutdown {
             let is_active = |other| other != node && self.image.is_active(other);
-            let must_wait = self.sessions.is_shutdown_propagating(node, is_active)
-                || self.must_wait_for_other_shutdowns(node)
-                || is_leader;
+            let must_wait = is_leader
+                || self.sessions.is_shutdown_propagating(node, is_active)
+                || self.must_wait_for_other_shutdowns(node);
             return if must_wait { BrokerControlState::ControlledShutdown } else { BrokerControlState::ShutdownNow };
         }
 
@@ -164,7 +170,7 @@ impl Controller {
 
     /// Fences a broker, removing it from its leaderships and ISRs. Without ELR, the last member of an ISR stays in it.
     pub(super) fn fence_broker(&mut self, node: NodeId) {
-        self.remove_from_isrs(node, false);
+        self.remove_from_isrs(node, Departure::Clean);
         self.change_registration(node, |change| change.fenced = 1);
     }
 
@@ -176,7 +182,7 @@ impl Controller {
         }
 
         self.change_registration(node, |change| change.in_controlled_shutdown = 1);
-        self.remove_from_isrs(node, false);
+        self.remove_from_isrs(node, Departure::Clean);
 
         let end_offset = self.next_offset(operation);
         self.sessions.begin_shutdown(node, end_offset);

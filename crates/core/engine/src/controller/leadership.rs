@@ -15,24 +15,39 @@ pub(super) const UNASSIGNED_DIRECTORY: Uuid = Uuid::from_u128(1);
 /// Kafka reserves the directory ids below this value; they never identify a real directory.
 pub(super) const RESERVED_DIRECTORY_IDS: u128 = 100;
 
+/// Whether a replica that leaves the ISR still has all the records that it has acknowledged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Departure {
+    #[default]
+    Clean,
+    /// It may have lost some, as after a crash.
+    Unclean,
+}
+
 /// A broker that must not be elected. The image may still show it as active, because the record that fences a broker is
 /// written after its partition changes.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Excluded {
-    pub(super) node: Option<NodeId>,
-    /// Whether the broker may have lost records that it had acknowledged.
-    pub(super) is_unclean: bool,
+    node: Option<NodeId>,
+    departure: Departure,
+}
+
+impl Excluded {
+    const fn broker(node: NodeId, departure: Departure) -> Self {
+        Self { node: Some(node), departure }
+    }
 }
 
 impl Controller {
     /// Removes a broker from every ISR and elects new leaders for its partitions. Without ELR, the last member of an
     /// ISR stays in it.
     ///
-    /// With `is_unclean`, the broker may have lost acknowledged records. It then also leaves every ELR, and stays in an
-    /// ISR only if it has the only replica.
-    pub(super) fn remove_from_isrs(&mut self, node: NodeId, is_unclean: bool) {
-        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
-            let is_affected = partition.isr.contains(&node) || (is_unclean && is_eligible(node, partition));
+    /// After an unclean departure, the broker also leaves every ELR, and stays in an ISR only if it has the only
+    /// replica.
+    pub(super) fn remove_from_isrs(&mut self, node: NodeId, departure: Departure) {
+        self.change_partitions(Some(node), Excluded::broker(node, departure), |partition| {
+            let leaves_elr = departure == Departure::Unclean && is_eligible(node, partition);
+            let is_affected = partition.isr.contains(&node) || leaves_elr;
             is_affected.then(|| without_isr_member(partition, node))
         });
     }
@@ -40,7 +55,7 @@ impl Controller {
     /// Removes a broker that has returned with an outdated disk from every last known ELR. Its logs may contain records
     /// that it later truncated, so they must not take precedence in an unclean recovery.
     pub(super) fn remove_from_last_known_elrs(&mut self, node: NodeId) {
-        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean: true }, |partition| {
+        self.change_partitions(Some(node), Excluded::broker(node, Departure::Unclean), |partition| {
             (partition.replicas.len() > 1 && partition.last_known_elr.contains(&node)).then(|| {
                 let last_known_elr = partition.last_known_elr.iter().copied().filter(|it| *it != node).collect();
                 Partition { last_known_elr, ..partition.clone() }
@@ -55,14 +70,14 @@ impl Controller {
     /// unconfirmed broker would count as the only complete replica, and the partition would depend on its return. The
     /// unconfirmed broker therefore leaves the ISR together with `node`. If it turns out to be alive, it is elected
     /// from the ELR at its first heartbeat. Without ELR it stays in the ISR, but is not elected before that heartbeat.
-    pub(super) fn remove_from_isrs_with_unconfirmed(&mut self, node: NodeId, is_unclean: bool) {
+    pub(super) fn remove_from_isrs_with_unconfirmed(&mut self, node: NodeId, departure: Departure) {
         let may_be_down = |other: &NodeId| *other != node && !self.is_running(*other);
         let unconfirmed: Vec<NodeId> = self.image.brokers.keys().copied().filter(may_be_down).collect();
         if unconfirmed.is_empty() {
             return;
         }
 
-        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
+        self.change_partitions(Some(node), Excluded::broker(node, departure), |partition| {
             let isr = &partition.isr;
             let is_affected = isr.len() == 2 && isr.contains(&node) && isr.iter().any(|it| unconfirmed.contains(it));
             is_affected.then(|| Partition { isr: Vec::new(), ..partition.clone() })
@@ -72,7 +87,7 @@ impl Controller {
     /// Like [`Self::remove_from_isrs`], but only for the broker's replicas in failed log directories. Those replicas
     /// may have lost unflushed records, so they also leave the ELR.
     pub(super) fn remove_from_isrs_in_log_dirs(&mut self, node: NodeId, has_failed: impl Fn(Uuid) -> bool) {
-        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean: true }, |partition| {
+        self.change_partitions(Some(node), Excluded::broker(node, Departure::Unclean), |partition| {
             let is_affected = partition.isr.contains(&node) || is_eligible(node, partition);
             let is_lost = is_affected && log_dir_of(node, partition).is_some_and(&has_failed);
             is_lost.then(|| without_isr_member(partition, node))
@@ -163,6 +178,7 @@ impl Controller {
         excluded: Excluded,
     ) -> Option<PartitionChangeRecord> {
         let before = topic.partition(id)?;
+
         // A leader elected from outside the ISR becomes the only ISR member, and the other candidates may leave the
         // ELR. Ending a leaderless period can likewise clear the last known ELR. So such an election must pick a broker
         // that is known to be running.
@@ -170,6 +186,7 @@ impl Controller {
         let can_lead = |node| {
             excluded.node != Some(node) && can_lead(&self.image, node, before) && (is_handover || self.is_running(node))
         };
+
         let rules = Rules {
             min_insync_replicas: config.min_insync_replicas as usize,
             allows_unclean: config.unclean_leader_election_enable,
@@ -178,7 +195,7 @@ impl Controller {
             can_lead: &can_lead,
             status: &|node| self.status(node),
             leaving: excluded.node,
-            unclean: if excluded.is_unclean { excluded.node } else { None },
+            unclean: if excluded.departure == Departure::Unclean { excluded.node } else { None },
         };
 
         let change = change(before, next, &rules)?;

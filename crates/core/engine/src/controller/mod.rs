@@ -92,7 +92,15 @@ struct Operation {
     is_local: bool,
 }
 
-/// The active controller.
+/// The active controller. It exists from its election until the node loses the leadership of the quorum.
+///
+/// An operation passes through three states. Its records are *emitted* into `records`, then *appended*, which moves the
+/// operation to `pending`, and then *committed*, which releases its response. Invariants:
+///
+/// - `image` is the committed image, plus the appended records, plus the emitted ones. A failed append rebuilds it.
+/// - `records` is empty between operations.
+/// - `pending` is in log order.
+/// - A record is valid for `image` before it is emitted.
 #[derive(Debug)]
 pub(crate) struct Controller {
     image: Image,

@@ -30,8 +30,10 @@ use ottla_protocol::messages::PartitionChangeRecord;
 
 use crate::metadata::{NO_LEADER, Partition, node_ids_to_wire};
 
-/// The leader recovery state after an unclean election (KIP-704).
-const RECOVERING: i8 = 1;
+/// The normal leader recovery state (KIP-704).
+pub(super) const RECOVERED: i8 = 0;
+/// The leader recovery state after an unclean election.
+pub(super) const RECOVERING: i8 = 1;
 
 /// Which replica an election prefers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,37 +67,69 @@ pub(super) struct Rules<'a> {
     pub(super) unclean: Option<NodeId>,
 }
 
+/// The result of an election.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Election {
+    /// A member of the ISR leads.
+    InSync(NodeId),
+    /// The ISR is empty, and a member of the ELR leads. It has every committed record.
+    Eligible(NodeId),
+    /// A replica leads that may lack committed records.
+    Unclean(NodeId),
+    NoLeader,
+}
+
 /// Returns the record that moves a partition to its next state, or `None` if nothing changes.
 ///
 /// `next` holds the target ISR and replicas. The leader, ELR and last known ELR are derived from them.
 pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>) -> Option<PartitionChangeRecord> {
     complete_reassignment(&mut next, rules.min_insync_replicas);
+
+    // Record where the replicas that leave the ISR stand. The election depends on that.
     next.eligible_leader_replicas = eligible(before, &next, rules);
     next.last_known_elr = next_last_known_elr(before, &next, rules);
-
     if next.isr.is_empty() && !rules.has_eligible_replicas {
         next.isr = last_isr_members(before, &next, rules);
     }
-    elect(&mut next, rules);
 
-    if next.leader.is_some() && next.isr.len() >= min_isr(&next, rules) {
+    let election = elect(&next, rules);
+    install_leader(&mut next, election);
+    prune_candidates(&mut next, rules);
+    remember_last_leader(before, &mut next, rules);
+
+    assert!(next.leader.is_none_or(|leader| next.isr.contains(&leader)), "{election:?} is outside the ISR: {next:?}");
+    build_change_record(before, &next)
+}
+
+/// Removes the entries of the ELR and the last known ELR that the election has made obsolete.
+fn prune_candidates(next: &mut Partition, rules: &Rules<'_>) {
+    if can_commit(next, rules) {
         next.eligible_leader_replicas.clear();
         next.last_known_elr.clear();
     }
 
+    next.last_known_elr.retain(|node| !next.isr.contains(node));
+
     // A former leader in the ELR is listed twice only while there is no leader, as in Apache Kafka.
-    let is_eligible = |node: &NodeId| next.leader.is_some() && next.eligible_leader_replicas.contains(node);
-    next.last_known_elr.retain(|node| !next.isr.contains(node) && !is_eligible(node));
-
-    let last_leader = before.leader.or_else(|| rules.leaving.filter(|node| before.isr == [*node]));
-    if let Some(last) = last_leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
-        // Put the last leader at the front of the last known ELR, even if that replica is still in the ELR. Apache
-        // Kafka's controller expects it there.
-        next.last_known_elr.retain(|node| *node != last);
-        next.last_known_elr.insert(0, last);
+    if next.leader.is_some() {
+        next.last_known_elr.retain(|node| !next.eligible_leader_replicas.contains(node));
     }
+}
 
-    build_change_record(before, &next)
+/// If the ISR has become empty, puts the last leader at the front of the last known ELR, even if that replica is still
+/// in the ELR. Apache Kafka's controller expects it there.
+fn remember_last_leader(before: &Partition, next: &mut Partition, rules: &Rules<'_>) {
+    let last_member = rules.leaving.filter(|node| before.isr == [*node]);
+    let Some(last_leader) = before.leader.or(last_member) else { return };
+
+    if next.isr.is_empty() && next.replicas.contains(&last_leader) {
+        next.last_known_elr.retain(|node| *node != last_leader);
+        next.last_known_elr.insert(0, last_leader);
+    }
+}
+
+fn can_commit(partition: &Partition, rules: &Rules<'_>) -> bool {
+    partition.leader.is_some() && partition.isr.len() >= min_isr(partition, rules)
 }
 
 /// Returns the replicas that stay in an ISR that would otherwise be empty, if ELR is disabled.
@@ -113,13 +147,21 @@ fn last_isr_members(before: &Partition, next: &Partition, rules: &Rules<'_>) -> 
 fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
     // If the partition was able to commit records, its previous last known ELR is stale, so discard it. A stale list
     // can come from Apache Kafka's controller, which does not clear the list when the ISR grows.
-    let could_commit = before.leader.is_some() && before.isr.len() >= min_isr(before, rules);
-    let mut known = if could_commit { Vec::new() } else { next.last_known_elr.clone() };
-    let was_complete = |node: &NodeId| before.isr.contains(node) || before.eligible_leader_replicas.contains(node);
+    let mut known = if can_commit(before, rules) { Vec::new() } else { next.last_known_elr.clone() };
 
-    let replaces_elr = !rules.has_eligible_replicas && next.isr.len() < min_isr(next, rules);
-    let removed = before.isr.iter().copied().filter(|node| replaces_elr && !next.isr.contains(node));
-    for node in rules.unclean.filter(was_complete).into_iter().chain(removed) {
+    let mut joining = Vec::new();
+    if let Some(node) = rules.unclean
+        && (before.isr.contains(&node) || before.eligible_leader_replicas.contains(&node))
+    {
+        joining.push(node);
+    }
+
+    // If ELR is disabled, this list takes the replicas that would have joined the ELR.
+    if !rules.has_eligible_replicas && next.isr.len() < min_isr(next, rules) {
+        joining.extend(before.isr.iter().filter(|node| !next.isr.contains(node)));
+    }
+
+    for node in joining {
         if !known.contains(&node) {
             known.push(node);
         }
@@ -180,29 +222,38 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
     eligible
 }
 
-/// Elects a leader, if any replica qualifies.
-fn elect(next: &mut Partition, rules: &Rules<'_>) {
-    let can_lead = rules.can_lead;
+/// Applies the rules in the module's documentation.
+fn elect(next: &Partition, rules: &Rules<'_>) -> Election {
     if let Some(leader) = in_sync_leader(next, rules) {
-        next.leader = Some(leader);
-        return;
+        return Election::InSync(leader);
     }
 
-    let is_eligible = |node: &NodeId| next.eligible_leader_replicas.contains(node) && can_lead(*node);
-    if next.isr.is_empty()
-        && let Some(leader) = next.replicas.iter().copied().find(is_eligible)
-    {
-        next.leader = Some(leader);
-        next.isr = Vec::from([leader]);
-        next.eligible_leader_replicas.retain(|node| *node != leader);
-        return;
+    if next.isr.is_empty() {
+        let mut eligible = next.replicas.iter().filter(|node| next.eligible_leader_replicas.contains(node));
+        if let Some(leader) = eligible.find(|node| (rules.can_lead)(**node)) {
+            return Election::Eligible(*leader);
+        }
     }
-    next.leader = unclean_leader(next, rules);
-    if let Some(leader) = next.leader {
-        next.isr = Vec::from([leader]);
-        next.eligible_leader_replicas.clear();
-        next.last_known_elr.clear();
-        next.leader_recovery_state = RECOVERING;
+
+    unclean_leader(next, rules).map_or(Election::NoLeader, Election::Unclean)
+}
+
+fn install_leader(next: &mut Partition, election: Election) {
+    match election {
+        Election::InSync(leader) => next.leader = Some(leader),
+        Election::Eligible(leader) => {
+            next.leader = Some(leader);
+            next.isr = Vec::from([leader]);
+            next.eligible_leader_replicas.retain(|node| *node != leader);
+        }
+        Election::Unclean(leader) => {
+            next.leader = Some(leader);
+            next.isr = Vec::from([leader]);
+            next.eligible_leader_replicas.clear();
+            next.last_known_elr.clear();
+            next.leader_recovery_state = RECOVERING;
+        }
+        Election::NoLeader => next.leader = None,
     }
 }
 

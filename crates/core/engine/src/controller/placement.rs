@@ -9,6 +9,7 @@ use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, Uuid};
 
 use super::Controller;
 use super::leadership::UNASSIGNED_DIRECTORY;
+use super::partition_change::RECOVERED;
 use super::racks::{Candidate, Racks};
 use crate::api::ApiError;
 use crate::metadata::{Broker, Partition};
@@ -16,24 +17,8 @@ use crate::metadata::{Broker, Partition};
 impl Controller {
     /// Returns the replica assignments for `partitions` new partitions, spread over racks and brokers ([`Racks`]).
     pub(super) fn place(&mut self, partitions: usize, replication_factor: i16) -> Result<Vec<Vec<NodeId>>, ApiError> {
-        let is_usable = |broker: &Broker| {
-            let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
-            let has_usable_dir = broker.log_dirs.iter().any(|log_dir| !cordoned.contains(log_dir));
-            !broker.is_in_controlled_shutdown && (has_usable_dir || broker.log_dirs.is_empty())
-        };
-        let usable = self.image.brokers.iter().filter(|(_, broker)| is_usable(broker));
-        let mut usable = Vec::from_iter(usable.map(|(id, broker)| (*id, broker, self.status(*id))));
-        usable.retain(|(.., status)| !status.is_being_removed);
+        let mut racks = Racks::new(self.placement_candidates(), |bound| self.ids.below(bound));
 
-        // Like a fenced broker, one that is not among the best gets replicas only where the others are too few.
-        let best_rank = usable.iter().map(|(.., status)| status.leader_rank()).min();
-        let mut candidates = Vec::new();
-        for (node, broker, status) in usable {
-            let is_avoided = !status.is_running() || Some(status.leader_rank()) != best_rank;
-            candidates.push(Candidate { node, rack: broker.rack.clone(), is_avoided });
-        }
-
-        let mut racks = Racks::new(candidates, |bound| self.ids.below(bound));
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
         let count = usize::try_from(replication_factor).unwrap_or(0);
         if count == 0 {
@@ -52,7 +37,29 @@ impl Controller {
                 if racks.len() < self.image.brokers.len() { ", not cordoned and not shutting down" } else { "" }
             ));
         }
+
         Ok((0..partitions).map(|_| racks.place(count)).collect())
+    }
+
+    /// Returns the brokers that can get new replicas.
+    fn placement_candidates(&self) -> Vec<Candidate> {
+        let mut usable = Vec::new();
+        for (node, broker) in &self.image.brokers {
+            let status = self.status(*node);
+            if !broker.is_in_controlled_shutdown && !status.is_being_removed && !is_fully_cordoned(broker) {
+                usable.push((*node, broker, status));
+            }
+        }
+
+        // Like a fenced broker, one that is not among the best gets replicas only where the others are too few.
+        let best_rank = usable.iter().map(|(.., status)| status.leader_rank()).min();
+        let mut candidates = Vec::new();
+        for (node, broker, status) in usable {
+            let is_avoided = !status.is_running() || Some(status.leader_rank()) != best_rank;
+            candidates.push(Candidate { node, rack: broker.rack.clone(), is_avoided });
+        }
+
+        candidates
     }
 
     /// Returns a new partition's initial state: the active replicas form the ISR, and the first of those with the
@@ -70,7 +77,7 @@ impl Controller {
             removing: Vec::new(),
             adding: Vec::new(),
             leader: Some(leader),
-            leader_recovery_state: 0,
+            leader_recovery_state: RECOVERED,
             leader_epoch: LeaderEpoch::new(0),
             partition_epoch: PartitionEpoch::new(0),
             eligible_leader_replicas: Vec::new(),
@@ -89,6 +96,11 @@ impl Controller {
         }
         load
     }
+}
+
+fn is_fully_cordoned(broker: &Broker) -> bool {
+    let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
+    !broker.log_dirs.is_empty() && broker.log_dirs.iter().all(|log_dir| cordoned.contains(log_dir))
 }
 
 /// The number of replicas in each log directory.

@@ -25,11 +25,40 @@ use ottla_protocol::messages::{
     register_controller_record,
 };
 
-use super::leadership::RESERVED_DIRECTORY_IDS;
+use super::leadership::{Departure, RESERVED_DIRECTORY_IDS};
 use super::{Controller, Operation};
 use crate::config::{Listener, NodeConfig};
 use crate::metadata::{Broker, FEATURES, Feature, KRAFT_VERSION};
 use crate::quorum::raft::Raft;
+
+/// What a registration says about the broker's past.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Arrival {
+    /// The registered process registers again.
+    SameIncarnation,
+    /// The registered process is still fenced, and has found that it has lost records.
+    LostRecords,
+    /// A new process, after a clean shutdown of the registered one.
+    CleanRestart,
+    /// A new process, which knows of no clean shutdown. This includes a broker's first registration.
+    UncleanRestart,
+    /// A new process, whose disk has seen the clean shutdown of an earlier process than the registered one.
+    OutdatedDisk,
+}
+
+impl Arrival {
+    fn of(request: &BrokerRegistrationRequest, previous: Option<&Broker>) -> Self {
+        let names_clean_shutdown = request.previous_broker_epoch >= 0;
+        match previous {
+            Some(previous) if previous.incarnation_id == request.incarnation_id => {
+                if previous.is_fenced && !names_clean_shutdown { Self::LostRecords } else { Self::SameIncarnation }
+            }
+            Some(previous) if previous.epoch.get() == request.previous_broker_epoch => Self::CleanRestart,
+            Some(_) | None if names_clean_shutdown => Self::OutdatedDisk,
+            Some(_) | None => Self::UncleanRestart,
+        }
+    }
+}
 
 impl Controller {
     /// Handles BrokerRegistration. A new incarnation is fenced until a heartbeat unfences it.
@@ -44,27 +73,26 @@ impl Controller {
 
         let node = NodeId::new(request.broker_id);
         let previous = self.image.brokers.get(&node);
+        let arrival = Arrival::of(request, previous);
+
+        // The same incarnation keeps its epoch and its state.
         let same = previous.filter(|previous| previous.incarnation_id == request.incarnation_id);
-        let (is_fenced, is_in_controlled_shutdown) =
-            same.map_or((true, false), |same| (same.is_fenced, same.is_in_controlled_shutdown));
+        let kept_epoch = same.map(|same| same.epoch.get());
+        let is_fenced = same.is_none_or(|same| same.is_fenced);
+        let is_in_controlled_shutdown = same.is_some_and(|same| same.is_in_controlled_shutdown);
 
-        let epoch = same.map(|same| same.epoch.get());
-        if epoch.is_none() {
-            let has_stopped_cleanly = previous.is_some_and(|it| it.epoch.get() == request.previous_broker_epoch);
-            self.returning.extend(previous.map(|_| node));
-            self.set_crashed(node, !has_stopped_cleanly);
-            self.sessions.end(node);
-            self.remove_from_isrs_with_unconfirmed(node, !has_stopped_cleanly);
-            self.remove_from_isrs(node, !has_stopped_cleanly);
-
-            if !has_stopped_cleanly && request.previous_broker_epoch >= 0 {
+        match arrival {
+            Arrival::SameIncarnation => {}
+            Arrival::LostRecords => self.remove_from_isrs(node, Departure::Unclean),
+            Arrival::CleanRestart => self.end_incarnation(node, Departure::Clean),
+            Arrival::UncleanRestart => self.end_incarnation(node, Departure::Unclean),
+            Arrival::OutdatedDisk => {
+                self.end_incarnation(node, Departure::Unclean);
                 self.remove_from_last_known_elrs(node);
             }
-        } else if is_fenced && request.previous_broker_epoch < 0 {
-            self.remove_from_isrs(node, true);
         }
 
-        let broker_epoch = epoch.unwrap_or_else(|| self.next_offset(operation).get());
+        let broker_epoch = kept_epoch.unwrap_or_else(|| self.next_offset(operation).get());
         self.emit(RegisterBrokerRecord {
             broker_id: request.broker_id,
             incarnation_id: request.incarnation_id,
@@ -85,6 +113,18 @@ impl Controller {
         BrokerRegistrationResponse { broker_epoch, ..Default::default() }
     }
 
+    /// Takes the broker's previous incarnation, if it had one, out of its partitions.
+    fn end_incarnation(&mut self, node: NodeId, departure: Departure) {
+        if self.image.brokers.contains_key(&node) {
+            self.returning.insert(node);
+        }
+        self.set_crashed(node, departure == Departure::Unclean);
+        self.sessions.end(node);
+
+        self.remove_from_isrs_with_unconfirmed(node, departure);
+        self.remove_from_isrs(node, departure);
+    }
+
     fn check_registration(&self, request: &BrokerRegistrationRequest, operation: Operation) -> Result<(), ErrorCode> {
         let node = NodeId::new(request.broker_id);
         if request.cluster_id != self.config.cluster_id {
@@ -98,21 +138,26 @@ impl Controller {
             return Err(ErrorCode::BrokerIdNotRegistered);
         }
 
-        let mut seen = OrdSet::new();
-        let is_valid = |log_dir: &Uuid| log_dir.as_u128() >= RESERVED_DIRECTORY_IDS && seen.insert(*log_dir);
-
-        let is_used_by_other_broker = |log_dir: &Uuid| {
-            self.image.brokers.iter().any(|(other, broker)| *other != node && broker.log_dirs.contains(log_dir))
-        };
-        if request.log_dirs.is_empty()
-            || !request.log_dirs.iter().all(is_valid)
-            || request.log_dirs.iter().any(is_used_by_other_broker)
-            || self.settings.has_removed(request.log_dirs.iter())
-        {
+        if !self.are_valid_log_dirs(node, &request.log_dirs) {
             return Err(ErrorCode::InvalidRegistration);
         }
 
         if self.supports_features(&request.features, operation) { Ok(()) } else { Err(ErrorCode::UnsupportedVersion) }
+    }
+
+    /// Returns whether the broker has log directories, and each has a real id that is its own and has not been removed.
+    fn are_valid_log_dirs(&self, node: NodeId, log_dirs: &[Uuid]) -> bool {
+        let mut seen = OrdSet::new();
+        for log_dir in log_dirs {
+            let is_reserved = log_dir.as_u128() < RESERVED_DIRECTORY_IDS;
+            let is_taken =
+                self.image.brokers.iter().any(|(other, broker)| *other != node && broker.log_dirs.contains(log_dir));
+            if is_reserved || is_taken || !seen.insert(*log_dir) {
+                return false;
+            }
+        }
+
+        !log_dirs.is_empty() && !self.settings.has_removed(log_dirs.iter())
     }
 
     /// Returns whether another live process is registered with this broker id.
@@ -153,9 +198,10 @@ impl Controller {
         };
 
         let missed_ms = self.config.lifecycle.heartbeat_interval_ms * 5 / 4;
-        request.previous_broker_epoch == previous.epoch.get()
-            || (request.listeners.iter().all(is_same_endpoint)
-                && (self.sessions.is_disconnected(node) || self.sessions.is_silent(node, operation.now, missed_ms)))
+        let seems_gone = self.sessions.is_disconnected(node) || self.sessions.is_silent(node, operation.now, missed_ms);
+
+        let has_stopped_cleanly = request.previous_broker_epoch == previous.epoch.get();
+        has_stopped_cleanly || (seems_gone && request.listeners.iter().all(is_same_endpoint))
     }
 
     /// Returns whether a broker supports every finalized feature level. A broker that does not list a feature supports
@@ -283,7 +329,7 @@ impl Controller {
             self.bar_log_dirs(node);
         }
 
-        self.remove_from_isrs(node, true);
+        self.remove_from_isrs(node, Departure::Unclean);
         self.emit(UnregisterBrokerRecord { broker_id: request.broker_id, broker_epoch, ..Default::default() });
         self.forget_broker(node);
         self.sessions.end(node);

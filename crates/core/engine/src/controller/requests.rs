@@ -3,10 +3,11 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
 
+use super::leadership::Departure;
 use super::{Controller, Operation};
 use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
 use crate::interface::effect::Effects;
@@ -14,8 +15,7 @@ use crate::interface::event::ControllerOperation;
 use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
 use crate::primitives::time::{Mono, Now};
-use crate::quorum::raft::VoterChange;
-use crate::quorum::raft::{AppendError, Raft};
+use crate::quorum::raft::{AppendError, Raft, VoterChange};
 
 /// The origin of a request, which determines where the response goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +90,23 @@ pub(super) enum Batches {
     Several,
 }
 
+impl Batches {
+    /// Returns the batches for a request. One that a broker sends, or that elects leaders, can change any number of
+    /// partitions.
+    const fn of(request: &RequestBody) -> Self {
+        let can_be_large = matches!(
+            request,
+            RequestBody::BrokerRegistration(_)
+                | RequestBody::BrokerHeartbeat(_)
+                | RequestBody::UnregisterBroker(_)
+                | RequestBody::AlterPartition(_)
+                | RequestBody::AssignReplicasToDirs(_)
+                | RequestBody::ElectLeaders(_)
+        );
+        if can_be_large { Self::Several } else { Self::One }
+    }
+}
+
 /// An operation that is not committed yet.
 #[derive(Debug)]
 pub(super) struct Pending {
@@ -97,13 +114,25 @@ pub(super) struct Pending {
     pub(super) base_offset: Offset,
     /// The offset after the last record that the response depends on.
     pub(super) end_offset: Offset,
-    /// The request and its response, or the cause of an operation that had no request.
-    pub(super) reply: Result<(ControllerRequest, ResponseBody), MetadataCause>,
+    pub(super) origin: Origin,
+}
+
+/// What has started an operation.
+#[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "nearly all operations are requests")]
+pub(super) enum Origin {
+    /// A request, with the response that waits for the commit.
+    Request(ControllerRequest, ResponseBody),
+    /// The controller itself, for this cause.
+    Controller(MetadataCause),
 }
 
 impl Pending {
-    fn error_response(&self, error: &ApiError) -> Option<ControllerResponse> {
-        self.reply.as_ref().ok().and_then(|(request, _)| request.error_response(error))
+    fn into_request(self) -> Option<(ControllerRequest, ResponseBody)> {
+        match self.origin {
+            Origin::Request(request, response) => Some((request, response)),
+            Origin::Controller(_) => None,
+        }
     }
 }
 
@@ -128,6 +157,8 @@ impl Controller {
         };
         self.now = now.mono;
         let recovered_broker = self.record_heartbeat(&request.body, operation);
+
+        // These requests emit no metadata records.
         let body = ControllerBody::of(&request.body)?;
         if let ControllerBody::DescribeQuorum(body) = body {
             return Some(ControllerResponse { to: request.from, body: raft.describe(body, now).into() });
@@ -135,6 +166,7 @@ impl Controller {
         if let Some(change) = VoterChange::from_request(&request.body) {
             return self.change_voters(request, change, now, raft, effects);
         }
+
         if let Err(error) = raft.check_appends() {
             return request.error_response(&to_api_error(error));
         }
@@ -151,25 +183,15 @@ impl Controller {
         if let Some(voters) = self.voters_for_log.take() {
             raft.upgrade_kraft_version(voters, now, effects);
         }
-        let base_offset = operation.base_offset;
-        let can_be_large = matches!(
-            request.body,
-            RequestBody::BrokerRegistration(_)
-                | RequestBody::BrokerHeartbeat(_)
-                | RequestBody::UnregisterBroker(_)
-                | RequestBody::AlterPartition(_)
-                | RequestBody::AssignReplicasToDirs(_)
-                | RequestBody::ElectLeaders(_)
-        );
-        let batches = if can_be_large { Batches::Several } else { Batches::One };
-        match self.append_emitted(batches, committed, now, raft, effects) {
+
+        match self.append_emitted(Batches::of(&request.body), committed, now, raft, effects) {
             Err(error) => request.error_response(&to_api_error(error)),
             // Even a request that wrote no records must wait if it may have read uncommitted state.
             Ok(false) if self.pending.is_empty() && !is_for_quorum => {
                 Some(ControllerResponse { to: request.from, body: response })
             }
             Ok(_) => {
-                self.wait_for_commit(base_offset, Ok((request, response)), raft);
+                self.wait_for_commit(operation.base_offset, Origin::Request(request, response), raft);
                 None
             }
         }
@@ -199,7 +221,7 @@ impl Controller {
 
                 if raft.log_end_offset() > base_offset {
                     // Track the batches that were appended before the failure, because they may still commit.
-                    self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
+                    self.wait_for_commit(base_offset, Origin::Controller(MetadataCause::Node), raft);
                 }
                 return Err(error);
             }
@@ -209,13 +231,13 @@ impl Controller {
     }
 
     /// Registers the records appended since `base_offset` as a pending operation.
-    pub(super) fn wait_for_commit(
-        &mut self,
-        base_offset: Offset,
-        reply: Result<(ControllerRequest, ResponseBody), MetadataCause>,
-        raft: &Raft,
-    ) {
-        self.pending.push_back(Pending { base_offset, end_offset: raft.log_end_offset(), reply });
+    pub(super) fn wait_for_commit(&mut self, base_offset: Offset, origin: Origin, raft: &Raft) {
+        assert!(
+            self.records.is_empty(),
+            "{} records of the operation at {base_offset} were not appended",
+            self.records.len()
+        );
+        self.pending.push_back(Pending { base_offset, end_offset: raft.log_end_offset(), origin });
     }
 
     /// Returns when [`Self::tick`] is next due, or `None` if no timer is set.
@@ -252,20 +274,11 @@ impl Controller {
         self.tick_balancer(committed, now, raft, effects);
 
         let base_offset = raft.log_end_offset();
-        let mut cause = MetadataCause::Node;
-        if let Some(expired) = expired {
-            cause = if self.sessions.is_dead(expired) {
-                MetadataCause::ProcessDied(expired)
-            } else {
-                MetadataCause::SessionExpired(expired)
-            };
-
-            self.remove_from_isrs_with_unconfirmed(expired, false);
-            self.fence_broker(expired);
-            self.set_crashed(expired, true);
-        } else if is_rebalance_due {
-            cause = MetadataCause::Operation(ControllerOperation::LeaderRebalance);
-        }
+        let cause = match expired {
+            Some(node) => self.fence_expired(node),
+            None if is_rebalance_due => MetadataCause::Operation(ControllerOperation::LeaderRebalance),
+            None => MetadataCause::Node,
+        };
 
         if is_rebalance_due {
             self.rebalance_leaders(now.mono);
@@ -273,8 +286,17 @@ impl Controller {
 
         self.recover_partitions(now.mono);
         if self.append_emitted(Batches::Several, committed, now, raft, effects) == Ok(true) {
-            self.wait_for_commit(base_offset, Err(cause), raft);
+            self.wait_for_commit(base_offset, Origin::Controller(cause), raft);
         }
+    }
+
+    /// Fences a broker whose session has expired, and returns the cause of the resulting records.
+    fn fence_expired(&mut self, node: NodeId) -> MetadataCause {
+        self.remove_from_isrs_with_unconfirmed(node, Departure::Clean);
+        self.fence_broker(node);
+        self.set_crashed(node, true);
+
+        if self.sessions.is_dead(node) { MetadataCause::ProcessDied(node) } else { MetadataCause::SessionExpired(node) }
     }
 
     fn dispatch(
@@ -319,7 +341,7 @@ impl Controller {
     /// Returns the responses that can be sent now that all offsets below `up_to` are committed.
     pub(crate) fn on_committed(&mut self, up_to: Offset, committed: &Image) -> Vec<ControllerResponse> {
         let due = self.pending.iter().take_while(|pending| pending.end_offset <= up_to).count();
-        let replies = self.pending.drain(..due).filter_map(|pending| pending.reply.ok());
+        let replies = self.pending.drain(..due).filter_map(Pending::into_request);
         let responses = replies.map(|(request, body)| ControllerResponse { to: request.from, body }).collect();
         self.maybe_share_image(committed, up_to);
         responses
@@ -340,13 +362,14 @@ impl Controller {
 
         let message = alloc::format!("The change was not written: {}", storage_error.detail);
         let error = ApiError::new(ErrorCode::KafkaStorageError, message);
-        failed.iter().filter_map(|pending| pending.error_response(&error)).collect()
+        let requests = failed.into_iter().filter_map(Pending::into_request);
+        requests.filter_map(|(request, _)| request.error_response(&error)).collect()
     }
 
     /// Consumes the controller after a loss of leadership and returns the unfinished requests, for the next controller
     /// to handle. Their records may or may not commit.
     pub(crate) fn into_pending_requests(self) -> impl Iterator<Item = ControllerRequest> {
-        let uncommitted = self.pending.into_iter().filter_map(|pending| Some(pending.reply.ok()?.0));
+        let uncommitted = self.pending.into_iter().filter_map(Pending::into_request).map(|(request, _)| request);
         uncommitted.chain(self.voter_changes.into_pending_requests())
     }
 

@@ -110,7 +110,10 @@ impl Controller {
 
     /// Does what has waited for a broker whose heartbeat has made it a better leader.
     pub(super) fn on_broker_recovered(&mut self, recovered: NodeId) {
-        self.is_return_due |= self.returning.contains(&recovered);
+        if self.returning.contains(&recovered) {
+            self.is_return_due = true;
+        }
+
         for node in self.settings.maintenance.clone() {
             self.reelect_leaders_on(node);
         }

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
 };
@@ -360,27 +360,29 @@ impl Controller {
     /// Deduplicates the requested topics, whether or not they exist, and keeps the request order. Each topic comes with
     /// a flag that is `true` if the request lists the topic more than once, by name or by id.
     fn distinct(&self, requested: Vec<DeleteTopicState>) -> Vec<(DeleteTopicState, bool)> {
-        let mut index = OrdMap::new();
+        let mut index = OrdMap::<_, usize>::new();
         let mut distinct: Vec<(DeleteTopicState, bool)> = Vec::new();
         for state in requested {
+            // An entry with both a name and an id, or with neither, gets its own error.
             let is_valid = state.name.is_some() == state.topic_id.is_zero();
+            if !is_valid {
+                distinct.push((state, false));
+                continue;
+            }
+
             let key = match self.resolve(&state) {
-                Some(id) => (Some(id), None, Uuid::ZERO),
-                None => (None, state.name.clone(), state.topic_id),
+                Some(id) => (None, id),
+                None => (state.name.clone(), state.topic_id),
             };
 
-            match index.get(&key).and_then(|at: &usize| distinct.get_mut(*at)) {
-                Some((first, is_repeated)) if is_valid => {
-                    *is_repeated = true;
-                    first.name = first.name.take().or(state.name);
-                    first.topic_id = first.topic_id.max(state.topic_id);
-                }
-                _ => {
-                    if is_valid {
-                        index.insert(key, distinct.len());
-                    }
-                    distinct.push((state, false));
-                }
+            if let Some(&at) = index.get(&key) {
+                let (first, is_repeated) = &mut distinct[at];
+                *is_repeated = true;
+                first.name = first.name.take().or(state.name);
+                first.topic_id = first.topic_id.max(state.topic_id);
+            } else {
+                index.insert(key, distinct.len());
+                distinct.push((state, false));
             }
         }
 

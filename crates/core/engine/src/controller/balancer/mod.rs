@@ -26,7 +26,7 @@ use self::planning::Snapshot;
 pub(crate) use self::survey::SurveyRequest;
 use self::survey::{Detail, Survey};
 use super::Controller;
-use super::requests::Batches;
+use super::requests::{Batches, Origin};
 use crate::config::BalancerConfig;
 use crate::interface::effect::{Deferred, Effect, Effects};
 use crate::interface::event::ControllerOperation;
@@ -44,6 +44,9 @@ const POLL_MS: i64 = 500;
 /// its disk still looks full.
 const RELIEF_PAUSE_INTERVALS: i64 = 4;
 
+/// The balancer's progress. A round goes through the [phases](Phase) idle, surveying and planning, and repeats the last
+/// two if it needs the sizes. Invariant: at most one survey or plan counts, and a result with another number is
+/// ignored.
 #[derive(Debug, Default)]
 pub(super) struct Balancer {
     /// The topics that have [`MOVING_PARTITIONS`].
@@ -216,7 +219,8 @@ impl Controller {
         }
 
         if self.append_emitted(Batches::One, committed, now, raft, effects) == Ok(true) {
-            self.wait_for_commit(base_offset, Err(MetadataCause::Operation(ControllerOperation::SelfHealing)), raft);
+            let cause = MetadataCause::Operation(ControllerOperation::SelfHealing);
+            self.wait_for_commit(base_offset, Origin::Controller(cause), raft);
         } else {
             self.balancer.events.retain(|it| !matches!(it, MetadataEventKind::AutomaticMove { .. }));
         }
@@ -232,8 +236,12 @@ impl Controller {
             self.balancer.relief_at = now.plus_ms(pause_ms);
         }
 
-        if has_ended && !is_moving {
-            self.balancer.round_at = self.balancer.round_at.map(|_| now);
+        // The next round need not wait for its interval.
+        if has_ended
+            && !is_moving
+            && let Some(round_at) = &mut self.balancer.round_at
+        {
+            *round_at = now;
         }
     }
 

@@ -38,9 +38,10 @@ impl Controller {
         let mut load = self.log_dir_load();
         let mut started = OrdMap::<String, Vec<PartitionId>>::new();
         for planned in round.started {
-            let Some(partition) = self.image.partition(planned.log).filter(|it| self.is_current(&planned, it)) else {
+            let Some(partition) = self.image.partition(planned.log) else { continue };
+            if !self.is_current(&planned, partition) {
                 continue;
-            };
+            }
 
             let next = reassigned(partition, planned.to, &mut load);
             if let Some(topic) = self.move_automatically(planned.log, next, planned.reason.to_string()) {
@@ -95,10 +96,25 @@ impl Controller {
 
     /// Returns whether the conditions under which a move was planned still hold.
     fn is_current(&self, planned: &PlannedMove, partition: &Partition) -> bool {
-        let is_open = |id: &NodeId| self.status(*id).is_last_resort();
-        let is_needed = match planned.reason {
+        let Some(topic) = self.image.topics.by_id(planned.log.topic_id) else { return false };
+        if !self.still_applies(&planned.reason) || is_excluded(&self.settings.excluded_topics, &topic.name) {
+            return false;
+        }
+
+        let is_moved_by_operator = partition.is_reassigning() && !self.is_own_move(planned.log);
+        if is_moved_by_operator || partition.leader.is_none() || partition.target_replicas() != planned.from {
+            return false;
+        }
+
+        let mut added = planned.to.iter().filter(|node| !planned.from.contains(node));
+        added.all(|node| self.status(*node).is_last_resort())
+    }
+
+    /// Returns `false` if a move replaces a broker that has since returned.
+    fn still_applies(&self, reason: &Reason) -> bool {
+        match reason {
             Reason::BrokerGone(id) | Reason::BrokerFailing(id) => {
-                let node = NodeId::new(id);
+                let node = NodeId::new(*id);
                 self.status(node).is_gone || !self.image.brokers.contains_key(&node)
             }
             Reason::BrokerDrained(_)
@@ -107,15 +123,7 @@ impl Controller {
             | Reason::Racks
             | Reason::BelowShare(_)
             | Reason::FewLeaders(_) => true,
-        };
-
-        let topic = self.image.topics.by_id(planned.log.topic_id);
-        is_needed
-            && topic.is_some_and(|it| !is_excluded(&self.settings.excluded_topics, &it.name))
-            && partition.leader.is_some()
-            && partition.target_replicas() == planned.from
-            && (!partition.is_reassigning() || self.is_own_move(planned.log))
-            && planned.to.iter().all(|id| planned.from.contains(id) || is_open(id))
+        }
     }
 
     /// Changes a partition's replicas, unless that would lose records. Returns the topic's name if it did.
@@ -131,7 +139,7 @@ impl Controller {
             reason,
         };
 
-        let change = self.plan_reassignment(topic, log.partition, before, next).ok()??;
+        let Ok(Some(change)) = self.plan_reassignment(topic, log.partition, before, next) else { return None };
         self.emit(change);
         self.balancer.events.push(event);
         Some(name.to_string())

@@ -69,55 +69,52 @@ impl Snapshot {
 
     /// Returns the balancer's moves that are copying to a broker whose disk has become nearly full.
     fn overflowing_moves(&self, layout: &Layout) -> Vec<LogId> {
-        let is_full = |id: &i32| {
-            layout
-                .brokers
-                .get(id)
-                .is_some_and(|broker| broker.disks.iter().any(|disk| !disk.is_cordoned && disk.is_nearly_full()))
-        };
-
-        let own = layout.partitions.iter().filter(|it| it.mobility == Mobility::Moving);
-        own.filter(|it| it.copying.iter().any(is_full)).map(|it| self.log_of(it)).collect()
+        let overflowing =
+            own_moves(layout).filter(|placement| placement.copying.iter().any(|id| has_full_disk(layout, *id)));
+        overflowing.map(|placement| self.log_of(placement)).collect()
     }
 
     /// Returns the new brokers that get more replicas, or are still copying some.
     fn still_filling(&self, layout: &Layout, moves: &[Move]) -> OrdSet<NodeId> {
-        let target = |it: &Move| if let Reason::BelowShare(id) = it.reason { Some(id) } else { None };
-        let copying = layout.partitions.iter().flat_map(|it| &it.copying).copied().map(NodeId::new);
-        let unfinished = copying.filter(|id| self.status.filling.contains(&id.get()));
-        moves.iter().filter_map(target).map(NodeId::new).chain(unfinished).collect()
+        let mut filling = OrdSet::new();
+        for planned in moves {
+            if let Reason::BelowShare(id) = planned.reason {
+                filling.insert(NodeId::new(id));
+            }
+        }
+
+        for id in layout.partitions.iter().flat_map(|placement| &placement.copying) {
+            if self.status.filling.contains(id) {
+                filling.insert(NodeId::new(*id));
+            }
+        }
+
+        filling
     }
 
     /// Selects the moves to start now, most urgent first.
     fn first_moves(&self, layout: &Layout, moves: Vec<Move>) -> Vec<PlannedMove> {
-        let max_bytes = self.status.throttle_bytes_per_second.saturating_mul(ROUND_SECONDS);
-        let mut copying_bytes = OrdMap::<i32, u64>::new();
-
-        let add = |totals: &mut OrdMap<i32, u64>, broker: i32, placement: &Placement| {
-            let total = totals.entry(broker).or_default();
-            *total = total.saturating_add(placement.size_bytes.unwrap_or(0));
-        };
-        for placement in layout.partitions.iter().filter(|it| it.mobility == Mobility::Moving) {
-            placement.copying.iter().for_each(|id| add(&mut copying_bytes, *id, placement));
+        let mut backlog = CopyBacklog::default();
+        for placement in own_moves(layout) {
+            backlog.add(&placement.copying, placement);
         }
 
+        let max_bytes = self.status.throttle_bytes_per_second.saturating_mul(ROUND_SECONDS);
         let mut started = Vec::new();
         for Move { partition, to, reason } in moves {
+            if started.len() == MAX_MOVES {
+                break;
+            }
+
             let placement = &layout.partitions[partition];
-            let added = || to.iter().copied().filter(|id| !placement.replicas.contains(id));
-            if started.len() == MAX_MOVES || added().any(|id| copying_bytes.get(&id).is_some_and(|it| *it >= max_bytes))
-            {
+            let added: Vec<i32> = to.iter().copied().filter(|id| !placement.replicas.contains(id)).collect();
+            if added.iter().any(|id| backlog.has_reached(*id, max_bytes)) {
                 continue;
             }
 
-            added().for_each(|id| add(&mut copying_bytes, id, placement));
-            let nodes = |ids: &[i32]| ids.iter().copied().map(NodeId::new).collect();
-            started.push(PlannedMove {
-                log: self.log_of(placement),
-                from: nodes(&placement.replicas),
-                to: nodes(&to),
-                reason,
-            });
+            backlog.add(&added, placement);
+            let log = self.log_of(placement);
+            started.push(PlannedMove { log, from: node_ids(&placement.replicas), to: node_ids(&to), reason });
         }
 
         started
@@ -127,6 +124,37 @@ impl Snapshot {
         let topic = self.image.topics.by_name(&placement.topic).expect("the layout is built from the image");
         LogId { topic_id: topic.id, partition: PartitionId::new(placement.partition) }
     }
+}
+
+/// The bytes that each broker has to copy. A broker without an entry copies nothing.
+#[derive(Default)]
+struct CopyBacklog(OrdMap<i32, u64>);
+
+impl CopyBacklog {
+    fn add(&mut self, brokers: &[i32], placement: &Placement) {
+        for id in brokers {
+            let bytes = self.0.entry(*id).or_default();
+            *bytes = bytes.saturating_add(placement.size_bytes.unwrap_or(0));
+        }
+    }
+
+    fn has_reached(&self, id: i32, max_bytes: u64) -> bool {
+        self.0.get(&id).is_some_and(|bytes| *bytes >= max_bytes)
+    }
+}
+
+/// Returns the partitions that the balancer is already moving.
+fn own_moves(layout: &Layout) -> impl Iterator<Item = &Placement> {
+    layout.partitions.iter().filter(|placement| placement.mobility == Mobility::Moving)
+}
+
+fn has_full_disk(layout: &Layout, id: i32) -> bool {
+    let Some(broker) = layout.brokers.get(&id) else { return false };
+    broker.disks.iter().any(|disk| !disk.is_cordoned && disk.is_nearly_full())
+}
+
+fn node_ids(ids: &[i32]) -> Vec<NodeId> {
+    ids.iter().copied().map(NodeId::new).collect()
 }
 
 fn disk(dir: &DescribeLogDirsResult) -> Disk {

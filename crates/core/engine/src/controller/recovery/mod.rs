@@ -21,6 +21,7 @@ mod model;
 mod partition;
 mod queries;
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
@@ -189,32 +190,22 @@ impl Controller {
         let timeout_ms = (!is_awaited).then_some(self.config.unclean_recovery_timeout_ms);
         match recovery.next(partition, &self.image, now, timeout_ms) {
             Next::Elect(leader) => {
-                let config = self.election_config(topic, &mut run.election_config);
-                let next = partition.clone();
-                let preference = Preference::BestLog(leader);
-                if let Some(change) =
-                    self.plan_change(topic, log.partition, next, config, preference, Excluded::default())
-                {
-                    let topic = topic.name.clone();
-                    let logs = recovery.describe(partition);
-                    let event = MetadataEventKind::UncleanRecovery { topic, partition: log.partition, leader, logs };
-                    self.recoveries.events.push(event);
-                    coverage::UNCLEAN_RECOVERY_ELECTS.hit();
-                    self.emit(change);
+                if self.elect_best_log(topic, log.partition, leader, recovery.describe(partition), run) {
                     return true;
                 }
             }
             Next::Dispute(best) if !recovery.has_disputed => {
-                recovery.has_warned = true;
                 coverage::UNCLEAN_RECOVERY_IS_DISPUTED.hit();
+                recovery.has_warned = true;
                 recovery.has_disputed = true;
 
-                let topic = topic.name.clone();
-                let logs = recovery.describe(partition);
-                let partition = log.partition;
-                let leader_epoch = current_epoch;
-                let event = MetadataEventKind::RecoveryDisputed { topic, partition, leader_epoch, best, logs };
-                self.recoveries.events.push(event);
+                self.recoveries.events.push(MetadataEventKind::RecoveryDisputed {
+                    topic: topic.name.clone(),
+                    partition: log.partition,
+                    leader_epoch: current_epoch,
+                    best,
+                    logs: recovery.describe(partition),
+                });
             }
             Next::Query(node, epoch) => {
                 coverage::UNCLEAN_RECOVERY_QUERIES_PREFIX.hit();
@@ -228,22 +219,47 @@ impl Controller {
             run.queries.entry(node).or_default().push(query(current_epoch));
         }
 
-        // With every replica down, the partition is simply offline. A separate event reports that, so no warning is
-        // needed here.
+        self.schedule_warning(log, partition, recovery, now, run);
+        false
+    }
+
+    /// Elects `leader` and reports the `logs` that were compared. Returns `false` if that replica cannot lead now.
+    fn elect_best_log(&mut self, topic: &Topic, id: PartitionId, leader: NodeId, logs: String, run: &mut Run) -> bool {
+        let next = topic.partition(id).expect("the caller has found the partition").clone();
+        let config = self.election_config(topic, &mut run.election_config);
+        let change = self.plan_change(topic, id, next, config, Preference::BestLog(leader), Excluded::default());
+        let Some(change) = change else { return false };
+
+        coverage::UNCLEAN_RECOVERY_ELECTS.hit();
+        let event = MetadataEventKind::UncleanRecovery { topic: topic.name.clone(), partition: id, leader, logs };
+        self.recoveries.events.push(event);
+        self.emit(change);
+        true
+    }
+
+    /// Adds a recovery to the run's warning once it has waited for [`WARN_AFTER_MS`], and only once.
+    fn schedule_warning(
+        &self,
+        log: LogId,
+        partition: &Partition,
+        recovery: &mut PartitionRecovery,
+        now: Mono,
+        run: &mut Run,
+    ) {
+        // With every replica down, the partition is simply offline. A separate event reports that.
         let has_replica = partition.replicas.iter().any(|node| self.image.is_active(*node));
-        if let Some(since) = recovery.waiting_since(has_replica, now)
-            && !recovery.has_warned
-        {
-            let warn_at = since.plus_ms(WARN_AFTER_MS);
-            if warn_at <= now {
-                recovery.has_warned = true;
-                run.overdue.push(log);
-            } else {
-                run.deadlines.push(warn_at);
-            }
+        let Some(since) = recovery.waiting_since(has_replica, now) else { return };
+        if recovery.has_warned {
+            return;
         }
 
-        false
+        let warn_at = since.plus_ms(WARN_AFTER_MS);
+        if warn_at <= now {
+            recovery.has_warned = true;
+            run.overdue.push(log);
+        } else {
+            run.deadlines.push(warn_at);
+        }
     }
 
     /// Returns whether a broker is running but still fenced.
@@ -254,15 +270,17 @@ impl Controller {
 
     /// Logs one warning for all of these partitions, with the first one as an example.
     fn warn_about_overdue(&mut self, overdue: &[LogId]) {
-        let event = overdue.first().and_then(|log| {
-            let topic = self.image.topics.by_id(log.topic_id)?;
-            let logs = self.recoveries.partitions.get(log)?.describe(topic.partition(log.partition)?);
-            let topic = topic.name.clone();
-            let partition = log.partition;
-            let partitions = overdue.len();
-            Some(MetadataEventKind::RecoveryWaiting { topic, partition, logs, partitions })
+        let Some(log) = overdue.first() else { return };
+        let Some(topic) = self.image.topics.by_id(log.topic_id) else { return };
+        let Some(partition) = topic.partition(log.partition) else { return };
+        let Some(recovery) = self.recoveries.partitions.get(log) else { return };
+
+        self.recoveries.events.push(MetadataEventKind::RecoveryWaiting {
+            topic: topic.name.clone(),
+            partition: log.partition,
+            logs: recovery.describe(partition),
+            partitions: overdue.len(),
         });
-        self.recoveries.events.extend(event);
     }
 
     /// Returns the replica with the best log reported so far. Used when an operator requests an unclean election.

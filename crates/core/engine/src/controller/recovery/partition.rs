@@ -98,31 +98,20 @@ impl PartitionRecovery {
             return Next::Elect(leader);
         }
 
-        let expected =
-            Vec::from_iter(partition.replicas.iter().filter(|node| !is_dead_target(**node, partition, image)));
-        let has_all = expected.iter().all(|node| candidates.iter().any(|it| it.node == **node));
-
-        // Require a report from a replica that had every committed record. Without one, the missing replicas may hold
-        // the only copies of some committed records.
-        let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
-
-        // Without ELR, the last leader may have committed records alone, whatever this controller's
-        // `min.insync.replicas` is.
-        let awaited = if image.feature_level(ELR_VERSION) == 0 { partition.last_known_elr.first() } else { None };
-        let has_awaited = awaited.is_none_or(|node| self.reports.contains_key(node));
-        let has_half = candidates.len() * 2 >= expected.len();
-        let is_sufficient = has_complete && has_awaited && has_half;
+        let expected = expected_replicas(partition, image);
+        let has_all = expected.iter().all(|node| candidates.iter().any(|candidate| candidate.node == *node));
+        let has_complete =
+            candidates.iter().any(|candidate| candidate.was_complete && candidate.log != ReplicaLog::Lost);
         let choice = choose(&candidates, self.leader_epoch);
 
-        let deadline = if is_sufficient && let Some(timeout_ms) = timeout_ms {
-            let since = *self.sufficient_since.get_or_insert(now);
-            Some(since.plus_ms(timeout_ms))
-        } else {
-            self.sufficient_since = None;
-            None
-        };
+        // Without a report from a replica that had every committed record, the missing replicas may hold the only
+        // copies of some committed records.
+        let has_half = candidates.len() * 2 >= expected.len();
+        let is_sufficient = has_complete && has_half && !self.awaits_last_leader(partition, image);
 
+        let deadline = self.update_deadline(is_sufficient, timeout_ms, now);
         let is_due = has_all || deadline.is_some_and(|deadline| deadline <= now);
+
         match choice {
             Some(Choice::NeedsPrefix(node, epoch)) => Next::Query(node, epoch),
             // Moving a partition whose log is lost must not give up its records unless the operator says so.
@@ -132,6 +121,24 @@ impl PartitionRecovery {
             Some(Choice::Leader(_) | Choice::Disputed(_)) => deadline.map_or(Next::Wait, Next::WaitUntil),
             None => Next::Wait,
         }
+    }
+
+    /// Returns whether the last leader's report is missing and indispensable. Without ELR, that leader may have
+    /// committed records alone, whatever this controller's `min.insync.replicas` is.
+    fn awaits_last_leader(&self, partition: &Partition, image: &Image) -> bool {
+        image.feature_level(ELR_VERSION) == 0
+            && partition.last_known_elr.first().is_some_and(|leader| !self.reports.contains_key(leader))
+    }
+
+    /// Returns when the wait for the missing replicas ends. It runs only while the reports are sufficient, and then
+    /// starts over.
+    fn update_deadline(&mut self, is_sufficient: bool, timeout_ms: Option<i64>, now: Mono) -> Option<Mono> {
+        if is_sufficient && let Some(timeout_ms) = timeout_ms {
+            return Some(self.sufficient_since.get_or_insert(now).plus_ms(timeout_ms));
+        }
+
+        self.sufficient_since = None;
+        None
     }
 
     /// Updates and returns the time at which a replica became available, or `None` while no replica is available.
@@ -159,28 +166,37 @@ impl PartitionRecovery {
 
     /// Returns the replicas that have reported, except those whose log directory has since failed.
     fn candidates(&self, partition: &Partition, image: &Image) -> Vec<Candidate<'_>> {
-        let candidate = |node: &NodeId| {
-            let was_complete =
-                partition.last_known_elr.contains(node) || partition.eligible_leader_replicas.contains(node);
-            let was_last_leader = partition.last_known_elr.first() == Some(node);
-            let Report { log, prefixes, .. } = self.reports.get(node)?;
-            let counts = *log == ReplicaLog::Lost || can_lead(image, *node, partition);
-            counts.then_some(Candidate { node: *node, log: *log, prefixes, was_complete, was_last_leader })
-        };
+        let mut candidates = Vec::new();
+        for &node in &partition.replicas {
+            let Some(Report { log, prefixes, .. }) = self.reports.get(&node) else { continue };
+            if *log != ReplicaLog::Lost && !can_lead(image, node, partition) {
+                continue;
+            }
 
-        let mut candidates: Vec<Candidate<'_>> = partition.replicas.iter().filter_map(candidate).collect();
+            let was_complete = was_complete(node, partition);
+            let was_last_leader = partition.last_known_elr.first() == Some(&node);
+            candidates.push(Candidate { node, log: *log, prefixes, was_complete, was_last_leader });
+        }
+
         // Sort the last leader first, so that it wins a tie. The other replicas may have missed a DeleteRecords
         // request.
-        candidates.sort_by_key(|it| !it.was_last_leader);
+        candidates.sort_by_key(|candidate| !candidate.was_last_leader);
         candidates
     }
 }
 
-/// Returns whether a move is adding this replica, its broker is down, and no committed record depends on it. Without
-/// the move, the recovery would not wait for that replica.
-fn is_dead_target(node: NodeId, partition: &Partition, image: &Image) -> bool {
-    let was_complete = partition.last_known_elr.contains(&node) || partition.eligible_leader_replicas.contains(&node);
-    partition.adding.contains(&node) && !was_complete && !image.is_active(node)
+/// Returns the replicas that a recovery waits for. A move must not prolong the wait, so this leaves out a replica that
+/// is being added, if its broker is down and no committed record depends on it.
+fn expected_replicas(partition: &Partition, image: &Image) -> Vec<NodeId> {
+    let mut expected = partition.replicas.clone();
+    expected
+        .retain(|node| !partition.adding.contains(node) || was_complete(*node, partition) || image.is_active(*node));
+    expected
+}
+
+/// Returns whether a replica had every committed record until its broker shut down.
+fn was_complete(node: NodeId, partition: &Partition) -> bool {
+    partition.last_known_elr.contains(&node) || partition.eligible_leader_replicas.contains(&node)
 }
 
 /// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log,

@@ -53,9 +53,16 @@ pub(super) struct Results {
     pub(super) logs: Vec<(Query, ReplicaLog)>,
 }
 
+#[derive(Debug)]
+struct SentRequest {
+    id: CallId,
+    broker_epoch: BrokerEpoch,
+    queries: Vec<Query>,
+}
+
 #[derive(Debug, Default)]
 struct Channel {
-    in_flight: Option<(CallId, BrokerEpoch, Vec<Query>)>,
+    in_flight: Option<SentRequest>,
     backoff: Backoff,
 }
 
@@ -89,7 +96,7 @@ impl Queries {
         self.last_call += 1;
         let id = CallId { link: Link::Recovery, number: self.last_call };
         self.outgoing.push(LogRequest { id, broker, body: request(&queries) });
-        channel.in_flight = Some((id, epoch, queries));
+        channel.in_flight = Some(SentRequest { id, broker_epoch: epoch, queries });
         None
     }
 
@@ -104,11 +111,11 @@ impl Queries {
         response: Option<&OffsetForLeaderEpochResponse>,
         now: Mono,
     ) -> Option<Results> {
-        let (broker, channel, (_, broker_epoch, queries)) =
-            self.channels.iter_mut().find_map(|(broker, channel)| {
-                let request = channel.in_flight.take_if(|(sent, ..)| *sent == id)?;
-                Some((*broker, channel, request))
-            })?;
+        let (&broker, channel) = self
+            .channels
+            .iter_mut()
+            .find(|(_, channel)| channel.in_flight.as_ref().is_some_and(|sent| sent.id == id))?;
+        let SentRequest { broker_epoch, queries, .. } = channel.in_flight.take()?;
 
         let mut entries = OrdMap::new();
         for topic in response.iter().flat_map(|response| &response.topics) {
@@ -116,12 +123,14 @@ impl Queries {
         }
 
         let count = queries.len();
-        let result = |query: Query| {
-            let log = replica_log(entries.get(&(&*query.topic, query.log.partition.get()))?)?;
-            Some((query, log))
-        };
+        let mut logs = Vec::new();
+        for query in queries {
+            let entry = entries.get(&(&*query.topic, query.log.partition.get()));
+            if let Some(log) = entry.and_then(|entry| replica_log(entry)) {
+                logs.push((query, log));
+            }
+        }
 
-        let logs: Vec<_> = queries.into_iter().filter_map(result).collect();
         if logs.len() == count {
             channel.backoff.reset();
         } else {

@@ -162,8 +162,9 @@ pub(super) enum Choice {
 /// DeleteRecords request.
 pub(super) fn choose(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> Option<Choice> {
     let anchor = anchor(candidates, leaderless_epoch);
-    let is_outdated = |it: &Candidate<'_>| it.last_epoch().is_some() && it.last_epoch() < anchor.epoch;
-    let current: Vec<Candidate<'_>> = candidates.iter().copied().filter(|it| !is_outdated(it)).collect();
+    let mut current = candidates.to_vec();
+    current.retain(|candidate| candidate.last_epoch().is_none() || candidate.last_epoch() >= anchor.epoch);
+
     let winner = match rank(&current, anchor) {
         Ok(Some(winner)) => winner,
         Ok(None) => return None,
@@ -200,15 +201,8 @@ fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd
             anchor = anchor.max(end);
         }
 
-        // Of two complete replicas, at least one has a current disk.
-        for other in candidates {
-            if candidate.was_complete
-                && other.was_complete
-                && other.node != candidate.node
-                && let Some(other_end) = other.end()
-                && other_end.epoch == end.epoch
-            {
-                let shared_end = end.min(other_end);
+        for other in candidates.iter().filter(|other| other.node != candidate.node) {
+            if let Some(shared_end) = shared_complete_end(candidate, other) {
                 anchor = anchor.max(shared_end);
             }
         }
@@ -217,16 +211,30 @@ fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd
     anchor
 }
 
+/// Returns the end of the records that two complete replicas share, if their logs end in the same epoch. At least one
+/// of them has a current disk.
+fn shared_complete_end(first: &Candidate<'_>, second: &Candidate<'_>) -> Option<LogEnd> {
+    if !first.was_complete || !second.was_complete {
+        return None;
+    }
+
+    let first_end = first.end()?;
+    let second_end = second.end()?;
+    (first_end.epoch == second_end.epoch).then(|| first_end.min(second_end))
+}
+
 /// Returns the candidate with the best log, if any. Fails with the query that must be sent first.
 fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candidate<'a>>, Choice> {
     let (complete, mut others): (Vec<Candidate<'_>>, Vec<_>) = candidates.iter().partition(|it| it.was_complete);
-    let Some((fallback, base)) = best(&complete) else {
-        if let Some(unreported) = complete.iter().find(|it| it.log == ReplicaLog::Unreported) {
+    let Some((best_complete, base)) = best(&complete) else {
+        // A complete replica that does not report its log is still better than an incomplete one.
+        if let Some(unreported) = complete.iter().find(|candidate| candidate.log == ReplicaLog::Unreported) {
             return Ok(Some(*unreported));
         }
         return Ok(best(&others).map(|(winner, _)| winner));
     };
 
+    // Try the other logs, best first. One wins if it contains the best complete log, and more.
     while let Some((contender, end)) = best(&others) {
         let is_longer = end.offset > base.offset && end.is_ahead_of(base);
         if is_longer && contender.contains(base)? {
@@ -241,7 +249,7 @@ fn rank<'a>(candidates: &[Candidate<'a>], anchor: LogEnd) -> Result<Option<Candi
         others.retain(|other| other.node != contender.node);
     }
 
-    Ok(Some(fallback))
+    Ok(Some(best_complete))
 }
 
 /// Returns whether `rival` is evidence that `winner` may not continue the committed records.
