@@ -13,10 +13,11 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, Timestamp, Uuid};
 use ottla_protocol::log::{LogId, StorageError, Ticket};
 use ottla_protocol::remote::{Link, RemoteOutcome, RemoteSegment, SegmentState};
 
+use super::segments::LogSegments;
 use super::status::has_store_failed;
 use super::{Remote, start};
 use crate::context::Context;
@@ -26,6 +27,9 @@ use crate::replica::{Followers, Proposer, Replica, Replicas};
 const MAX_DELETIONS: usize = 4;
 const MAX_SEGMENTS: usize = 100;
 
+/// The deletion of some segments of one partition. It passes through the [stages](Stage) in their order, except that a
+/// failed job is queued again. Invariant: the job runs only once DELETE_SEGMENT_STARTED has been read back for all
+/// segments, and a running deletion is never dropped.
 #[derive(Debug)]
 pub(super) struct Deletion {
     segments: Vec<Arc<RemoteSegment>>,
@@ -44,6 +48,16 @@ enum Stage {
     Ending,
 }
 
+/// Which segments of a partition this broker may delete.
+#[derive(Debug, Clone, Copy)]
+enum Authority<'a> {
+    None,
+    /// Those that are obsolete, because this replica leads.
+    Leader(&'a Replica),
+    /// All of them, because the topic has been deleted.
+    Sweep,
+}
+
 impl Deletion {
     pub(super) const fn is_running(&self) -> bool {
         matches!(self.stage, Stage::Running(_))
@@ -58,34 +72,38 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
         return;
     }
 
-    let config = &replica.config.log;
-    let start = replica.log_start_offset();
+    if let Some(end) = expired_end(replica, local_bytes, cx.now.wall)
+        && let Some(replica) = replicas.get_mut(log)
+    {
+        replica.propose_log_start(Proposer::RemoteRetention, end, cx.effects);
+    }
+}
 
+/// Returns the end of the oldest remote segments that exceed the retention, if there are any.
+fn expired_end(replica: &Replica, local_bytes: u64, now: Timestamp) -> Option<Offset> {
+    let config = &replica.config.log;
     let uploaded_end = replica.uploaded_end();
-    let Some(lineage) = replica.lineage() else { return };
-    let uploaded = lineage.from(start).iter().take_while(|link| link.offsets.end <= uploaded_end);
+    let links = replica.lineage()?.from(replica.log_start_offset());
+    let uploaded = links.iter().take_while(|link| link.offsets.end <= uploaded_end);
+
     let size_bytes = uploaded.clone().map(Link::size_bytes).sum::<u64>() + local_bytes;
     let mut excess_bytes = config.retention_bytes.map_or(0, |bytes| size_bytes.saturating_sub(bytes));
-    let mut expired_end = None;
 
     // Missing records expire with the segment after them, so that a gap does not stop retention.
+    let mut end = None;
     for link in uploaded {
         let is_excess = excess_bytes > 0 && link.size_bytes() <= excess_bytes;
-        let age_ms = cx.now.wall.get().saturating_sub(link.segment.max_timestamp.get());
+        let age_ms = now.get().saturating_sub(link.segment.max_timestamp.get());
         let is_too_old = config.retention_ms.is_some_and(|ms| age_ms > ms);
         if !is_excess && !is_too_old {
             break;
         }
 
         excess_bytes = excess_bytes.saturating_sub(link.size_bytes());
-        expired_end = Some(link.offsets.end);
+        end = Some(link.offsets.end);
     }
 
-    if let Some(end) = expired_end
-        && let Some(replica) = replicas.get_mut(log)
-    {
-        replica.propose_log_start(Proposer::RemoteRetention, end, cx.effects);
-    }
+    end
 }
 
 impl Remote {
@@ -101,6 +119,7 @@ impl Remote {
     /// `leader` is the local replica, if it leads and may modify the store.
     pub(super) fn advance_deletion(&mut self, log: LogId, leader: Option<&Replica>, cx: &Context<'_>) {
         self.lagging_low_watermarks.remove(&log);
+
         let segments = if self.topic.is_loaded(log) { self.topic.segments.get(log) } else { None };
         let Some(segments) = segments else {
             if let Some(task) = self.tasks.get_mut(&log) {
@@ -109,66 +128,80 @@ impl Remote {
             return;
         };
 
-        let task = self.tasks.get_mut(&log).expect("the caller has created the task");
+        let is_topic_deleted = segments.is_topic_deleted(log, cx.image);
+        let is_empty = segments.iter().next().is_none();
+        let authority = if is_topic_deleted && self.may_sweep(log, cx) {
+            Authority::Sweep
+        } else {
+            leader.map_or(Authority::None, Authority::Leader)
+        };
 
-        // The partition's last leader may have crashed, and Apache Kafka deletes only what it has led itself.
-        let leads_records =
-            || self.topic.partition_of(log).and_then(|it| cx.image.partition(it)?.leader) == Some(cx.config.node_id);
-
-        let is_deleted = segments.is_topic_deleted(log, cx.image);
-        let is_sweep = is_deleted && !self.is_read_only && (task.is_led || leads_records());
-        if let Some(deletion) = &mut task.deletion {
-            let mut states = deletion.segments.iter().filter_map(|segment| self.topic.segments.state(segment));
-            match deletion.stage {
-                Stage::Starting | Stage::Queued if leader.is_none() && !is_sweep => task.deletion = None,
-                Stage::Starting if states.all(|state| state == SegmentState::DeleteStarted) => {
-                    deletion.stage = Stage::Queued;
-                    self.deletions.push(log);
-                }
-                Stage::Ending if states.next().is_none() => task.deletion = None,
-                Stage::Starting | Stage::Queued | Stage::Running(_) | Stage::Ending => {}
-            }
-        }
-
-        if is_deleted && task.deletion.is_none() && segments.iter().next().is_none() {
+        self.advance_stage(log, authority);
+        if is_topic_deleted && is_empty && self.tasks[&log].deletion.is_none() {
             return self.topic.segments.remove(log);
         }
 
-        let low_watermark = leader.map_or(Offset::ZERO, |it| low_watermark(it, cx));
-        if leader.is_some_and(|leader| low_watermark < leader.log_start_offset()) {
-            self.lagging_low_watermarks.insert(log, low_watermark);
+        if let Some(leader) = leader {
+            let low_watermark = low_watermark(leader, cx);
+            if low_watermark < leader.log_start_offset() {
+                self.lagging_low_watermarks.insert(log, low_watermark);
+            }
         }
 
-        let is_due = |(segment, state): &&(Arc<RemoteSegment>, SegmentState)| {
-            if is_sweep {
-                return true;
+        self.start_due_deletion(log, authority, cx);
+    }
+
+    /// Returns whether this broker deletes the segments of a deleted topic's partition. Its last leader does. But that
+    /// one may have crashed, and Apache Kafka deletes only what it has led itself. So the broker that leads the
+    /// partition's records in `__remote_log_metadata` does too.
+    fn may_sweep(&self, log: LogId, cx: &Context<'_>) -> bool {
+        let records_leader = self.topic.partition_of(log).and_then(|records| cx.image.partition(records)?.leader);
+        !self.is_read_only && (self.tasks[&log].is_led || records_leader == Some(cx.config.node_id))
+    }
+
+    /// Moves the deletion in progress on, if the records that it waits for have been read back.
+    fn advance_stage(&mut self, log: LogId, authority: Authority<'_>) {
+        let task = self.tasks.get_mut(&log).expect("the caller has created the task");
+        let Some(deletion) = &mut task.deletion else { return };
+
+        let mut states = deletion.segments.iter().filter_map(|segment| self.topic.segments.state(segment));
+        match deletion.stage {
+            Stage::Starting | Stage::Queued if matches!(authority, Authority::None) => task.deletion = None,
+            Stage::Starting if states.all(|state| state == SegmentState::DeleteStarted) => {
+                deletion.stage = Stage::Queued;
+                self.deletions.push(log);
             }
-            let Some(leader) = leader else { return false };
+            Stage::Ending if states.next().is_none() => task.deletion = None,
+            Stage::Starting | Stage::Queued | Stage::Running(_) | Stage::Ending => {}
+        }
+    }
 
-            let is_being_uploaded = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
-            *state == SegmentState::DeleteStarted
-                || (!is_being_uploaded && is_obsolete(segment, *state, leader, low_watermark))
-        };
+    /// Counts the segments that are due, and starts to delete the first of them unless a deletion is in progress.
+    fn start_due_deletion(&mut self, log: LogId, authority: Authority<'_>, cx: &Context<'_>) {
+        let task = self.tasks.get_mut(&log).expect("the caller has created the task");
+        let listed = self.topic.segments.get(log).expect("the caller has found the segments");
+        let uploading = task.upload.as_ref().map(|upload| upload.segment.id);
 
-        let due: Vec<_> = segments.iter().filter(is_due).collect();
+        let due = due_segments(listed, authority, uploading, cx);
         task.expired_segments = due.len();
-
         if task.deletion.is_some() || due.is_empty() {
             return;
         }
 
-        let is_sweep = is_sweep && due.len() <= MAX_SEGMENTS;
+        // Only the last job also deletes what no record lists.
+        let is_sweep = matches!(authority, Authority::Sweep) && due.len() <= MAX_SEGMENTS;
         let due: Vec<_> = due.into_iter().take(MAX_SEGMENTS).cloned().collect();
-        let mut stage = Stage::Queued;
-        for (segment, state) in &due {
-            if *state != SegmentState::DeleteStarted {
-                self.topic.write(segment, SegmentState::DeleteStarted, cx);
-                stage = Stage::Starting;
+
+        let mut deletion = Deletion { segments: Vec::new(), stage: Stage::Queued, is_sweep };
+        for (segment, state) in due {
+            if state != SegmentState::DeleteStarted {
+                self.topic.write(&segment, SegmentState::DeleteStarted, cx);
+                deletion.stage = Stage::Starting;
             }
+            deletion.segments.push(segment);
         }
 
-        task.deletion =
-            Some(Deletion { segments: due.into_iter().map(|(segment, _)| segment).collect(), stage, is_sweep });
+        task.deletion = Some(deletion);
         self.deletions.push(log);
     }
 
@@ -208,6 +241,27 @@ impl Remote {
         }
         deletion.stage = Stage::Ending;
     }
+}
+
+/// Returns the segments to delete. `uploading` is the id of the segment that this broker is uploading.
+fn due_segments<'a>(
+    listed: &'a LogSegments,
+    authority: Authority<'_>,
+    uploading: Option<Uuid>,
+    cx: &Context<'_>,
+) -> Vec<&'a (Arc<RemoteSegment>, SegmentState)> {
+    let leader = match authority {
+        Authority::None => return Vec::new(),
+        Authority::Sweep => return listed.iter().collect(),
+        Authority::Leader(leader) => leader,
+    };
+
+    let low_watermark = low_watermark(leader, cx);
+    let due = listed.iter().filter(|(segment, state)| {
+        *state == SegmentState::DeleteStarted
+            || (Some(segment.id) != uploading && is_obsolete(segment, *state, leader, low_watermark))
+    });
+    due.collect()
 }
 
 /// Returns the offset below which no possible successor of `leader` needs a record.

@@ -23,12 +23,13 @@ mod uploads;
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::sync::Arc;
+use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
 use ottla_protocol::log::{LogId, Ticket, UploadBacklog};
 use ottla_protocol::messages::ResponseBody;
-use ottla_protocol::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport, SegmentState};
+use ottla_protocol::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
 pub use self::backups::BackupStatus;
@@ -91,6 +92,9 @@ pub(super) struct Remote {
 }
 
 /// The work for one partition.
+///
+/// Invariants: a partition has at most one upload, one deletion and one probe at a time, and its task stays while an
+/// upload or a deletion exists.
 #[derive(Debug, Default)]
 struct Task {
     upload: Option<Upload>,
@@ -112,6 +116,12 @@ struct Task {
     /// Whether a [probe](probes) is running, and the delay after one has missed a segment.
     is_probing: bool,
     probe_backoff: Backoff,
+}
+
+impl Task {
+    const fn is_idle(&self) -> bool {
+        self.upload.is_none() && self.deletion.is_none()
+    }
 }
 
 impl Remote {
@@ -226,8 +236,11 @@ impl Remote {
     pub(super) fn on_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         let changes = self.topic.on_response(call, body, cx);
         for segment in changes.added {
-            if let Some(upload) = self.tasks.get_mut(&segment.log).and_then(|task| task.upload.as_mut()) {
-                upload.is_listed |= upload.segment.id == segment.id;
+            let upload = self.tasks.get_mut(&segment.log).and_then(|task| task.upload.as_mut());
+            if let Some(upload) = upload
+                && upload.segment.id == segment.id
+            {
+                upload.is_listed = true;
             }
         }
 
@@ -240,7 +253,9 @@ impl Remote {
             self.touched.extend(self.tasks.keys().copied().chain(self.topic.segments.logs()).filter(is_loaded));
         }
 
-        changes.malformed.into_iter().for_each(|reason| warn(None, reason.into(), cx));
+        if let Some(reason) = changes.malformed {
+            warn(None, reason.into(), cx);
+        }
     }
 
     pub(super) fn on_report(&mut self, report: &RemoteReport, replicas: &mut Replicas, cx: &mut Context<'_>) {
@@ -264,21 +279,7 @@ impl Remote {
 
     /// Handles the touched partitions, and starts the jobs and requests that are due.
     pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
-        let was_read_only = core::mem::replace(&mut self.is_read_only, cx.config.remote_storage.is_read_only);
-        if self.topic.follow(cx.image) {
-            self.ids.follow(cx.image);
-
-            // The records of the work in progress will never be read back.
-            for task in self.tasks.values_mut() {
-                task.upload.take_if(|upload| !upload.is_copying());
-                task.deletion.take_if(|deletion| !deletion.is_running());
-            }
-
-            self.touched.extend(self.tasks.keys().copied());
-        } else if was_read_only != self.is_read_only {
-            self.touched.extend(self.tasks.keys().copied());
-            self.health.request_check();
-        }
+        self.follow_metadata(cx);
 
         for _ in 0..PARTITIONS_PER_STEP {
             let Some(log) = self.touched.pop_first() else { break };
@@ -310,48 +311,86 @@ impl Remote {
         self.topic.send(cx);
     }
 
+    /// Touches all partitions if `__remote_log_metadata` has been created or deleted, or the store's mode has changed.
+    fn follow_metadata(&mut self, cx: &Context<'_>) {
+        let was_read_only = self.is_read_only;
+        self.is_read_only = cx.config.remote_storage.is_read_only;
+
+        let is_new_topic = self.topic.follow(cx.image);
+        if is_new_topic {
+            self.ids.follow(cx.image);
+
+            // The records of the work in progress will never be read back.
+            for task in self.tasks.values_mut() {
+                task.upload.take_if(|upload| !upload.is_copying());
+                task.deletion.take_if(|deletion| !deletion.is_running());
+            }
+
+            self.touched.extend(self.tasks.keys().copied());
+        } else if was_read_only != self.is_read_only {
+            self.touched.extend(self.tasks.keys().copied());
+            self.health.request_check();
+        }
+    }
+
     /// Brings a partition's lineage and its work up to date.
     fn advance(&mut self, log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
-        if let Some(replica) = replicas.get(log).filter(|replica| replica.is_online() && !replica.is_reopening())
-            && (replica.is_tiered()
-                || replica.is_remote(replica.log_start_offset())
-                || self.topic.segments.get(log).is_some())
+        let has_segments = self.topic.segments.get(log).is_some();
+        if let Some(replica) = replicas.get(log)
+            && replica.is_online()
+            && !replica.is_reopening()
+            && (replica.is_tiered() || replica.is_remote(replica.log_start_offset()) || has_segments)
         {
             self.update_replica(log, replicas, cx);
         }
 
+        // A partition needs a task while this broker hosts it, or while the segments of its deleted topic remain.
         let replica = replicas.get(log).filter(|replica| replica.is_online());
-        let is_hosted = replica.is_some_and(|replica| replica.is_tiered() || self.topic.segments.get(log).is_some());
-        let is_orphan = self.topic.segments.get(log).is_some() && cx.image.topics.by_id(log.topic_id).is_none();
+        let is_hosted = replica.is_some_and(|replica| replica.is_tiered() || has_segments);
+        let is_orphan = has_segments && cx.image.topics.by_id(log.topic_id).is_none();
         if !is_hosted && !is_orphan && !self.tasks.contains_key(&log) {
             return self.health.forget(log);
         }
 
         let task = self.tasks.entry(log).or_default();
-        task.is_led = replica.map_or(task.is_led && is_orphan, Replica::is_leader);
+        task.is_led = match replica {
+            Some(replica) => replica.is_leader(),
+            None => task.is_led && is_orphan,
+        };
 
         let leader = replica.filter(|replica| replica.is_leader() && !self.is_read_only);
         self.advance_upload(log, leader, cx);
         self.advance_deletion(log, leader, cx);
 
-        let task = self.tasks.get_mut(&log).expect("the task was just inserted");
-        let is_idle = task.upload.is_none() && task.deletion.is_none();
-        if is_idle && !is_hosted && self.topic.segments.get(log).is_none_or(|_| !is_orphan) {
+        let is_still_orphan = is_orphan && self.topic.segments.get(log).is_some();
+        if self.tasks[&log].is_idle() && !is_hosted && !is_still_orphan {
             self.tasks.remove(&log);
             return self.health.forget(log);
         }
 
+        self.review_task(log, is_orphan, replicas, cx);
+
+        if replica.is_some_and(|replica| replica.is_tiered() && replica.is_leader())
+            && self.topic.partition_of(log).is_none()
+        {
+            self.needs_topic = true;
+        }
+    }
+
+    /// Clears a partition's failures that no longer apply, and has it touched again if it waits for something.
+    fn review_task(&mut self, log: LogId, is_orphan: bool, replicas: &Replicas, cx: &mut Context<'_>) {
+        let task = self.tasks.get_mut(&log).expect("the caller has created the task");
         if !task.is_led {
             task.backlog = UploadBacklog::default();
             self.health.clear(log, Operation::Upload);
         }
-
         if !task.is_led || task.deletion.is_none() {
             self.health.clear(log, Operation::Delete);
         }
 
         // Without the topic's records, nothing else would touch the partition soon.
-        let is_waiting = !self.topic.is_loaded(log) || !is_idle || replica.is_some_and(Replica::awaits_tier);
+        let awaits_tier = replicas.get(log).is_some_and(|replica| replica.is_online() && replica.awaits_tier());
+        let is_waiting = !self.topic.is_loaded(log) || !task.is_idle() || awaits_tier;
         if is_waiting
             && has_lasted(&task.backoff)
             && let Some(reason) = self.topic.error(log)
@@ -364,9 +403,6 @@ impl Remote {
         if is_waiting || is_orphan {
             back_off(&mut task.backoff, RemoteTimer::Partition(log), cx);
         }
-
-        self.needs_topic |=
-            replica.is_some_and(|it| it.is_tiered() && it.is_leader()) && self.topic.partition_of(log).is_none();
     }
 
     /// Updates a replica's lineage, and with it what the replica may delete.
@@ -379,31 +415,14 @@ impl Remote {
         if replica.is_leader() {
             self.check_tier(replica, cx);
         }
-        let segments = self.topic.segments.get(log);
-        let remote = replica.log_start_offset()..replica.local_log_start_offset();
-        let lineage = self.topic.is_loaded(log).then(|| {
-            let finished = segments.iter().flat_map(|segments| segments.in_state(SegmentState::CopyFinished));
-            Lineage::new(finished, &replica.derived().epochs(), &(remote.start..replica.log_end_offset()))
-        });
-        let mut gap = lineage.as_ref().and_then(|lineage| lineage.first_gap(&remote));
-        let links = lineage.as_ref().map_or(&[][..], |lineage| lineage.from(remote.start));
-        let task = self.tasks.entry(log).or_default();
-        task.segments = links.len();
-        task.size_bytes = links.iter().map(|link| link.size_bytes()).sum();
-        replica.set_lineage(lineage);
-        if !replica.is_tiered() {
-            // Tiering has been turned off, which deletes the records that are only remote (KIP-950).
-            replica.propose_log_start(Proposer::Tiering, remote.end, cx.effects);
-            gap = None;
-        } else if let Some(deleted_end) = segments.map(|segments| segments.deleted_end)
-            && let Some(deleted) = gap.take_if(|gap| gap.start < deleted_end)
-        {
-            // An earlier leader has deleted these segments, but this replica has missed its log start offset.
-            replica.propose_log_start(Proposer::Tiering, deleted.end.min(deleted_end), cx.effects);
-        }
+
+        let gap = self.rebuild_lineage(replica);
+        let gap = self.delete_lost_records(replica, gap, cx);
+
         let is_in_sync = cx.image.partition(log).is_some_and(|partition| partition.isr.contains(&cx.config.node_id));
         self.health.on_replica_changed(replica, is_in_sync && !replica.awaits_tier(), cx);
         self.advance_probe(replica);
+
         match gap {
             Some(gap) => {
                 let first = gap.start;
@@ -417,6 +436,52 @@ impl Remote {
             }
             None => self.health.clear(log, Operation::Lineage),
         }
+    }
+
+    /// Derives a replica's lineage from the listed segments. Returns the first offsets that should be remote, but are
+    /// in no segment.
+    fn rebuild_lineage(&mut self, replica: &mut Replica) -> Option<Range<Offset>> {
+        let log = replica.log;
+        let remote = replica.log_start_offset()..replica.local_log_start_offset();
+        let lineage = self.topic.is_loaded(log).then(|| {
+            let finished = self.topic.segments.finished(log);
+            Lineage::new(finished, &replica.derived().epochs(), &(remote.start..replica.log_end_offset()))
+        });
+
+        let links = lineage.as_ref().map_or(&[][..], |lineage| lineage.from(remote.start));
+        let task = self.tasks.entry(log).or_default();
+        task.segments = links.len();
+        task.size_bytes = links.iter().map(|link| link.size_bytes()).sum();
+
+        let gap = lineage.as_ref().and_then(|lineage| lineage.first_gap(&remote));
+        replica.set_lineage(lineage);
+        gap
+    }
+
+    /// Raises the log start offset past the remote records that are gone on purpose. Returns the `gap` if that does not
+    /// explain it.
+    fn delete_lost_records(
+        &self,
+        replica: &mut Replica,
+        gap: Option<Range<Offset>>,
+        cx: &mut Context<'_>,
+    ) -> Option<Range<Offset>> {
+        // Tiering has been turned off, which deletes the records that are only remote (KIP-950).
+        if !replica.is_tiered() {
+            replica.propose_log_start(Proposer::Tiering, replica.local_log_start_offset(), cx.effects);
+            return None;
+        }
+
+        // An earlier leader has deleted these segments, but this replica has missed its log start offset.
+        let gap = gap?;
+        if let Some(segments) = self.topic.segments.get(replica.log)
+            && gap.start < segments.deleted_end
+        {
+            replica.propose_log_start(Proposer::Tiering, gap.end.min(segments.deleted_end), cx.effects);
+            return None;
+        }
+
+        Some(gap)
     }
 }
 

@@ -39,7 +39,10 @@ impl JobQueue {
         if self.running >= limit || self.backoff.is_running(now) {
             return None;
         }
-        self.waiting.pop_front().inspect(|log| _ = self.is_waiting.remove(log))
+
+        let log = self.waiting.pop_front()?;
+        self.is_waiting.remove(&log);
+        Some(log)
     }
 
     pub(super) const fn on_started(&mut self) {
@@ -47,7 +50,7 @@ impl JobQueue {
     }
 
     pub(super) fn on_ended(&mut self, has_store_failed: bool, cx: &mut Context<'_>) {
-        self.running -= 1;
+        self.running = self.running.checked_sub(1).expect("each job that ends has been started");
         if has_store_failed {
             back_off(&mut self.backoff, RemoteTimer::Jobs, cx);
         } else {

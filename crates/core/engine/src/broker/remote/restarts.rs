@@ -10,9 +10,10 @@ use alloc::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{LogId, StorageError, Ticket};
-use ottla_protocol::remote::{RemoteJob, RemoteOutcome, SegmentState};
+use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::retries::back_off;
+use super::segments::Segments;
 use super::status::report;
 use super::{Remote, start};
 use crate::context::{Context, RemoteTimer};
@@ -33,9 +34,11 @@ impl Remote {
         cx: &mut Context<'_>,
     ) -> bool {
         let Some(replica) = replicas.get_mut(log).filter(|replica| replica.awaits_restart()) else { return true };
-        let mut finished =
-            self.topic.segments.get(log).into_iter().flat_map(|it| it.in_state(SegmentState::CopyFinished));
-        let segment = finished.find(|it| it.offsets.end == last.next() && it.epochs.latest() == Some(epoch));
+        let segment = self
+            .topic
+            .segments
+            .finished(log)
+            .find(|segment| segment.offsets.end == last.next() && segment.epochs.latest() == Some(epoch));
         if let Some(segment) = segment
             && self.may_download(log, cx)
         {
@@ -62,15 +65,7 @@ impl Remote {
             return;
         }
 
-        let segments = self.topic.segments.get(log);
-        let finished = segments.into_iter().flat_map(|it| it.in_state(SegmentState::CopyFinished));
-        let deleted_end = segments.map_or(Offset::ZERO, |it| it.deleted_end);
-
-        let epochs = replica.committed_epoch()..Some(replica.leader_epoch());
-        let later = finished.filter(|segment| {
-            segment.offsets.end > replica.next_offset().max(deleted_end) && epochs.contains(&segment.epochs.latest())
-        });
-        match later.max_by_key(|it| (it.epochs.latest(), it.offsets.end)) {
+        match latest_segment_beyond(replica, &self.topic.segments) {
             None => replica.on_tier_checked(),
             Some(_) if !self.may_download(log, cx) => {}
             Some(last) => {
@@ -118,4 +113,17 @@ impl Remote {
             report(log, RemoteChange::Skipped { to: prefix.end_offset }, replicas, cx);
         }
     }
+}
+
+/// Returns the segment that a leader with an empty log must continue after: the one with the latest epoch and offset,
+/// among those that are ahead of the log and were written between its last committed record and its election.
+fn latest_segment_beyond<'a>(leader: &Replica, segments: &'a Segments) -> Option<&'a Arc<RemoteSegment>> {
+    let deleted_end = segments.get(leader.log).map_or(Offset::ZERO, |listed| listed.deleted_end);
+    let known_end = leader.next_offset().max(deleted_end);
+    let epochs = leader.committed_epoch()..Some(leader.leader_epoch());
+
+    segments
+        .finished(leader.log)
+        .filter(|segment| segment.offsets.end > known_end && epochs.contains(&segment.epochs.latest()))
+        .max_by_key(|segment| (segment.epochs.latest(), segment.offsets.end))
 }

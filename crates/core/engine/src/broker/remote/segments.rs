@@ -20,6 +20,9 @@ pub(super) struct Segments {
 }
 
 /// The segments of one partition, without those whose deletion has finished.
+///
+/// A segment's state only advances: `CopyStarted`, `CopyFinished`, `DeleteStarted`, `DeleteFinished`, with any of them
+/// skipped. Invariant: `by_start` and `starts` have the same segments.
 #[derive(Debug, Default)]
 pub(super) struct LogSegments {
     by_start: OrdMap<(Offset, Uuid), (Arc<RemoteSegment>, SegmentState)>,
@@ -38,6 +41,11 @@ pub(super) struct LogSegments {
 impl Segments {
     pub(super) fn get(&self, log: LogId) -> Option<&LogSegments> {
         self.logs.get(&log)
+    }
+
+    /// Returns a partition's segments whose upload has finished, sorted by their first offset.
+    pub(super) fn finished(&self, log: LogId) -> impl Iterator<Item = &Arc<RemoteSegment>> {
+        self.get(log).into_iter().flat_map(|segments| segments.in_state(SegmentState::CopyFinished))
     }
 
     /// Returns a segment's state, or `None` if it has not been added or has been deleted.
@@ -63,7 +71,9 @@ impl Segments {
     /// Forgets the partitions for which `is_removed` returns `true`, and returns them.
     pub(super) fn remove_where(&mut self, is_removed: impl Fn(LogId) -> bool) -> Vec<LogId> {
         let removed: Vec<LogId> = self.logs.keys().copied().filter(|log| is_removed(*log)).collect();
-        removed.iter().for_each(|log| self.remove(*log));
+        for log in &removed {
+            self.remove(*log);
+        }
         removed
     }
 

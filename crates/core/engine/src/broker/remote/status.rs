@@ -107,6 +107,27 @@ pub(super) fn report(log: LogId, change: RemoteChange, replicas: &Replicas, cx: 
     cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
 }
 
+/// Reports an upload, or the deletion of expired segments.
+fn report_success(job: &RemoteJob, replicas: &Replicas, cx: &mut Context<'_>) {
+    if let RemoteJob::Upload(segment, _) = job {
+        let change = RemoteChange::Uploaded { offsets: segment.offsets.clone(), bytes: segment.size_bytes };
+        report(segment.log, change, replicas, cx);
+    } else if let RemoteJob::Delete(SegmentDeletion { segments, is_topic_deleted: false, .. }) = job {
+        let change = RemoteChange::Deleted { segments: u32::try_from(segments.len()).unwrap_or(u32::MAX) };
+        report(segments[0].log, change, replicas, cx);
+    }
+}
+
+/// Returns what a job adds to [`RemoteCounters::bytes`].
+fn transferred_bytes(job: &RemoteJob, result: &Result<RemoteOutcome, StorageError>) -> u64 {
+    match (job, result) {
+        (RemoteJob::Upload(segment, _), Ok(_)) => segment.size_bytes.into(),
+        (RemoteJob::Read(..), Ok(RemoteOutcome::Read(slice))) => slice.records.size_bytes() as u64,
+        (_, Ok(RemoteOutcome::BackedUp(progress))) => progress.uploaded_bytes,
+        _ => 0,
+    }
+}
+
 impl Health {
     pub(super) const fn request_check(&mut self) {
         self.is_checked = false;
@@ -169,7 +190,10 @@ impl Health {
 
     pub(super) fn forget(&mut self, log: LogId) {
         let own = self.failures.range((log, Operation::Metadata)..=(log, Operation::Read));
-        own.map(|(key, _)| *key).collect::<Vec<_>>().iter().for_each(|key| drop(self.failures.remove(key)));
+        for key in Vec::from_iter(own.map(|(key, _)| *key)) {
+            self.failures.remove(&key);
+        }
+
         self.failed_reads.remove(&log);
     }
 
@@ -180,7 +204,9 @@ impl Health {
         cx: &mut Context<'_>,
     ) {
         // Whether the store as a whole fails is decided by a check, because a job also fails if the node is busy.
-        self.is_checked &= !has_store_failed(result);
+        if has_store_failed(result) {
+            self.request_check();
+        }
 
         let RemoteStatus { uploads, reads, deletions, restarts, backups, .. } = &mut self.status;
         let (counters, subject) = match job {
@@ -195,52 +221,12 @@ impl Health {
 
         counters.jobs += 1;
         counters.errors += u64::from(result.is_err());
+        counters.bytes += transferred_bytes(job, result);
 
-        match (job, result) {
-            (RemoteJob::Upload(segment, _), Ok(_)) => {
-                counters.bytes += u64::from(segment.size_bytes);
-                report(
-                    segment.log,
-                    RemoteChange::Uploaded { offsets: segment.offsets.clone(), bytes: segment.size_bytes },
-                    replicas,
-                    cx,
-                );
-            }
-            (_, Ok(RemoteOutcome::BackedUp(progress))) => counters.bytes += progress.uploaded_bytes,
-            (RemoteJob::Delete(SegmentDeletion { segments, is_topic_deleted: false, .. }), Ok(_)) => {
-                report(
-                    segments[0].log,
-                    RemoteChange::Deleted { segments: u32::try_from(segments.len()).unwrap_or(u32::MAX) },
-                    replicas,
-                    cx,
-                );
-            }
-            (RemoteJob::Read(read, _), Ok(RemoteOutcome::Read(slice))) => {
-                counters.bytes += slice.records.size_bytes() as u64;
-                if self
-                    .failed_reads
-                    .get(&read.log)
-                    .is_some_and(|failed| (read.from..slice.next_offset).contains(&failed.from))
-                {
-                    self.failed_reads.remove(&read.log);
-                    self.clear(read.log, Operation::Read);
-                }
-            }
-            // A segment that has expired during the read is not damaged.
-            (RemoteJob::Read(read, _), Err(error))
-                if error.kind == StorageErrorKind::RemoteCorrupt
-                    && replicas.get(read.log).is_some_and(|it| read.from >= it.log_start_offset()) =>
-            {
-                self.failed_reads.insert(read.log, *read);
-                self.fail(
-                    read.log,
-                    Operation::Read,
-                    &format!("cannot read offset {}: {error}", read.from),
-                    replicas,
-                    cx,
-                );
-            }
-            _ => {}
+        if let RemoteJob::Read(read, _) = job {
+            self.on_read(read, result, replicas, cx);
+        } else if result.is_ok() {
+            report_success(job, replicas, cx);
         }
 
         match (subject, result) {
@@ -251,9 +237,38 @@ impl Health {
         }
     }
 
+    /// Remembers a read that has found a damaged segment, until a read of the same offset succeeds.
+    fn on_read(
+        &mut self,
+        read: &LogRead,
+        result: &Result<RemoteOutcome, StorageError>,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let LogRead { log, from, .. } = *read;
+        match result {
+            Ok(RemoteOutcome::Read(slice)) => {
+                if self.failed_reads.get(&log).is_some_and(|failed| (from..slice.next_offset).contains(&failed.from)) {
+                    self.failed_reads.remove(&log);
+                    self.clear(log, Operation::Read);
+                }
+            }
+            Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => {
+                // A segment that has expired during the read is not damaged.
+                if replicas.get(log).is_some_and(|replica| from >= replica.log_start_offset()) {
+                    self.failed_reads.insert(log, *read);
+                    self.fail(log, Operation::Read, &format!("cannot read offset {from}: {error}"), replicas, cx);
+                }
+            }
+            Ok(_) | Err(_) => {}
+        }
+    }
+
     /// Leftovers belong to no replica, so a failure shows in the metrics and in the check of the store.
     pub(super) fn on_leftovers_deleted(&mut self, result: &Result<RemoteOutcome, StorageError>) {
-        self.is_checked &= !has_store_failed(result);
+        if has_store_failed(result) {
+            self.request_check();
+        }
         self.status.deletions.jobs += 1;
         self.status.deletions.errors += u64::from(result.is_err());
     }

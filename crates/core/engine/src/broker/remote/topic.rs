@@ -20,7 +20,7 @@ use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, ProduceRequest, RequestBody, ResponseBody};
-use ottla_protocol::records::{BatchBuilder, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
+use ottla_protocol::records::{BatchBuilder, BatchView, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
 use ottla_protocol::remote::{
     REMOTE_LOG_METADATA_TOPIC, RemoteRecord, RemoteSegment, SegmentState, metadata_partition,
 };
@@ -65,12 +65,21 @@ pub(super) struct Changes {
     pub(super) malformed: Option<String>,
 }
 
-/// The next offset to read from a partition; `None` while its log start offset has to be looked up.
+/// Where this broker reads a partition of the topic.
 #[derive(Debug)]
-struct Position(LogId, Option<Offset>);
+struct Position {
+    log: LogId,
+    /// The next offset to read; `None` while the log start offset has to be looked up.
+    next: Option<Offset>,
+}
 
+/// A record for a partition of the topic.
 #[derive(Debug)]
-struct Write(LogId, Timestamp, Bytes);
+struct Write {
+    log: LogId,
+    timestamp: Timestamp,
+    value: Bytes,
+}
 
 impl MetadataTopic {
     /// Returns the partition of the topic that describes `log`, if the topic exists.
@@ -106,11 +115,13 @@ impl MetadataTopic {
         // Keep the call ids, so that late responses match no new call.
         let mut reads = core::mem::take(&mut self.reads);
         let mut writes = core::mem::take(&mut self.writes);
-        drop((reads.remove_where(|_| true), writes.remove_where(|_| true)));
+        reads.remove_where(|_| true);
+        writes.remove_where(|_| true);
 
-        for (topic_id, count) in topic.iter().copied() {
-            let partitions = (0..).take(count).map(|it| LogId { topic_id, partition: PartitionId::new(it) });
-            partitions.for_each(|log| reads.push(Position(log, Some(Offset::ZERO))));
+        if let Some((topic_id, count)) = topic {
+            for partition in (0..).take(count).map(PartitionId::new) {
+                reads.push(Position { log: LogId { topic_id, partition }, next: Some(Offset::ZERO) });
+            }
         }
 
         *self = Self { topic, reads, writes, ..Self::default() };
@@ -122,17 +133,20 @@ impl MetadataTopic {
         if let Some(to) = self.partition_of(segment.log) {
             let is_deleted = cx.image.topics.by_id(segment.log.topic_id).is_none();
             let value = segment.to_record(state, cx.config.node_id, cx.now.wall, cx.image.end_offset, is_deleted);
-            self.writes.push(Write(to, cx.now.wall, value));
+            self.writes.push(Write { log: to, timestamp: cx.now.wall, value });
         }
     }
 
     /// Sends the queued requests.
     pub(super) fn send(&mut self, cx: &mut Context<'_>) {
         for position in self.reads.send(cx) {
-            self.errors.insert((position.0.partition, Link::RemoteLogReads), ErrorCode::LeaderNotAvailable);
+            self.errors.insert((position.log.partition, Link::RemoteLogReads), ErrorCode::LeaderNotAvailable);
             self.reads.retry(position, cx);
         }
-        self.writes.send(cx).into_iter().for_each(|write| self.writes.retry(write, cx));
+
+        for write in self.writes.send(cx) {
+            self.writes.retry(write, cx);
+        }
     }
 
     pub(super) fn on_timer(&mut self, timer: RemoteTimer, cx: &mut Context<'_>) {
@@ -143,50 +157,62 @@ impl MetadataTopic {
     pub(super) fn on_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) -> Changes {
         let mut changes = Changes::default();
         if call.link == Link::RemoteLogWrites {
-            let topics = if let Some(ResponseBody::Produce(response)) = body { &response.responses[..] } else { &[] };
             for write in self.writes.complete(call) {
-                let result =
-                    topics.iter().flat_map(|it| &it.partition_responses).find(|it| it.index == write.0.partition.get());
-                if !self.record_result(write.0, call.link, result.map(|it| it.error_code)) {
-                    self.writes.retry(write, cx);
-                }
+                self.on_write_ended(write, body, cx);
             }
-
-            return changes;
-        }
-
-        for Position(log, from) in self.reads.complete(call) {
-            let (code, next) = match (body, from) {
-                (Some(ResponseBody::Fetch(response)), Some(from)) => {
-                    let data = response
-                        .responses
-                        .iter()
-                        .flat_map(|it| &it.partitions)
-                        .find(|it| it.partition_index == log.partition.get());
-                    (
-                        data.map(|it| it.error_code),
-                        data.map_or(Some(from), |it| self.on_fetched(log, from, it, cx.image, &mut changes)),
-                    )
-                }
-                (Some(ResponseBody::ListOffsets(response)), None) => {
-                    let found = response
-                        .topics
-                        .iter()
-                        .flat_map(|it| &it.partitions)
-                        .find(|it| it.partition_index == log.partition.get());
-                    (found.map(|it| it.error_code), found.and_then(|it| Offset::from_wire(it.offset)))
-                }
-                _ => (None, from),
-            };
-
-            if self.record_result(log, call.link, code) {
-                self.reads.push(Position(log, next));
-            } else {
-                self.reads.retry(Position(log, next), cx);
+        } else {
+            for position in self.reads.complete(call) {
+                self.on_read_ended(position, body, &mut changes, cx);
             }
         }
 
         changes
+    }
+
+    /// Retries a write unless the response has acknowledged it.
+    fn on_write_ended(&mut self, write: Write, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
+        let topics = if let Some(ResponseBody::Produce(response)) = body { &response.responses[..] } else { &[] };
+        let mut results = topics.iter().flat_map(|topic| &topic.partition_responses);
+        let code = results.find(|result| result.index == write.log.partition.get()).map(|result| result.error_code);
+
+        if !self.record_result(write.log, Link::RemoteLogWrites, code) {
+            self.writes.retry(write, cx);
+        }
+    }
+
+    /// Applies the response to a fetch or a lookup, and queues the partition's next read.
+    fn on_read_ended(
+        &mut self,
+        mut position: Position,
+        body: Option<&ResponseBody>,
+        changes: &mut Changes,
+        cx: &mut Context<'_>,
+    ) {
+        let log = position.log;
+        let mut code = None;
+        match (body, position.next) {
+            (Some(ResponseBody::Fetch(response)), Some(from)) => {
+                let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+                if let Some(data) = partitions.find(|data| data.partition_index == log.partition.get()) {
+                    code = Some(data.error_code);
+                    position.next = self.on_fetched(log, from, data, cx.image, changes);
+                }
+            }
+            (Some(ResponseBody::ListOffsets(response)), None) => {
+                let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+                if let Some(found) = partitions.find(|found| found.partition_index == log.partition.get()) {
+                    code = Some(found.error_code);
+                    position.next = Offset::from_wire(found.offset);
+                }
+            }
+            _ => {}
+        }
+
+        if self.record_result(log, Link::RemoteLogReads, code) {
+            self.reads.push(position);
+        } else {
+            self.reads.retry(position, cx);
+        }
     }
 
     /// Returns whether `code` reports success.
@@ -220,31 +246,8 @@ impl MetadataTopic {
         let bytes = data.records.as_ref().and_then(|records| records.in_memory()).map_or(&[][..], |bytes| bytes);
         for batch in batches(bytes).map_while(Result::ok) {
             from = from.max(batch.header().next_offset());
-            if batch.header().attributes.is_control() {
-                continue;
-            }
-
-            let body = batch.decompressed(MAX_DECOMPRESSED_BYTES).unwrap_or_default();
-            for record in RecordIter::new(batch.header(), &body) {
-                let record = record
-                    .ok()
-                    .map(|it| RemoteRecord::from_value(Bytes::copy_from_slice(it.value.unwrap_or_default())));
-                match record {
-                    Some(Ok(record)) => {
-                        if let Some(RemoteRecord::Added { segment, .. }) = &record {
-                            changes.added.push(Arc::clone(segment));
-                        }
-                        changes.logs.extend(record.map(|record| self.segments.apply(record, image)));
-                    }
-                    Some(Err(_)) | None => {
-                        let partition = log.partition;
-                        let offset = batch.header().base_offset;
-                        changes.malformed = Some(format!(
-                            "skipped a malformed record in the batch at \
-                             {REMOTE_LOG_METADATA_TOPIC}/{partition}@{offset}"
-                        ));
-                    }
-                }
+            if !batch.header().attributes.is_control() {
+                self.apply_batch(log.partition, &batch, image, changes);
             }
         }
 
@@ -253,6 +256,29 @@ impl MetadataTopic {
         }
 
         Some(from)
+    }
+
+    fn apply_batch(&mut self, partition: PartitionId, batch: &BatchView<'_>, image: &Image, changes: &mut Changes) {
+        let body = batch.decompressed(MAX_DECOMPRESSED_BYTES).unwrap_or_default();
+        for record in RecordIter::new(batch.header(), &body) {
+            let value = record.ok().map(|record| Bytes::copy_from_slice(record.value.unwrap_or_default()));
+            match value.map(RemoteRecord::from_value) {
+                Some(Ok(Some(record))) => {
+                    if let RemoteRecord::Added { segment, .. } = &record {
+                        changes.added.push(Arc::clone(segment));
+                    }
+                    changes.logs.push(self.segments.apply(record, image));
+                }
+                // The record is not about a segment.
+                Some(Ok(None)) => {}
+                Some(Err(_)) | None => {
+                    let offset = batch.header().base_offset;
+                    changes.malformed = Some(format!(
+                        "skipped a malformed record in the batch at {REMOTE_LOG_METADATA_TOPIC}/{partition}@{offset}"
+                    ));
+                }
+            }
+        }
     }
 }
 
@@ -266,24 +292,24 @@ impl CallItem for Position {
     }
 
     fn log(&self, _image: &Image) -> Option<LogId> {
-        Some(self.0)
+        Some(self.log)
     }
 
     /// Takes all lookups, or else all fetches.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let has_lookups = queue.iter().any(|it| it.1.is_none());
-        let (batch, rest): (Vec<_>, _) = queue.drain(..).partition(|it| it.1.is_none() == has_lookups);
+        let has_lookups = queue.iter().any(|position| position.next.is_none());
+        let (batch, rest): (Vec<_>, _) = queue.drain(..).partition(|position| position.next.is_none() == has_lookups);
         *queue = rest.into();
         batch
     }
 
     fn request(batch: &[Self]) -> RequestBody {
         let topic = String::from(REMOTE_LOG_METADATA_TOPIC);
-        let topic_id = batch[0].0.topic_id;
+        let topic_id = batch[0].log.topic_id;
 
-        if batch[0].1.is_none() {
+        if batch[0].next.is_none() {
             let lookup = |query: &Self| ListOffsetsPartition {
-                partition_index: query.0.partition.get(),
+                partition_index: query.log.partition.get(),
                 timestamp: EARLIEST_TIMESTAMP,
                 ..Default::default()
             };
@@ -297,9 +323,9 @@ impl CallItem for Position {
                 .into();
         }
 
-        let fetch = |Self(log, from): &Self| FetchPartition {
-            partition: log.partition.get(),
-            fetch_offset: from.unwrap_or_default().get(),
+        let fetch = |position: &Self| FetchPartition {
+            partition: position.log.partition.get(),
+            fetch_offset: position.next.unwrap_or_default().get(),
             partition_max_bytes: MAX_BYTES,
             ..Default::default()
         };
@@ -327,23 +353,25 @@ impl CallItem for Write {
     }
 
     fn log(&self, _image: &Image) -> Option<LogId> {
-        Some(self.0)
+        Some(self.log)
     }
 
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
+        let mut batch = Vec::new();
         let mut size_bytes = 0;
-        let fits = |write: &&Self| {
-            size_bytes += write.2.len();
-            size_bytes - write.2.len() < MAX_BYTES as usize
-        };
+        while size_bytes < MAX_BYTES as usize
+            && let Some(write) = queue.pop_front()
+        {
+            size_bytes += write.value.len();
+            batch.push(write);
+        }
 
-        let count = queue.iter().take_while(fits).count();
-        queue.drain(..count).collect()
+        batch
     }
 
     fn request(batch: &[Self]) -> RequestBody {
         let mut batches = OrdMap::<PartitionId, BatchBuilder>::new();
-        for Self(log, timestamp, value) in batch {
+        for Self { log, timestamp, value } in batch {
             let record = NewRecord { timestamp: *timestamp, key: None, value: Some(value), headers: &[] };
             batches.entry(log.partition).or_default().push(&record);
         }
@@ -356,7 +384,7 @@ impl CallItem for Write {
 
         let topic = TopicProduceData {
             name: REMOTE_LOG_METADATA_TOPIC.into(),
-            topic_id: batch[0].0.topic_id,
+            topic_id: batch[0].log.topic_id,
             partition_data: batches.into_iter().map(data).collect(),
             ..Default::default()
         };

@@ -12,7 +12,8 @@
 
 use alloc::sync::Arc;
 
-use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, UploadBacklog, UploadQuery};
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, Upload as NextUpload, UploadBacklog, UploadQuery};
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::deletions::expire;
@@ -27,6 +28,9 @@ use crate::replica::{Replica, Replicas};
 const MAX_LOOKUPS: usize = 4;
 const MAX_UPLOADS: usize = 4;
 
+/// The upload of one segment. The [module's table](self) has its stages.
+///
+/// Invariant: objects are written only while the segment is listed, so that some leader deletes them after a failure.
 #[derive(Debug)]
 pub(super) struct Upload {
     pub(super) segment: Arc<RemoteSegment>,
@@ -45,6 +49,25 @@ enum Stage {
 }
 
 impl Upload {
+    fn plan(id: Uuid, next: NextUpload, leader: &Replica, cx: &Context<'_>) -> Self {
+        let segment = RemoteSegment {
+            log: leader.log,
+            topic: leader.name.topic.clone(),
+            id,
+            size_bytes: next.size_bytes,
+            max_timestamp: next.max_timestamp,
+            epochs: leader.derived().epochs().slice(&next.offsets),
+            has_abort_markers: next.has_abort_markers,
+            broker: cx.config.node_id,
+            created_at: cx.now.wall,
+            offsets: next.offsets,
+        };
+
+        let last_link = leader.lineage().and_then(|lineage| lineage.from(leader.log_start_offset()).last());
+        let earlier = last_link.map(|link| Arc::clone(&link.segment));
+        Self { segment: Arc::new(segment), earlier, stage: Stage::Starting, is_listed: false }
+    }
+
     pub(super) fn is_copying(&self) -> bool {
         self.stage == Stage::Copying
     }
@@ -54,23 +77,30 @@ impl Remote {
     /// `leader` is the local replica, if it leads and may modify the store.
     pub(super) fn advance_upload(&mut self, log: LogId, leader: Option<&Replica>, cx: &mut Context<'_>) {
         let task = self.tasks.get_mut(&log).expect("the caller has created the task");
-        if let Some(Upload { segment, stage, is_listed, .. }) = &mut task.upload {
-            match (*stage, self.topic.segments.state(segment)) {
-                (Stage::Starting, Some(SegmentState::CopyStarted)) if leader.is_some_and(is_copying) => {
-                    self.uploads.push(log)
+        if let Some(upload) = &mut task.upload {
+            let state = self.topic.segments.state(&upload.segment);
+            let is_started = state == Some(SegmentState::CopyStarted);
+            match upload.stage {
+                Stage::Starting if is_started && leader.is_some_and(is_copying) => self.uploads.push(log),
+                Stage::Starting if is_started => {
+                    self.topic.write(&upload.segment, SegmentState::DeleteStarted, cx);
+                    upload.stage = Stage::Ending;
                 }
-                (Stage::Starting, Some(SegmentState::CopyStarted)) => {
-                    self.topic.write(segment, SegmentState::DeleteStarted, cx);
-                    *stage = Stage::Ending;
+                Stage::Starting => {
+                    // Otherwise another leader has deleted the segment, or may do so, or the topic has lost records.
+                    let awaits_record = state.is_none() && !upload.is_listed && self.topic.is_loaded(log);
+                    if !awaits_record || leader.is_none() {
+                        task.upload = None;
+                    }
                 }
-                // Otherwise another leader has deleted the segment, or may do so, or the topic has lost records.
-                (Stage::Starting, None) if leader.is_some() && !*is_listed && self.topic.is_loaded(log) => {}
-                (Stage::Copying, _) | (Stage::Ending, Some(SegmentState::CopyStarted)) => {}
-                (Stage::Ending, _) if self.topic.segments.is_deleted(segment) => {
-                    self.leftovers.push(Arc::clone(segment), cx);
+                Stage::Copying => {}
+                Stage::Ending if is_started => {}
+                Stage::Ending => {
+                    if self.topic.segments.is_deleted(&upload.segment) {
+                        self.leftovers.push(Arc::clone(&upload.segment), cx);
+                    }
                     task.upload = None;
                 }
-                (Stage::Starting | Stage::Ending, _) => task.upload = None,
             }
         }
 
@@ -82,8 +112,10 @@ impl Remote {
     /// Lookups also run during an upload, so that the lag stays current while uploads fail (KAFKA-19995).
     pub(super) fn start_lookups(&mut self, replicas: &Replicas, cx: &mut Context<'_>) {
         while let Some(log) = self.lookups.pop(MAX_LOOKUPS, cx.now.mono) {
-            let is_ready = |it: &&Replica| it.is_tiered() && it.lineage().is_some() && it.check_leader(None).is_ok();
-            let Some(replica) = replicas.get(log).filter(is_ready) else { continue };
+            let Some(replica) = replicas.get(log) else { continue };
+            if !replica.is_tiered() || !is_serving_leader(replica) {
+                continue;
+            }
 
             let ticket = cx.tickets.next();
             let from = replica.uploaded_end();
@@ -110,8 +142,7 @@ impl Remote {
         self.lookups.on_ended(false, cx);
 
         let (Some(replica), Some(task)) = (replicas.get(log), self.tasks.get_mut(&log)) else { return self.touch(log) };
-        let is_current =
-            replica.check_leader(None).is_ok() && replica.lineage().is_some() && replica.uploaded_end() == from;
+        let is_current = is_serving_leader(replica) && replica.uploaded_end() == from;
         if !is_current {
             return self.touch(log);
         }
@@ -129,31 +160,16 @@ impl Remote {
         let may_start = task.upload.is_none() && !self.is_read_only && task.retry_at <= cx.now.mono;
         match backlog.next.take() {
             Some(next) if may_start && next.offsets.end <= replica.last_stable_offset() => {
-                let segment = RemoteSegment {
-                    log,
-                    topic: replica.name.topic.clone(),
-                    id: self.ids.next(),
-                    size_bytes: next.size_bytes,
-                    max_timestamp: next.max_timestamp,
-                    epochs: replica.derived().epochs().slice(&next.offsets),
-                    has_abort_markers: next.has_abort_markers,
-                    broker: cx.config.node_id,
-                    created_at: cx.now.wall,
-                    offsets: next.offsets,
-                };
-                self.topic.write(&segment, SegmentState::CopyStarted, cx);
-
-                let earlier = replica.lineage().and_then(|lineage| lineage.from(replica.log_start_offset()).last());
-                let earlier = earlier.map(|link| Arc::clone(&link.segment));
-                task.upload =
-                    Some(Upload { segment: Arc::new(segment), earlier, stage: Stage::Starting, is_listed: false });
+                let upload = Upload::plan(self.ids.next(), next, replica, cx);
+                self.topic.write(&upload.segment, SegmentState::CopyStarted, cx);
+                task.upload = Some(upload);
                 back_off(&mut task.backoff, RemoteTimer::Partition(log), cx);
             }
             // The segment waits for replication or for a transaction, and neither touches the partition.
             _ if backlog.due_segments > 0 => back_off(&mut task.backoff, RemoteTimer::Partition(log), cx),
             _ => {
                 self.health.clear(log, Operation::Upload);
-                if task.upload.is_none() && task.deletion.is_none() {
+                if task.is_idle() {
                     task.backoff.reset();
                 }
             }
@@ -221,4 +237,9 @@ impl Remote {
 
 fn is_copying(replica: &Replica) -> bool {
     replica.config.log.tiering.is_some_and(|tiering| !tiering.is_copy_disabled)
+}
+
+/// Returns whether the replica leads, and knows which of its records are already remote.
+fn is_serving_leader(replica: &Replica) -> bool {
+    replica.check_leader(None).is_ok() && replica.lineage().is_some()
 }

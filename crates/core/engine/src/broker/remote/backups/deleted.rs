@@ -30,6 +30,10 @@ const BURST_GAP_MS: i64 = 30_000;
 const MIN_PAUSE_MS: i64 = 500;
 const MAX_BURST_PAUSE_MS: i64 = 10_000;
 
+/// The deleted logs, and the transactions that have ended in them, until a round releases them.
+///
+/// A log is first `Absent`. If the backup needs this broker's replica, it becomes `Closing`, and then `Kept` or
+/// `KeptByLeader`, or `Absent` again after a failure. Invariant: `held_bytes` is the estimated memory of `logs`.
 #[derive(Debug, Default)]
 pub(in crate::broker) struct DeletedLogs {
     logs: OrdMap<LogId, Tracked>,
@@ -126,10 +130,12 @@ impl DeletedLogs {
             return;
         };
 
-        tracked.local = match (has_succeeded, tracked.was_leader) {
-            (false, _) => LocalLog::Absent,
-            (true, false) => LocalLog::Kept,
-            (true, true) => LocalLog::KeptByLeader,
+        tracked.local = if !has_succeeded {
+            LocalLog::Absent
+        } else if tracked.was_leader {
+            LocalLog::KeptByLeader
+        } else {
+            LocalLog::Kept
         };
     }
 
@@ -209,8 +215,9 @@ impl DeletedLogs {
     pub(super) fn give_up_logs(&mut self, full: &[Uuid], can_upload: impl Fn(TopicId) -> bool, cx: &mut Context<'_>) {
         let mut count = 0;
         for tracked in self.logs.values_mut() {
-            if tracked.full_dir.is_some_and(|id| full.contains(&id)) && !can_upload(tracked.deleted.log.topic_id) {
-                count += usize::from(tracked.delete_log(cx));
+            let is_in_full_dir = tracked.full_dir.is_some_and(|id| full.contains(&id));
+            if is_in_full_dir && !can_upload(tracked.deleted.log.topic_id) && tracked.delete_log(cx) {
+                count += 1;
             }
         }
 

@@ -165,47 +165,74 @@ impl BackupHealth {
         self.sweep_error = Some((since, format!("cannot delete expired objects: {reason}")));
     }
 
+    /// Brings the lag up to date. The rest of the status, and the problems, are renewed only every
+    /// [`REFRESH_INTERVAL_MS`] and after each job.
     pub(super) fn update(&mut self, deleted: &DeletedLogs, cx: &mut Context<'_>) {
-        let now = cx.now.mono;
         let Some(interval_ms) = interval_ms(cx) else {
             self.enabled_at = None;
             self.problem = None;
             self.undo_problem = None;
             return;
         };
+
+        let now = cx.now.mono;
         let enabled_at = *self.enabled_at.get_or_insert(now);
-        let enabled_ms = to_ms(now) - to_ms(enabled_at);
-        let complete = self.summary.complete;
-        let lag_ms = complete.map_or(enabled_ms, |complete| self.clock_ms(now).saturating_sub(complete.clock_ms));
-        self.status.lag_ms = lag_ms;
         self.status.measured_at = now;
+        self.status.lag_ms = match self.summary.complete {
+            Some(complete) => self.clock_ms(now).saturating_sub(complete.clock_ms),
+            None => to_ms(now) - to_ms(enabled_at),
+        };
 
         // A restore that follows a deletion at once must find the topic here.
-        let may_list = now >= self.refresh_at || self.status.deleted_topics.len() <= MAX_EAGERLY_LISTED;
-        if may_list && self.listed_at.replace(deleted.changed_at()) != Some(deleted.changed_at()) {
-            self.status.deleted_topics = deleted.list(&self.summary.deleted_topics, cx.config.node_id).into();
+        let is_refresh_due = now >= self.refresh_at;
+        if is_refresh_due || self.status.deleted_topics.len() <= MAX_EAGERLY_LISTED {
+            self.list_deleted_topics(deleted, cx.config.node_id);
         }
-        if now < self.refresh_at {
-            return;
+
+        if is_refresh_due {
+            self.refresh_at = now.plus_ms(REFRESH_INTERVAL_MS);
+            self.refresh(deleted, enabled_at, interval_ms, cx);
         }
-        self.refresh_at = now.plus_ms(REFRESH_INTERVAL_MS);
+    }
+
+    fn list_deleted_topics(&mut self, deleted: &DeletedLogs, own: NodeId) {
+        if self.listed_at != Some(deleted.changed_at()) {
+            self.listed_at = Some(deleted.changed_at());
+            self.status.deleted_topics = deleted.list(&self.summary.deleted_topics, own).into();
+        }
+    }
+
+    /// Renews the problems and the status.
+    fn refresh(&mut self, deleted: &DeletedLogs, enabled_at: Mono, interval_ms: i64, cx: &mut Context<'_>) {
+        let now = cx.now.mono;
         if !is_first_broker(cx) {
             self.sweep_error = None;
         }
-        let is_late = lag_ms.min(enabled_ms) > interval_ms.saturating_add(interval_ms / 10);
+
+        // The time during which backups were off does not make them late.
+        let late_ms = self.status.lag_ms.min(to_ms(now) - to_ms(enabled_at));
+        let is_late = late_ms > interval_ms.saturating_add(interval_ms / 10);
         let problem = self.find_problem(is_late, interval_ms, cx);
-        if let (None, Some(BackupProblem { reason, .. })) = (&self.problem, &problem) {
-            warn(None, format!("the backup fails: {reason}").into(), cx);
+        if self.problem.is_none()
+            && let Some(problem) = &problem
+        {
+            warn(None, format!("the backup fails: {}", problem.reason).into(), cx);
         }
         self.problem = problem;
+
         let is_stuck = self.keeps_failing() || deleted.changed_at().max(enabled_at).plus_ms(interval_ms) < now;
         self.undo_problem = self.find_undo_problem(is_stuck);
-        let is_waiting = !self.has_fulfilled(cx.config.remote_storage.backup_requests);
-        let obstacle = self.problem().or_else(|| is_waiting.then(|| self.cause(is_late, cx)));
+
+        let mut obstacle = self.problem();
+        if obstacle.is_none() && !self.has_fulfilled(cx.config.remote_storage.backup_requests) {
+            obstacle = Some(self.cause(is_late, cx));
+        }
+
+        let complete = self.summary.complete;
         self.status = BackupStatus {
             interval_ms,
             retention_ms: cx.config.remote_storage.backup_retention_ms,
-            lag_ms,
+            lag_ms: self.status.lag_ms,
             measured_at: now,
             oldest_at: self.summary.oldest_at,
             restore_point: self.summary.entry,
@@ -234,8 +261,12 @@ impl BackupHealth {
             return Some(BackupProblem { reason: reason.into(), awaited });
         }
 
-        let sweep_error = self.sweep_error.as_ref().filter(|(since, _)| since.plus_ms(interval_ms) < cx.now.mono);
-        self.missing.as_deref().or(sweep_error.map(|(_, reason)| reason.as_str())).map(failure)
+        if let Some(missing) = &self.missing {
+            return Some(failure(missing));
+        }
+
+        let (since, reason) = self.sweep_error.as_ref()?;
+        (since.plus_ms(interval_ms) < cx.now.mono).then(|| failure(reason))
     }
 
     /// An upload in progress is a problem only if it `is_stuck`.
@@ -252,6 +283,7 @@ impl BackupHealth {
         })
     }
 
+    /// Explains what a backup that is late, or a request that is open, is waiting for.
     fn cause(&self, is_late: bool, cx: &Context<'_>) -> BackupProblem {
         if let Some(error) = &self.error {
             return failure(error);

@@ -42,9 +42,11 @@ impl Heartbeat {
     pub(super) fn on_report(&mut self, job: &RemoteJob, result: &Result<RemoteOutcome, StorageError>) {
         let had_backup = self.has_backup == Some(true);
         if let RemoteJob::BackUp(_) = job {
-            // The job may have failed because the backup is now another cluster's.
-            if result.is_ok() || had_backup {
-                self.has_backup = result.is_ok().then_some(true);
+            if result.is_ok() {
+                self.has_backup = Some(true);
+            } else if had_backup {
+                // The job may have failed because the backup is now another cluster's.
+                self.has_backup = None;
             }
         } else {
             self.is_running = false;
@@ -53,6 +55,8 @@ impl Heartbeat {
         if let Ok(RemoteOutcome::HasBackup(exists)) = result {
             self.has_backup.get_or_insert(*exists);
         }
+
+        // The first heartbeat is due at once.
         if !had_backup && self.has_backup == Some(true) {
             self.next_at = Mono::default();
         }

@@ -55,6 +55,10 @@ const QUOTA_SECONDS_PER_JOB: u64 = 2;
 /// How long the last rounds may delay a shutdown.
 const LAST_ROUNDS_TIMEOUT_MS: i64 = 5_000;
 
+/// This broker's rounds. The [module's table](self) has their phases.
+///
+/// Invariants: at most one job or encoding is in flight, and only its report changes the phase meanwhile. `is_running`
+/// holds in the phases `Reading` and `Encoding`, and never in `Idle` and `Scanning`.
 #[derive(Debug, Default)]
 pub(super) struct Backups {
     phase: Phase,
@@ -72,8 +76,7 @@ pub(super) struct Backups {
     /// Whether the next round does not wait for its turn.
     is_round_due: bool,
     backoff: Backoff,
-    /// Before a shutdown, the number of rounds that have yet to start, and their deadline.
-    last_rounds: Option<(u8, Mono)>,
+    last_rounds: Option<LastRounds>,
     /// The earliest timer that is known to be set.
     timer: Mono,
     heartbeat: Heartbeat,
@@ -81,6 +84,14 @@ pub(super) struct Backups {
     /// When [`Self::on_log_dir_full`] next looks at the kept logs.
     next_space_check: Mono,
     pub(super) health: BackupHealth,
+}
+
+/// The rounds that precede a shutdown.
+#[derive(Debug, Clone, Copy)]
+struct LastRounds {
+    /// How many have yet to start.
+    remaining: u8,
+    deadline: Mono,
 }
 
 #[derive(Debug, Default)]
@@ -125,7 +136,7 @@ impl Backups {
     pub(super) fn begin_last_rounds(&mut self, cx: &mut Context<'_>) {
         if self.health.is_enabled() {
             let deadline = cx.now.mono.plus_ms(LAST_ROUNDS_TIMEOUT_MS);
-            self.last_rounds = Some((2, deadline));
+            self.last_rounds = Some(LastRounds { remaining: 2, deadline });
             self.backoff.reset();
             cx.timers.set(deadline, Timer::Remote(RemoteTimer::Backup));
         }
@@ -164,7 +175,7 @@ impl Backups {
             return;
         };
 
-        if self.last_rounds.is_some_and(|(_, deadline)| deadline <= now) {
+        if self.last_rounds.is_some_and(|last| last.deadline <= now) {
             return self.abandon_last_rounds("it takes too long", cx);
         }
 
@@ -176,6 +187,7 @@ impl Backups {
         self.wake_at(now.plus_ms(period_ms), cx);
     }
 
+    /// Does the next piece of work of the current phase, and starts its job if it needs one. No job is running.
     fn advance(
         &mut self,
         period_ms: i64,
@@ -244,8 +256,8 @@ impl Backups {
         self.jitter_percent = ids.next().to_bytes()[15] % MAX_JITTER_PERCENT;
         self.is_round_due = false;
 
-        if let Some((remaining, _)) = &mut self.last_rounds {
-            *remaining = remaining.saturating_sub(1);
+        if let Some(last) = &mut self.last_rounds {
+            last.remaining = last.remaining.saturating_sub(1);
         }
 
         // The storage remembers an audit that has failed.
@@ -290,6 +302,8 @@ impl Backups {
     ) {
         self.heartbeat.on_report(job, result);
         let RemoteJob::BackUp(job) = job else { return };
+
+        assert!(self.is_running, "a backup job has ended, although none runs");
         self.is_running = false;
 
         match result {
@@ -348,7 +362,7 @@ impl Backups {
     fn end_round(&mut self, cx: &Context<'_>) {
         self.phase = Phase::Idle;
         self.ended_at = cx.now.mono;
-        self.last_rounds.take_if(|(remaining, _)| *remaining == 0);
+        self.last_rounds.take_if(|last| last.remaining == 0);
     }
 
     fn fail(&mut self, reason: &str, cx: &mut Context<'_>) {
