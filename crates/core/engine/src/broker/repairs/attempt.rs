@@ -35,6 +35,14 @@ const EXTRA_FETCH_BYTES: u64 = 64 << 10;
 const TIMEOUT_MS: i64 = 5_000;
 
 /// An attempt in flight.
+///
+/// | state | fields | next |
+/// |---|---|---|
+/// | fetching | `call` is set | writing, or the next source |
+/// | reading from remote storage | `remote_read` is set, and `call` is not | writing, or giving up |
+/// | writing | the storage has a repair job | done, or the next source if nothing was repaired |
+///
+/// Invariant: each replica is asked at most once, and remote storage only after all of them.
 #[derive(Debug)]
 pub(super) struct Attempt {
     log: LogId,
@@ -76,49 +84,67 @@ impl Repairs {
             return self.write_repair(attempt, Bytes::new(), cx);
         }
 
-        // A follower's uncommitted records may have diverged, and must not be mixed with committed ones.
-        if replica.is_leader() || offsets.end <= replica.high_watermark() {
+        if may_copy(replica, &attempt.range) {
             attempt.sources.extend(partition.replicas.iter().filter(|node| **node != cx.config.node_id));
+            // The in-sync replicas sort last, and are therefore asked first.
             attempt.sources.sort_by_key(|node| partition.isr.contains(node));
             self.ask_next_source(attempt, shared, cx);
         }
     }
 
+    /// Continues with the next replica, or else with remote storage, or else gives up.
     fn ask_next_source(&mut self, mut attempt: Attempt, shared: &mut Shared, cx: &mut Context<'_>) {
-        while let Some((source, replica)) = attempt.sources.pop().zip(shared.replicas.get(attempt.log)) {
+        if let Some(replica) = shared.replicas.get(attempt.log) {
+            let broker_epoch = shared.epoch.map_or(0, BrokerEpoch::get);
+            if self.fetch_from_replica(&mut attempt, replica, broker_epoch, cx)
+                || read_from_store(&mut attempt, replica, cx)
+            {
+                self.attempt = Some(attempt);
+                return;
+            }
+        }
+
+        self.on_sources_exhausted(attempt, shared, cx);
+    }
+
+    /// Sends a fetch to the next replica that can be reached. Returns `false` if none is left.
+    fn fetch_from_replica(
+        &mut self,
+        attempt: &mut Attempt,
+        replica: &Replica,
+        broker_epoch: i64,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        while let Some(source) = attempt.sources.pop() {
             let broker = cx.image.brokers.get(&source).filter(|broker| !broker.is_fenced);
-            let Some(listener) = broker.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
+            let listener = broker.and_then(|broker| broker.listener_for_brokers(&cx.config.replication.listener));
+            let Some(listener) = listener else {
                 attempt.is_lacking = false;
                 continue;
             };
 
             self.last_call += 1;
             let id = CallId { link: Link::Repair, number: self.last_call };
-            let body = fetch_request(replica, &attempt.range, shared.epoch.map_or(0, BrokerEpoch::get)).into();
+            let body = fetch_request(replica, &attempt.range, broker_epoch).into();
             cx.effects.push(Effect::Call(Call { id, to: listener.to_peer(), timeout_ms: TIMEOUT_MS, body }.into()));
-            self.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
-            return;
+
+            attempt.source = Some(source);
+            attempt.call = Some(id);
+            return true;
         }
 
-        if attempt.remote_read.is_none()
-            && let Some(replica) = shared.replicas.get(attempt.log)
-            && let Some(read) = remote_read(replica, &attempt.range)
-        {
-            coverage::REPAIR_READS_REMOTE_STORAGE.hit();
-            let ticket = cx.tickets.next();
-            cx.effects.push(Effect::Remote(ticket, Box::new(replica.remote_read(read))));
-            self.attempt = Some(Attempt { source: None, call: None, remote_read: Some(ticket), ..attempt });
-            return;
-        }
+        false
+    }
 
+    /// Ends an attempt that has found no intact copy.
+    fn on_sources_exhausted(&mut self, mut attempt: Attempt, shared: &mut Shared, cx: &mut Context<'_>) {
         // A new leader may have missed a deletion that its followers have applied.
         if let Some(replica) = shared.replicas.get_mut(attempt.log)
             && attempt.is_lacking
             && let Some(start) = replica.followers_log_start()
             && start > attempt.range.offsets.start.max(replica.log_start_offset())
         {
-            replica.propose_log_start(Proposer::Repair, start, cx.effects);
-            return;
+            return replica.propose_log_start(Proposer::Repair, start, cx.effects);
         }
 
         if attempt.is_lacking
@@ -147,19 +173,20 @@ impl Repairs {
 
         // The replica may have become a follower during the fetch, and a replacement log has other damage.
         let is_current = self.is_damaged(attempt.log)
-            && shared
-                .replicas
-                .get(attempt.log)
-                .is_some_and(|replica| replica.is_leader() || attempt.range.offsets.end <= replica.high_watermark());
+            && shared.replicas.get(attempt.log).is_some_and(|replica| may_copy(replica, &attempt.range));
 
-        match records {
-            _ if !is_current => {}
-            Some(records) => self.on_batches_fetched(attempt, records, shared, cx),
-            None => {
-                let code = data.and_then(|data| ErrorCode::from_code(data.error_code));
-                attempt.is_lacking &= matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange));
-                self.ask_next_source(attempt, shared, cx);
+        if !is_current {
+            return self.resume(shared, cx);
+        }
+
+        if let Some(records) = records {
+            self.on_batches_fetched(attempt, records, shared, cx);
+        } else {
+            let code = data.and_then(|data| ErrorCode::from_code(data.error_code));
+            if !matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange)) {
+                attempt.is_lacking = false;
             }
+            self.ask_next_source(attempt, shared, cx);
         }
 
         self.resume(shared, cx);
@@ -174,11 +201,15 @@ impl Repairs {
         cx: &mut Context<'_>,
     ) {
         let Some(attempt) = self.attempt.take_if(|attempt| attempt.remote_read == Some(ticket)) else { return };
+
         // As for a fetch, the log may have been truncated or replaced in the meantime.
         let is_current = self.is_damaged(attempt.log)
             && shared.replicas.get(attempt.log).is_some_and(|it| remote_read(it, &attempt.range).is_some());
+        if !is_current {
+            return self.resume(shared, cx);
+        }
+
         match read.as_ref().and_then(|read| read.records.in_memory()) {
-            _ if !is_current => {}
             Some(records) => self.write_repair(attempt, records.clone(), cx),
             None => self.ask_next_source(Attempt { is_lacking: false, ..attempt }, shared, cx),
         }
@@ -227,9 +258,11 @@ impl Repairs {
         let log = attempt.log;
         let offsets = attempt.range.offsets.clone();
 
+        // The storage may have repaired only the beginning of the range.
         let ranges = shared.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
-        let rest = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
-        let repaired_to: Offset = rest.map_or(offsets.end, |rest| rest.min(offsets.end));
+        let next_damage = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
+        let repaired_to = next_damage.map_or(offsets.end, |start| start.min(offsets.end));
+
         match *result {
             Ok(bytes) if bytes > 0 || (repaired_to > offsets.start && attempt.source.is_some()) => {
                 let change =
@@ -242,6 +275,30 @@ impl Repairs {
 
         Some(log)
     }
+}
+
+/// Starts the attempt's only read from remote storage. Returns `false` if it has had that read, or if the store lacks
+/// the range.
+fn read_from_store(attempt: &mut Attempt, replica: &Replica, cx: &mut Context<'_>) -> bool {
+    if attempt.remote_read.is_some() {
+        return false;
+    }
+    let Some(read) = remote_read(replica, &attempt.range) else { return false };
+
+    coverage::REPAIR_READS_REMOTE_STORAGE.hit();
+    let ticket = cx.tickets.next();
+    cx.effects.push(Effect::Remote(ticket, Box::new(replica.remote_read(read))));
+
+    attempt.source = None;
+    attempt.call = None;
+    attempt.remote_read = Some(ticket);
+    true
+}
+
+/// Returns whether other replicas can repair a range. A follower's uncommitted records may have diverged, and must not
+/// be mixed with committed ones.
+fn may_copy(replica: &Replica, range: &DamagedRange) -> bool {
+    replica.is_leader() || range.offsets.end <= replica.high_watermark()
 }
 
 /// Returns the read of a damaged range, if remote storage has its first record.

@@ -17,7 +17,7 @@ use core::ops::Range;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::extension::problem::{DamageProblem, Outlook};
 use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{LogDamage, LogId};
+use ottla_protocol::log::{DamagedRange, LogDamage, LogId};
 
 use self::attempt::Attempt;
 use super::shared::Shared;
@@ -34,6 +34,8 @@ const RETRY_MS: i64 = 1_000;
 const UNREPAIRABLE_RETRY_MS: i64 = 5_000;
 
 /// The damaged logs and their repairs.
+///
+/// Invariants: at most one attempt is in flight, and a log is in `queue` at most once.
 #[derive(Debug, Default)]
 pub(super) struct Repairs {
     logs: OrdMap<LogId, DamagedLog>,
@@ -41,10 +43,21 @@ pub(super) struct Repairs {
     queue: VecDeque<LogId>,
     attempt: Option<Attempt>,
     last_call: u64,
-    /// The flushed records that were missing from the end of a log when it was opened, and whether they are lost.
-    missing_ends: OrdMap<LogId, (Range<Offset>, bool)>,
+    missing_ends: OrdMap<LogId, MissingEnd>,
 }
 
+/// The flushed records that were missing from the end of a log when it was opened.
+#[derive(Debug)]
+struct MissingEnd {
+    offsets: Range<Offset>,
+    /// Whether the replica has become the leader without them. Otherwise a leader may still supply them.
+    is_lost: bool,
+}
+
+/// A log with damage. Each of its ranges is being repaired, is *lacking* once no other replica has had it, and is
+/// *unrepairable* after a second such round. A round in which some replica might have it starts that over.
+///
+/// Invariant: `unrepairable` is a subset of `lacking`, which has only starts of the ranges in `damage`.
 #[derive(Debug)]
 struct DamagedLog {
     damage: LogDamage,
@@ -88,15 +101,16 @@ impl Repairs {
 
     /// Records that a log was opened without its last flushed records.
     pub(super) fn on_end_missing(&mut self, log: LogId, offsets: Range<Offset>) {
-        self.missing_ends.insert(log, (offsets, false));
+        self.missing_ends.insert(log, MissingEnd { offsets, is_lost: false });
     }
 
     /// Records that a replica leads its partition, or follows a leader, which then supplies the missing records.
     pub(super) fn on_end_decided(&mut self, log: LogId, is_leader: bool) {
-        match self.missing_ends.get_mut(&log) {
-            Some((_, is_lost)) if is_leader || *is_lost => *is_lost = true,
-            Some(_) => drop(self.missing_ends.remove(&log)),
-            None => {}
+        let Some(missing) = self.missing_ends.get_mut(&log) else { return };
+        if is_leader {
+            missing.is_lost = true;
+        } else if !missing.is_lost {
+            self.missing_ends.remove(&log);
         }
     }
 
@@ -130,8 +144,8 @@ impl Repairs {
             }
         }
 
-        for (log, (offsets, _)) in self.missing_ends.iter().filter(|(_, (_, is_lost))| *is_lost) {
-            report(log, offsets, Outlook::Lost);
+        for (log, missing) in self.missing_ends.iter().filter(|(_, missing)| missing.is_lost) {
+            report(log, &missing.offsets, Outlook::Lost);
         }
 
         problems
@@ -149,23 +163,11 @@ impl Repairs {
         let now = cx.now.mono;
         let damaged = self.logs.entry(log).or_insert_with(|| {
             cx.timers.set(now.plus_ms(HANDOVER_MS), Timer::Repair(log));
-            let (lacking, unrepairable) = Default::default();
-            let damage = LogDamage::default();
-            DamagedLog { damage, found_at: now, round_at: Offset::ZERO, next_round_at: now, lacking, unrepairable }
+            DamagedLog::new(now)
         });
 
-        let known = core::mem::replace(&mut damaged.damage, damage.clone()).ranges;
-        let exists = |start: &Offset| damage.ranges.iter().any(|range| range.offsets.start == *start);
-        damaged.lacking.retain(exists);
-        damaged.unrepairable.retain(exists);
-
-        let is_within =
-            |outer: &Range<Offset>, inner: &Range<Offset>| outer.start <= inner.start && inner.end <= outer.end;
         let is_rebuild_due = damage.ranges.is_empty();
-
-        for range in
-            damage.ranges.into_iter().filter(|range| !known.iter().any(|old| is_within(&old.offsets, &range.offsets)))
-        {
+        for range in damaged.replace_damage(damage) {
             report_damage(log, DamageChange::Found { offsets: range.offsets, reason: range.detail }, replicas, cx);
             self.start_round(log);
         }
@@ -233,13 +235,15 @@ impl Repairs {
     ) {
         let is_only_replica = replicas.get(log).is_some_and(|replica| replica.replica_count() == 1);
         let Some(damaged) = self.logs.get_mut(&log) else { return };
-        if !is_lacking {
+
+        if is_lacking {
+            let was_lacking = !damaged.lacking.insert(offsets.start);
+            if (was_lacking || is_only_replica) && damaged.unrepairable.insert(offsets.start) {
+                report_damage(log, DamageChange::Unrepairable { offsets }, replicas, cx);
+            }
+        } else {
             damaged.lacking.remove(&offsets.start);
             damaged.unrepairable.remove(&offsets.start);
-        } else if (!damaged.lacking.insert(offsets.start) || is_only_replica)
-            && damaged.unrepairable.insert(offsets.start)
-        {
-            report_damage(log, DamageChange::Unrepairable { offsets }, replicas, cx);
         }
 
         self.update_unrepairable_flag(log, replicas);
@@ -248,9 +252,12 @@ impl Repairs {
     pub(super) fn update_unrepairable_flag(&self, log: LogId, replicas: &mut Replicas) {
         let damaged = self.logs.get(&log);
         let is_any = damaged.is_some_and(|damaged| !damaged.unrepairable.is_empty());
-
         let is_all = damaged.is_some_and(DamagedLog::is_all_unrepairable);
-        let differs = |it: &Replica| it.has_unrepairable_damage != is_any || it.is_all_damage_unrepairable != is_all;
+
+        // `get_mut` marks the replica as changed, so compare first.
+        let differs = |replica: &Replica| {
+            replica.has_unrepairable_damage != is_any || replica.is_all_damage_unrepairable != is_all
+        };
         if replicas.get(log).is_some_and(differs)
             && let Some(replica) = replicas.get_mut(log)
         {
@@ -261,6 +268,30 @@ impl Repairs {
 }
 
 impl DamagedLog {
+    fn new(now: Mono) -> Self {
+        Self {
+            damage: LogDamage::default(),
+            found_at: now,
+            round_at: Offset::ZERO,
+            next_round_at: now,
+            lacking: OrdSet::new(),
+            unrepairable: OrdSet::new(),
+        }
+    }
+
+    /// Adopts the storage's current damage. Returns the ranges that are new, and not just the rest of a known one.
+    fn replace_damage(&mut self, damage: LogDamage) -> Vec<DamagedRange> {
+        let mut new_ranges = damage.ranges.clone();
+        new_ranges.retain(|new| !self.damage.ranges.iter().any(|known| is_within(&new.offsets, &known.offsets)));
+
+        let starts: OrdSet<Offset> = damage.ranges.iter().map(|range| range.offsets.start).collect();
+        self.lacking.retain(|start| starts.contains(start));
+        self.unrepairable.retain(|start| starts.contains(start));
+
+        self.damage = damage;
+        new_ranges
+    }
+
     /// Returns whether the log has damaged ranges, and no other replica has any of them.
     fn is_all_unrepairable(&self) -> bool {
         !self.unrepairable.is_empty() && self.unrepairable.len() == self.damage.ranges.len()
@@ -273,4 +304,8 @@ pub(super) fn report_damage(log: LogId, change: DamageChange, replicas: &Replica
         let node = cx.config.node_id;
         cx.events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
     }
+}
+
+fn is_within(inner: &Range<Offset>, outer: &Range<Offset>) -> bool {
+    outer.start <= inner.start && inner.end <= outer.end
 }
