@@ -82,8 +82,12 @@ impl TransactionCoordinator {
         let mut transaction_states = Vec::new();
         for (id, entry) in entries {
             let Some(transaction) = entry.committed.as_ref().filter(|it| is_selected(it)) else { continue };
-            let is_match = regex.as_mut().map_or(Some(true), |regex| regex.is_match(id));
-            if is_match.ok_or(ErrorCode::InvalidRegularExpression)? {
+            let is_match = match &mut regex {
+                Some(regex) => regex.is_match(id).ok_or(ErrorCode::InvalidRegularExpression)?,
+                None => true,
+            };
+
+            if is_match {
                 transaction_states.push(list_transactions_response::TransactionState {
                     transactional_id: id.to_string(),
                     producer_id: transaction.producer.id.get(),

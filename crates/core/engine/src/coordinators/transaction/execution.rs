@@ -8,11 +8,12 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode::{self, InvalidProducerIdMapping, InvalidTxnState, ProducerFenced};
+use ottla_protocol::ids::ProducerIdAndEpoch;
 
 use super::Transactions;
 use super::operation::{Completion, Operation};
 use super::shard::{Entry, Timer};
-use super::state::Transition;
+use super::state::{Transaction, Transition};
 use crate::context::Context;
 use crate::interface::event::{EventKind, TransactionChange};
 
@@ -46,55 +47,75 @@ impl Transactions<'_> {
                 self.shared.with_environment(cx, |env| operation.action.apply(current, env))
             };
 
-            match (result, current) {
-                (Err(ErrorCode::ConcurrentTransactions), _) if cx.now.mono < deadline => {
+            match result {
+                Err(ErrorCode::ConcurrentTransactions) if cx.now.mono < deadline => {
                     entry.parked.push_front((deadline, operation));
                     return self.timers.set(Timer::Parked(id.clone()), deadline);
                 }
-                // These errors end the producer, but a successor of this coordinator may have a newer state.
-                (Err(InvalidTxnState | InvalidProducerIdMapping | ProducerFenced), _) if cx.may_be_fenced => {
-                    self.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
-                }
-                (Err(code), _) => {
-                    if code == ProducerFenced {
-                        entry.report_rejected(id, &operation, cx);
-                    }
-                    self.shared.respond(operation.reply, Err(cx.coordinator_error(code)), cx);
-                }
-                (Ok(Transition::Unchanged), current) => {
+                Err(code) => self.reject(id, &operation, code, cx),
+                Ok(Transition::Unchanged) => {
                     let current = current.expect("only an existing transactional id can be left unchanged");
                     if cx.may_be_fenced {
-                        // A successor may have ended this transaction, or begun the next one in the same epoch.
-                        let unchanged = current.clone();
-                        let completion = Completion::RespondUnchanged(operation.reply, Box::new(unchanged.clone()));
-                        self.write(id, Some(unchanged), Some(completion), operation.cause(), cx);
+                        let current = current.clone();
+                        self.confirm_unchanged(id, &operation, current, cx);
                     } else {
                         self.shared.respond_unchanged(operation.reply, current, cx);
                     }
                 }
-                (Ok(Transition::Write(next)), _) => {
+                Ok(Transition::Write(next)) => {
                     entry.record_owner(&operation);
-                    let cause = operation.cause();
                     let completion = Completion::Respond(operation.reply, next.next_producer());
-                    self.write(id, Some(next), Some(completion), cause, cx);
+                    self.write(id, Some(next), Some(completion), operation.cause(), cx);
                 }
-                (Ok(Transition::Fence(next)), current) => {
-                    if operation.is_takeover()
-                        && let Some(producer) = current.map(|it| it.producer)
-                    {
-                        let client = entry.owner.clone();
-                        let by = operation.client.clone();
-                        let change = TransactionChange::Fenced { producer, client, by };
-                        cx.events.report(operation.cause(), || EventKind::Transaction { id: id.clone(), change });
-                    }
-
-                    let cause = operation.cause();
-                    self.write(id, Some(next), Some(Completion::Repeat(id.clone(), Box::new(operation))), cause, cx);
+                Ok(Transition::Fence(next)) => {
+                    let fenced = current.expect("only an open transaction is aborted").producer;
+                    self.abort_and_repeat(id, operation, fenced, next, cx);
                 }
             }
         }
 
         self.timers.cancel(&Timer::Parked(id.clone()));
+    }
+
+    fn reject(&mut self, id: &Arc<str>, operation: &Operation, code: ErrorCode, cx: &mut Context<'_>) {
+        // These errors end the producer, but a successor of this coordinator may have a newer state.
+        let is_fatal = matches!(code, InvalidTxnState | InvalidProducerIdMapping | ProducerFenced);
+        if is_fatal && cx.may_be_fenced {
+            return self.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
+        }
+
+        if code == ProducerFenced {
+            let entry = self.state.entries.get_mut(id).expect("the operation was parked on this id");
+            entry.report_rejected(id, operation, cx);
+        }
+        self.shared.respond(operation.reply, Err(cx.coordinator_error(code)), cx);
+    }
+
+    /// Writes the current state again before responding from it, which fails if this coordinator has a successor. That
+    /// one may have ended the transaction, or begun the next one in the same epoch.
+    fn confirm_unchanged(&mut self, id: &Arc<str>, operation: &Operation, current: Transaction, cx: &Context<'_>) {
+        let completion = Completion::RespondUnchanged(operation.reply, Box::new(current.clone()));
+        self.write(id, Some(current), Some(completion), operation.cause(), cx);
+    }
+
+    /// Writes `aborting`, which fences the producer of the open transaction, and then runs `operation` again.
+    fn abort_and_repeat(
+        &mut self,
+        id: &Arc<str>,
+        operation: Operation,
+        fenced: ProducerIdAndEpoch,
+        aborting: Transaction,
+        cx: &mut Context<'_>,
+    ) {
+        let cause = operation.cause();
+        if operation.is_takeover() {
+            let client = self.state.entries[id].owner.clone();
+            let change = TransactionChange::Fenced { producer: fenced, client, by: operation.client.clone() };
+            cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
+        }
+
+        let completion = Completion::Repeat(id.clone(), Box::new(operation));
+        self.write(id, Some(aborting), Some(completion), cause, cx);
     }
 
     pub(super) fn complete(&mut self, completion: Completion, result: Result<(), ErrorCode>, cx: &mut Context<'_>) {
@@ -108,9 +129,8 @@ impl Transactions<'_> {
                 (Ok(()), Some(entry)) => {
                     // Put the InitProducerId at the front of the queue, so that the fenced producer cannot begin
                     // another transaction in the meantime.
-                    entry
-                        .parked
-                        .push_front((cx.now.mono.plus_ms(cx.config.transactions.concurrent_wait_ms), *operation));
+                    let deadline = cx.now.mono.plus_ms(cx.config.transactions.concurrent_wait_ms);
+                    entry.parked.push_front((deadline, *operation));
                     self.resume(&id, cx);
                 }
                 (result, _) => {
@@ -123,7 +143,9 @@ impl Transactions<'_> {
 
 impl Entry {
     fn record_owner(&mut self, operation: &Operation) {
-        self.is_fencing_reported &= !operation.is_takeover();
+        if operation.is_takeover() {
+            self.is_fencing_reported = false;
+        }
         if operation.client.is_some() {
             self.owner.clone_from(&operation.client);
         }
@@ -133,7 +155,8 @@ impl Entry {
     /// An ordinary producer restart is not reported here, because the old instance sends no more requests.
     fn report_rejected(&mut self, id: &Arc<str>, operation: &Operation, cx: &mut Context<'_>) {
         let Some((producer, client)) = operation.action.producer().zip(operation.client.clone()) else { return };
-        if !core::mem::replace(&mut self.is_fencing_reported, true) {
+        if !self.is_fencing_reported {
+            self.is_fencing_reported = true;
             let change = TransactionChange::Fenced { producer, client: Some(client), by: self.owner.clone() };
             cx.events.report(operation.cause(), || EventKind::Transaction { id: id.clone(), change });
         }

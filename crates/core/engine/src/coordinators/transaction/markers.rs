@@ -127,12 +127,16 @@ impl TransactionCoordinator {
     /// Sends the queued markers.
     pub(crate) fn send_queued_markers(&mut self, cx: &mut Context<'_>) {
         let mut has_new = self.shared.markers.has_unsent();
-        while core::mem::take(&mut has_new) {
+        while has_new {
+            has_new = false;
+
+            // These markers have no leader to go to.
             for marker in self.shared.markers.send(cx) {
                 // The partition existed when it was added to the transaction, and this node's metadata is at least that
                 // recent. A partition that is missing from the metadata has therefore been deleted.
                 let is_deleted = marker.log(cx.image).is_none();
                 self.finish_attempt(marker, is_deleted, cx);
+
                 // That may have queued the deferred markers.
                 has_new |= is_deleted;
             }
@@ -143,13 +147,15 @@ impl TransactionCoordinator {
     pub(crate) fn on_markers_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         let mut codes = OrdMap::new();
         if let Some(ResponseBody::WriteTxnMarkers(response)) = body {
-            for (marker, topic) in
-                response.markers.iter().flat_map(|marker| marker.topics.iter().map(move |topic| (marker, topic)))
-            {
-                let results = topic.partitions.iter();
-                codes.extend(
-                    results.map(|it| ((marker.producer_id, topic.name.as_str(), it.partition_index), it.error_code)),
-                );
+            for marker in &response.markers {
+                for topic in &marker.topics {
+                    for result in &topic.partitions {
+                        codes.insert(
+                            (marker.producer_id, topic.name.as_str(), result.partition_index),
+                            result.error_code,
+                        );
+                    }
+                }
             }
         }
 
@@ -177,7 +183,7 @@ impl TransactionCoordinator {
         let id = &marker.transactional_id;
         let result = self.execute_on(marker.shard, cx, |shard, cx| {
             let entry = shard.state.entries.get_mut(id).expect("an id with a prepared transaction does not expire");
-            entry.unwritten_markers -= 1;
+            entry.unwritten_markers = entry.unwritten_markers.checked_sub(1).expect("each marker ends only once");
 
             if entry.unwritten_markers == 0 {
                 shard.complete_if_marked(id, cx);

@@ -45,31 +45,38 @@ fn to_value(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue
         partition_ids: ids.iter().map(|id| id.get()).collect(),
         ..Default::default()
     });
-    let tagged_id = |id: Option<ProducerId>| if is_flexible { id.map_or(-1, ProducerId::get) } else { -1 };
+
     let mut value = TransactionLogValue {
         producer_id: transaction.producer.id.get(),
         producer_epoch: transaction.producer.epoch.get(),
-        previous_producer_id: tagged_id(transaction.previous_producer_id),
-        next_producer_id: tagged_id(transaction.next_producer_id),
-        next_producer_epoch: if is_flexible {
-            transaction.next_producer_epoch.map_or(-1, ProducerEpoch::get)
-        } else {
-            -1
-        },
+        previous_producer_id: -1,
+        next_producer_id: -1,
+        next_producer_epoch: -1,
         transaction_timeout_ms: transaction.timeout_ms,
         transaction_status: transaction.state as i8,
         transaction_partitions: (transaction.state != TransactionState::Empty).then(|| topics.collect()),
         transaction_last_update_timestamp_ms: transaction.updated_at.get(),
         transaction_start_timestamp_ms: transaction.started_at.map_or(-1, Timestamp::get),
-        client_transaction_version: if is_flexible { transaction.version } else { 0 },
+        client_transaction_version: 0,
         ..Default::default()
     };
 
-    if is_flexible && !transaction.topic_ids.is_empty() {
+    if is_flexible {
+        set_tagged_fields(&mut value, transaction);
+    }
+    value
+}
+
+fn set_tagged_fields(value: &mut TransactionLogValue, transaction: &Transaction) {
+    value.previous_producer_id = transaction.previous_producer_id.map_or(-1, ProducerId::get);
+    value.next_producer_id = transaction.next_producer_id.map_or(-1, ProducerId::get);
+    value.next_producer_epoch = transaction.next_producer_epoch.map_or(-1, ProducerEpoch::get);
+    value.client_transaction_version = transaction.version;
+
+    if !transaction.topic_ids.is_empty() {
         let ids = transaction.topic_ids.iter().flat_map(|id| id.as_u128().to_be_bytes());
         value.unknown_tagged_fields.push(TOPIC_IDS_TAG, ids.collect());
     }
-    value
 }
 
 fn topic_ids_of(value: &TransactionLogValue) -> OrdSet<TopicId> {

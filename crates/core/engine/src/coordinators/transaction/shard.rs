@@ -47,6 +47,17 @@ pub(crate) struct TransactionShard {
 }
 
 /// One transactional id.
+///
+/// Besides its committed [`Transaction`], an id is in one of these states:
+///
+/// | state | condition | operations |
+/// |---|---|---|
+/// | ready | neither of the others | run at once |
+/// | writing | `is_writing` | are parked |
+/// | sending markers | it is prepared, and `unwritten_markers > 0` | are parked, or fail |
+///
+/// Invariants: at most one write other than a completion is pending. `committed` changes only when a record commits.
+/// Parked operations run in the order of their arrival.
 #[derive(Debug, Default)]
 pub(super) struct Entry {
     /// The state according to the committed records. `None` until the id's first record is committed.
@@ -112,7 +123,9 @@ impl Shard for TransactionShard {
         shard.shared.last_transactions.extend(last_results.in_deleted_topics(cx.image));
 
         let ids: Vec<_> = shard.state.entries.keys().cloned().collect();
-        ids.iter().for_each(|id| shard.enter_state(id, cx));
+        for id in &ids {
+            shard.enter_state(id, cx);
+        }
         shard.state.is_loaded = true;
 
         let partition = shard.log.partition;
@@ -130,7 +143,9 @@ impl Shard for TransactionShard {
             unreachable!("this coordinator writes no markers to its own log")
         };
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
-        entry.is_writing &= record.is_completion();
+        if !record.is_completion() {
+            entry.is_writing = false;
+        }
 
         let TransactionRecord { id, transaction, .. } = record;
         let change = transaction.as_ref().map_or(TransactionChange::Expired, |transaction| TransactionChange::State {
@@ -149,7 +164,9 @@ impl Shard for TransactionShard {
 
     fn on_discarded(shard: &mut Transactions<'_>, record: TransactionRecord, cx: &mut Context<'_>) {
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
-        entry.is_writing &= record.is_completion();
+        if !record.is_completion() {
+            entry.is_writing = false;
+        }
 
         if record.transaction.is_none() {
             shard.shared.no_reclaim_before = cx.now.mono.plus_ms(WRITE_RETRY_MS);
@@ -229,7 +246,12 @@ impl Transactions<'_> {
 
         let is_flexible = cx.image.feature_level(TRANSACTION_VERSION) >= 1;
         let record = TransactionRecord { id: id.clone(), transaction, is_flexible };
-        self.state.entries.entry(id.clone()).or_default().is_writing |= !record.is_completion();
+        let entry = self.state.entries.entry(id.clone()).or_default();
+        if !record.is_completion() {
+            assert!(!entry.is_writing, "transactional id {id} has two writes pending");
+            entry.is_writing = true;
+        }
+
         self.writes.push(Write::new([record].into(), completion, cause), cx.now.mono);
     }
 
@@ -282,7 +304,8 @@ impl Transactions<'_> {
         let Some(transaction) = &entry.committed else { return };
         match transaction.state {
             TransactionState::Ongoing => {
-                if !core::mem::replace(&mut entry.is_timeout_reported, true) {
+                if !entry.is_timeout_reported {
+                    entry.is_timeout_reported = true;
                     let Transaction { producer, timeout_ms, .. } = *transaction;
                     let change = TransactionChange::TimedOut { producer, timeout_ms, client: entry.owner.clone() };
                     cx.events.report(Cause::Timer, || EventKind::Transaction { id: id.clone(), change });
@@ -318,9 +341,14 @@ impl Transactions<'_> {
 
 impl Entry {
     fn set_committed(&mut self, next: Option<Transaction>) {
-        let is_complete = |transaction: &Transaction| transaction.state.completed_result().is_some();
-        self.is_reused |=
-            self.committed.as_ref().is_some_and(is_complete) && next.as_ref().is_some_and(|it| !is_complete(it));
+        if let Some(previous) = &self.committed
+            && let Some(next) = &next
+            && previous.state.completed_result().is_some()
+            && next.state.completed_result().is_none()
+        {
+            self.is_reused = true;
+        }
+
         self.committed = next;
     }
 

@@ -29,6 +29,12 @@ pub(super) const EPOCH_BUMP_VERSION: i16 = 2;
 pub(super) type Partitions = OrdMap<Arc<str>, OrdSet<PartitionId>>;
 
 /// The state of a transactional id.
+///
+/// The [module's table](self) has the transitions. Invariants:
+///
+/// - Only an open or a prepared transaction has partitions.
+/// - A prepared result is final: the only next state is the completion with the same result.
+/// - The epoch of a producer id never decreases. Once its epochs are exhausted, the id is replaced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Transaction {
     pub(super) state: TransactionState,
@@ -222,13 +228,7 @@ impl Transaction {
         result: TransactionResult,
         env: &mut Environment<'_>,
     ) -> Result<Transition, ErrorCode> {
-        let has_ended = !matches!(self.state, TransactionState::Empty | TransactionState::Ongoing);
-        let was_bumped =
-            producer.id == self.producer.id && producer.epoch.get().checked_add(1) == Some(self.producer.epoch.get());
-
-        let was_replaced = Some(producer.id) == self.previous_producer_id
-            && (producer.epoch, self.producer.epoch) == (MAX_PRODUCER_EPOCH, ProducerEpoch::new(0));
-        if has_ended && self.version >= EPOCH_BUMP_VERSION && (was_bumped || was_replaced) {
+        if self.has_ended_with_bump(producer) {
             return self.retry_end(result);
         }
 
@@ -248,6 +248,22 @@ impl Transaction {
             version: EPOCH_BUMP_VERSION,
             ..self.prepare(result, env.now).with_bumped_epoch()
         }))
+    }
+
+    /// Returns whether the latest transaction has ended with an epoch bump, and `producer` is the id and epoch from
+    /// before.
+    fn has_ended_with_bump(&self, producer: ProducerIdAndEpoch) -> bool {
+        let has_ended = !matches!(self.state, TransactionState::Empty | TransactionState::Ongoing);
+        if !has_ended || self.version < EPOCH_BUMP_VERSION {
+            return false;
+        }
+
+        let was_bumped =
+            producer.id == self.producer.id && producer.epoch.get().checked_add(1) == Some(self.producer.epoch.get());
+        let was_replaced = Some(producer.id) == self.previous_producer_id
+            && producer.epoch == MAX_PRODUCER_EPOCH
+            && self.producer.epoch == ProducerEpoch::new(0);
+        was_bumped || was_replaced
     }
 
     fn retry_end(&self, result: TransactionResult) -> Result<Transition, ErrorCode> {
@@ -273,11 +289,16 @@ impl Transaction {
 
     /// Returns the state after all markers of the prepared transaction are written.
     pub(super) fn complete(&self, now: Timestamp) -> Self {
-        let is_commit = self.state == TransactionState::PrepareCommit;
+        let state = match self.state.prepared_result().expect("only a prepared transaction completes") {
+            TransactionResult::Commit => TransactionState::CompleteCommit,
+            TransactionResult::Abort => TransactionState::CompleteAbort,
+        };
+        let replaced_id = self.next_producer_id.is_some().then_some(self.producer.id);
+
         Self {
-            state: if is_commit { TransactionState::CompleteCommit } else { TransactionState::CompleteAbort },
+            state,
             producer: self.next_producer(),
-            previous_producer_id: self.next_producer_id.map(|_| self.producer.id).or(self.previous_producer_id),
+            previous_producer_id: replaced_id.or(self.previous_producer_id),
             next_producer_id: None,
             next_producer_epoch: None,
             partitions: Partitions::new(),
@@ -288,6 +309,8 @@ impl Transaction {
     }
 
     fn prepare(&self, result: TransactionResult, now: Timestamp) -> Self {
+        assert!(self.state.prepared_result().is_none(), "the result of {:?} is already final", self.producer);
+
         let state = match result {
             TransactionResult::Commit => TransactionState::PrepareCommit,
             TransactionResult::Abort => TransactionState::PrepareAbort,
