@@ -1,4 +1,8 @@
 //! Moves replicas off the disks that are above the limit.
+//!
+//! A disk sheds replicas until it is a margin below the limit, so that it does not cross the limit again right away.
+//! Each step moves the smallest replica that is enough, or else the largest. That takes few moves, and copies little
+//! more than necessary.
 
 use alloc::vec::Vec;
 
@@ -22,6 +26,7 @@ fn relieve_disk(draft: &mut Draft<'_>, source: usize, disk: &Disk) {
     let layout = draft.layout;
     let size = |partition: &usize| layout.partitions[*partition].known_bytes();
 
+    // The earlier goals may already free enough.
     let (mut staying, leaving): (Vec<usize>, Vec<usize>) =
         disk.partitions.iter().partition(|it| draft.replicas(**it).contains(&source));
     let leaving_bytes = leaving.iter().map(size).fold(0, u64::saturating_add);
@@ -34,11 +39,12 @@ fn relieve_disk(draft: &mut Draft<'_>, source: usize, disk: &Disk) {
     staying.sort_by_key(size);
 
     while excess_bytes > 0 && !staying.is_empty() {
-        // Take the smallest replica that is enough, or else the largest.
         let index = staying.partition_point(|it| size(it) < excess_bytes).min(staying.len() - 1);
         let partition = staying.remove(index);
-        let target = draft.best_target(partition, Some(source), Urgency::Optional);
-        if let Some(target) = target.filter(|it| draft.keeps_racks(partition, source, *it)) {
+
+        if let Some(target) = draft.best_target(partition, Some(source), Urgency::Optional)
+            && draft.keeps_racks(partition, source, target)
+        {
             draft.replace(partition, source, target, Reason::DiskUsage(draft.brokers[source].id));
             excess_bytes = excess_bytes.saturating_sub(size(&partition));
         }

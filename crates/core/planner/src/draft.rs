@@ -60,6 +60,22 @@ pub(crate) struct Broker {
     disks: u64,
 }
 
+/// How good a broker is for a new replica. The lowest value is best, and the fields are compared in their order.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct TargetRank {
+    is_last_resort: bool,
+    /// The partition's other replicas in the broker's rack.
+    rack_replicas: usize,
+    exceeds_disk_limit: bool,
+    load: u64,
+    bytes_per_second: u64,
+    topic_replicas: isize,
+}
+
+/// The assignment that is being planned.
+///
+/// Invariants: a partition has at most one replica per broker, and never fewer replicas than in the layout. The totals
+/// of each [`Broker`] match `replicas`.
 #[derive(Debug)]
 pub(crate) struct Draft<'a> {
     pub(crate) layout: &'a Layout,
@@ -92,8 +108,8 @@ impl<'a> Draft<'a> {
         };
 
         for (partition, placement) in layout.partitions.iter().enumerate() {
-            let previous = partition.checked_sub(1).filter(|it| layout.partitions[*it].topic == placement.topic);
-            draft.topics.push(previous.map_or(partition, |it| draft.topics[it]));
+            let starts_topic = partition == 0 || layout.partitions[partition - 1].topic != placement.topic;
+            draft.topics.push(if starts_topic { partition } else { draft.topics[partition - 1] });
 
             let replicas: Vec<usize> = placement.replicas.iter().filter_map(|id| draft.index_of(*id)).collect();
             for broker in &replicas {
@@ -190,24 +206,29 @@ impl<'a> Draft<'a> {
         needed_bytes < capacity_bytes[urgency as usize]
     }
 
-    /// Returns the best broker for a new replica, or to take over the one on `source`. Prefers a broker that accepts
-    /// replicas, then the rack with the fewest other replicas of the partition, then a disk below the limit, and then
-    /// the least loaded broker.
+    /// Returns the best broker for a new replica, or to take over the one on `source`. See [`TargetRank`].
     pub(crate) fn best_target(&self, partition: usize, source: Option<usize>, urgency: Urgency) -> Option<usize> {
-        let (class, _) = self.class_and_weight(partition);
-        let is_allowed = |broker: usize| match urgency {
+        let allowed = (0..self.brokers.len()).filter(|&broker| match urgency {
             Urgency::Optional => self.is_candidate(partition, broker),
             Urgency::Required => self.is_last_resort(partition, broker),
-        };
+        });
 
-        let fits = |it: &usize| is_allowed(*it) && self.has_space(partition, *it, urgency);
-        (0..self.brokers.len()).filter(fits).min_by_key(|&broker| {
-            let is_tight = !self.has_space(partition, broker, Urgency::Optional);
-            let Broker { accepts_replicas, load, bytes_per_second, .. } = self.brokers[broker];
-            let rack_count = self.rack_count(partition, broker, source);
-            let topic_count = self.topic_count(partition, broker);
-            (!accepts_replicas, rack_count, is_tight, load[class as usize], bytes_per_second, topic_count)
-        })
+        allowed
+            .filter(|&broker| self.has_space(partition, broker, urgency))
+            .min_by_key(|&broker| self.rank_target(partition, source, broker))
+    }
+
+    fn rank_target(&self, partition: usize, source: Option<usize>, target: usize) -> TargetRank {
+        let (class, _) = self.class_and_weight(partition);
+        let broker = &self.brokers[target];
+        TargetRank {
+            is_last_resort: !broker.accepts_replicas,
+            rack_replicas: self.rack_count(partition, target, source),
+            exceeds_disk_limit: !self.has_space(partition, target, Urgency::Optional),
+            load: broker.load[class as usize],
+            bytes_per_second: broker.bytes_per_second,
+            topic_replicas: self.topic_count(partition, target),
+        }
     }
 
     /// Like [`Self::best_target`], for a replica that is needed even if its disk ends up above the limit.
@@ -223,6 +244,7 @@ impl<'a> Draft<'a> {
 
     /// Adds a follower to the partition.
     pub(crate) fn extend(&mut self, partition: usize, target: usize) {
+        self.assert_new_replica(partition, target);
         self.add(partition, target);
         self.replicas[partition].push(target);
         self.reasons[partition].get_or_insert(Reason::FewReplicas);
@@ -230,6 +252,7 @@ impl<'a> Draft<'a> {
 
     /// Moves the partition's replica on `source` to `target`, at the same place in the replica list.
     pub(crate) fn replace(&mut self, partition: usize, source: usize, target: usize, reason: Reason) {
+        self.assert_new_replica(partition, target);
         let index = self.replicas(partition).iter().position(|it| *it == source).expect("the source has a replica");
         self.remove(partition, source);
         self.add(partition, target);
@@ -249,6 +272,12 @@ impl<'a> Draft<'a> {
         self.brokers[leader].leaders += 1;
         self.replicas[partition].sort_by_key(|it| *it != leader);
         self.reasons[partition].get_or_insert(Reason::FewLeaders(self.brokers[leader].id));
+    }
+
+    fn assert_new_replica(&self, partition: usize, target: usize) {
+        let Placement { topic, partition: index, .. } = self.placement(partition);
+        let id = self.brokers[target].id;
+        assert!(!self.replicas(partition).contains(&target), "broker {id} would have two replicas of {topic}-{index}");
     }
 
     fn add(&mut self, partition: usize, index: usize) {

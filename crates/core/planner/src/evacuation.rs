@@ -19,7 +19,9 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
     }
 
     // Place the largest first, while there is the most space.
-    replicas.sort_unstable_by_key(|it| (Reverse(draft.placement(it.0).known_bytes()), *it));
+    replicas.sort_unstable_by_key(|&(partition, source, reason)| {
+        (Reverse(draft.placement(partition).known_bytes()), partition, source, reason)
+    });
 
     let mut blocked = Vec::new();
     for (partition, source, reason) in replicas {

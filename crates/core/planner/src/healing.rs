@@ -41,11 +41,13 @@ pub fn prepare_healing(layout: &mut Layout, balancer: &BalancerStatus) -> Result
     let silent = mark_silent_brokers(layout);
 
     let goals = healing_goals(layout, balancer)?;
-    match silent {
-        Some(broker) if goals.evacuate.is_empty() && goals != Goals::default() => Err(Pause::Silent(broker)),
-        Some(_) => Ok(Goals { evacuate: goals.evacuate, max_disk_percent: goals.max_disk_percent, ..Goals::default() }),
-        None => Ok(goals),
+    let Some(silent) = silent else { return Ok(goals) };
+
+    // Without all free space known, only an evacuation goes ahead.
+    if goals.evacuate.is_empty() && goals != Goals::default() {
+        return Err(Pause::Silent(silent));
     }
+    Ok(Goals { evacuate: goals.evacuate, max_disk_percent: goals.max_disk_percent, ..Goals::default() })
 }
 
 fn pin_partitions(layout: &mut Layout, balancer: &BalancerStatus) {
@@ -83,15 +85,16 @@ pub(crate) fn healing_goals(layout: &Layout, balancer: &BalancerStatus) -> Resul
     let mut goals = Goals::default();
     let mut is_awaiting_broker = false;
     for &id in counts.keys() {
-        match layout.brokers.get(&id).map(|broker| broker.status) {
-            None => goals.evacuate.extend([(id, Reason::BrokerGone(id))]),
-            Some(status) if status.is_gone && status.is_running() => {
-                goals.evacuate.extend([(id, Reason::BrokerFailing(id))]);
-            }
-            Some(status) if status.is_gone => goals.evacuate.extend([(id, Reason::BrokerGone(id))]),
-            Some(status) => {
-                is_awaiting_broker |= status.condition.is_outage() || status.condition == BrokerCondition::Suspect;
-            }
+        let Some(status) = layout.brokers.get(&id).map(|broker| broker.status) else {
+            goals.evacuate.insert(id, Reason::BrokerGone(id));
+            continue;
+        };
+
+        if status.is_gone {
+            let reason = if status.is_running() { Reason::BrokerFailing(id) } else { Reason::BrokerGone(id) };
+            goals.evacuate.insert(id, reason);
+        } else if status.condition.is_outage() || status.condition == BrokerCondition::Suspect {
+            is_awaiting_broker = true;
         }
     }
 
@@ -149,8 +152,16 @@ fn brokers_to_fill(layout: &Layout, counts: &OrdMap<i32, usize>, filling: &[i32]
     let count = |id: &i32| counts.get(id).copied().unwrap_or(0);
     let total: usize = open.iter().map(count).sum();
     let most = open.iter().map(count).max().unwrap_or(0);
-    let is_new = |id: &i32| count(id) * 2 * open.len() < total && count(id) + 1 < most;
-    let targets: OrdSet<i32> = open.iter().copied().filter(|id| is_new(id) || filling.contains(id)).collect();
+
+    let mut targets = OrdSet::new();
+    for id in &open {
+        let is_below_half_share = 2 * count(id) * open.len() < total;
+        let can_get_more_even = count(id) + 1 < most;
+        if (is_below_half_share && can_get_more_even) || filling.contains(id) {
+            targets.insert(*id);
+        }
+    }
+
     if targets.is_empty() { Spread::Nowhere } else { Spread::Onto(targets) }
 }
 

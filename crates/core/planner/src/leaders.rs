@@ -1,4 +1,9 @@
 //! Evens out the preferred leaders by reordering replicas, which copies nothing.
+//!
+//! One pass first hands each partition whose leader has more than the mean to a follower that has less. Two brokers
+//! that still differ by two or more may have no partition in common. So the rest is done with *chains*: A gives a
+//! leadership to B, and B another one to C, which changes only the counts of A and C. Each chain narrows a gap, so the
+//! search ends.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -6,17 +11,12 @@ use alloc::vec::Vec;
 use crate::draft::Draft;
 
 pub(crate) fn even_out(draft: &mut Draft<'_>) {
-    let open: Vec<usize> = (0..draft.brokers.len()).filter(|it| draft.brokers[*it].accepts_replicas).collect();
+    let open: Vec<usize> = (0..draft.brokers.len()).filter(|broker| draft.brokers[*broker].accepts_replicas).collect();
     let Some(mean) = draft.layout.partitions.len().checked_div(open.len()) else { return };
 
-    // One pass makes most changes. The search for chains would visit a broker's partitions again for each of them.
+    // The search for chains would visit a broker's partitions again for each of these changes.
     for partition in 0..draft.layout.partitions.len() {
-        let Some(&leader) = draft.replicas(partition).first() else { continue };
-        let count = |broker: usize| draft.brokers[broker].leaders;
-        let least = successors(draft, partition).min_by_key(|it| count(*it));
-        if let Some(follower) = least.filter(|it| count(*it) < mean && count(leader) > mean) {
-            draft.prefer(partition, follower);
-        }
+        hand_to_follower(draft, partition, mean);
     }
 
     let mut has_changed = true;
@@ -24,10 +24,24 @@ pub(crate) fn even_out(draft: &mut Draft<'_>) {
         has_changed = false;
         for &source in &open {
             while let Some(changes) = find_chain(draft, source, &open) {
-                changes.into_iter().for_each(|(partition, leader)| draft.prefer(partition, leader));
+                for (partition, leader) in changes {
+                    draft.prefer(partition, leader);
+                }
                 has_changed = true;
             }
         }
+    }
+}
+
+/// Prefers the follower that leads the fewest partitions, if it is below the mean and the leader is above it.
+fn hand_to_follower(draft: &mut Draft<'_>, partition: usize, mean: usize) {
+    let Some(&leader) = draft.replicas(partition).first() else { return };
+    let Some(follower) = successors(draft, partition).min_by_key(|broker| draft.brokers[*broker].leaders) else {
+        return;
+    };
+
+    if draft.brokers[follower].leaders < mean && draft.brokers[leader].leaders > mean {
+        draft.prefer(partition, follower);
     }
 }
 
@@ -37,9 +51,8 @@ fn successors<'a>(draft: &'a Draft<'_>, partition: usize) -> impl Iterator<Item 
     followers.iter().copied().filter(|it| draft.brokers[*it].accepts_replicas)
 }
 
-/// Returns the changes that shift one leadership from `source` to a broker that leads at least two fewer partitions.
-/// These brokers may have no partition in common, so this searches breadth-first for a chain of brokers, each of which
-/// takes over one leadership and gives up another.
+/// Returns the changes that shift one leadership from `source` to a broker that leads at least two fewer partitions,
+/// each as a partition and its new leader. The search is breadth-first, so the chain is as short as possible.
 fn find_chain(draft: &Draft<'_>, source: usize, open: &[usize]) -> Option<Vec<(usize, usize)>> {
     let is_end = |broker: &usize| draft.brokers[*broker].leaders + 1 < draft.brokers[source].leaders;
     if !open.iter().any(is_end) {
@@ -60,9 +73,10 @@ fn find_chain(draft: &Draft<'_>, source: usize, open: &[usize]) -> Option<Vec<(u
             }
         }
 
-        let least = queue.iter().skip(known).copied().min_by_key(|it| draft.brokers[*it].leaders);
+        let least = queue.iter().skip(known).copied().min_by_key(|reached| draft.brokers[*reached].leaders);
         let Some(mut end) = least.filter(is_end) else { continue };
 
+        // Follow the chain back to the source.
         let mut changes = Vec::new();
         while let Some(partition) = taken[end] {
             changes.push((partition, end));

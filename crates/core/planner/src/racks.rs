@@ -1,4 +1,6 @@
 //! Spreads each partition evenly over the racks.
+//!
+//! A partition's most crowded replica moves to a rack that has fewer of its replicas, until there is no such rack.
 
 use alloc::vec::Vec;
 
@@ -19,10 +21,13 @@ pub(crate) fn repair(draft: &mut Draft<'_>) {
 
 /// Returns the source and the target of a move that spreads the partition more evenly.
 fn find_move(draft: &Draft<'_>, partition: usize, one_per_rack: &[usize]) -> Option<(usize, usize)> {
+    // The source shares its rack with the most other replicas. Among equals, the more loaded broker gives up its
+    // replica.
     let (class, _) = draft.class_and_weight(partition);
     let neighbors = |broker| draft.rack_count(partition, broker, broker);
-    let crowding = |broker: &usize| (neighbors(*broker), draft.brokers[*broker].load[class as usize]);
-    let source = draft.replicas(partition).iter().copied().max_by_key(crowding)?;
+    let replicas = draft.replicas(partition).iter().copied();
+    let source = replicas.max_by_key(|&broker| (neighbors(broker), draft.brokers[broker].load[class as usize]))?;
+
     let is_better = |target: &usize| draft.rack_count(partition, *target, source) < neighbors(source);
 
     // Most partitions are in order, which the racks alone show.

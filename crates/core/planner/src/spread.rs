@@ -1,5 +1,8 @@
 //! Evens out the bytes of the large replicas, and the number of the small ones.
 //!
+//! The search is greedy. It takes the most loaded source and the least loaded target, and moves the best of a sample of
+//! the source's replicas. If none can move, it tries the next pair.
+//!
 //! Each move makes the gap between its two brokers smaller, so the search ends. Whether a move is allowed depends only
 //! on the assignment, so a cluster that has executed a plan gets an empty one.
 
@@ -60,29 +63,22 @@ struct Pass {
 
 impl Pass {
     fn new(draft: &Draft<'_>, class: Class, sources: &[usize], targets: &[usize]) -> Self {
-        let mean = |rack: Option<usize>, measure: &dyn Fn(&Broker) -> u64| {
-            let members = sources.iter().map(|it| &draft.brokers[*it]);
-            let values = members.filter(|broker| rack.is_none_or(|rack| broker.rack == rack)).map(measure);
-            values.clone().fold(0, u64::saturating_add).checked_div(values.count() as u64).unwrap_or(0)
-        };
-
-        let shares = |measure: &dyn Fn(&Broker) -> u64| {
-            let overall = mean(None, measure);
-            Vec::from_iter(draft.brokers.iter().map(|it| overall.max(mean(Some(it.rack), measure))))
-        };
-
         let load = |broker: &Broker| broker.load[class as usize];
+        let tolerance = match class {
+            Class::Large => mean(sources.iter().map(|source| load(&draft.brokers[*source]))) / 100 * TOLERANCE_PERCENT,
+            Class::Small => 1,
+        };
 
-        // In a cluster that is nearly empty, only the number of replicas matters.
-        let ceiling =
-            |share: u64| if share < MIN_LARGE_BYTES { u64::MAX } else { (share / 100).saturating_mul(CEILING_PERCENT) };
         Self {
             class,
             sources: sources.to_vec(),
             targets: targets.to_vec(),
-            tolerance: if class == Class::Large { mean(None, &load) / 100 * TOLERANCE_PERCENT } else { 1 },
-            shares: shares(&load),
-            ceiling_bytes: shares(&|broker| broker.size_bytes).into_iter().map(ceiling).collect(),
+            tolerance,
+            shares: even_shares(draft, sources, load),
+            ceiling_bytes: even_shares(draft, sources, |broker| broker.size_bytes)
+                .into_iter()
+                .map(ceiling_bytes)
+                .collect(),
             exhausted: OrdSet::new(),
             moves: 0,
         }
@@ -105,8 +101,10 @@ impl Pass {
         self.targets.sort_by_key(|it| (load(*it), *it));
 
         for &source in &self.sources {
-            for &target in self.targets.iter().take_while(|it| load(source).saturating_sub(load(**it)) > self.tolerance)
-            {
+            for &target in &self.targets {
+                if load(source).saturating_sub(load(target)) <= self.tolerance {
+                    break;
+                }
                 if self.exhausted.contains(&(source, target)) {
                     continue;
                 }
@@ -123,52 +121,128 @@ impl Pass {
 
     /// Returns the best partition to move from `source` to `target`.
     fn choose(&self, draft: &Draft<'_>, source: usize, target: usize) -> Option<usize> {
-        let from = &draft.brokers[source];
-        let to = &draft.brokers[target];
-        let source_load = from.load[self.class as usize];
+        let weights = self.weights(draft, source, target)?;
+        let max_bytes = self.ceiling_bytes[target].saturating_sub(draft.brokers[target].size_bytes);
 
-        let target_load = to.load[self.class as usize];
-        let mut max_weight = source_load - target_load - 1;
-        let mut ideal_weight = max_weight;
-        if self.class == Class::Large {
-            let share = self.shares[target];
-            let deficit = share.checked_sub(target_load).filter(|it| *it > 0)?;
-            max_weight = max_weight.min(deficit.saturating_add(share / 100 * (CEILING_PERCENT - 100)));
-            // A source that falls far below its share would need a move of its own.
-            ideal_weight = deficit.min(source_load.saturating_sub(share).saturating_add(self.tolerance / 2));
-        }
-
-        let max_bytes = self.ceiling_bytes[target].saturating_sub(to.size_bytes);
-        let weight = |partition| draft.class_and_weight(partition).1;
-        let hosted = &from.hosted[self.class as usize];
-
+        // Start the sample at another place for each move.
+        let hosted = &draft.brokers[source].hosted[self.class as usize];
         let start = (scramble(self.moves), 0);
         let partitions = hosted.range(start..).chain(hosted.range(..start)).map(|(_, partition)| *partition);
+
         let movable = partitions.filter(|&partition| {
-            weight(partition) <= max_weight
+            let (_, weight) = draft.class_and_weight(partition);
+            weight <= weights.max
                 && draft.placement(partition).known_bytes() <= max_bytes
-                && draft.is_candidate(partition, target)
-                && draft.keeps_racks(partition, source, target)
-                && draft.is_free(partition)
-                && draft.has_space(partition, target, Urgency::Optional)
+                && may_move(draft, partition, source, target)
         });
+        movable.take(SAMPLE_SIZE).min_by_key(|&partition| MoveCost::of(draft, partition, source, target, weights.ideal))
+    }
 
-        movable.take(SAMPLE_SIZE).min_by_key(|&partition| {
-            let placement = draft.placement(partition);
+    /// Returns how much should move from `source` to `target`, or `None` if the target already has its share.
+    fn weights(&self, draft: &Draft<'_>, source: usize, target: usize) -> Option<Weights> {
+        let source_load = draft.brokers[source].load[self.class as usize];
+        let target_load = draft.brokers[target].load[self.class as usize];
 
-            // Redirecting a replica that the plan already moves copies no extra data.
-            let needs_copy = draft.is_original(partition, source);
-            let overshoot = weight(partition).saturating_sub(ideal_weight);
-            let traffic = traffic_effect(placement.bytes_per_second, from.bytes_per_second, to.bytes_per_second);
+        // Anything heavier would not narrow the gap.
+        let below_gap = source_load - target_load - 1;
+        if self.class == Class::Small {
+            return Some(Weights { ideal: below_gap, max: below_gap });
+        }
 
-            // Give the target a part of each topic, instead of all of one.
-            let topic_excess = draft.topic_count(partition, source) - draft.topic_count(partition, target);
+        let share = self.shares[target];
+        if target_load >= share {
+            return None;
+        }
 
-            // If the target needs more leaderships, moving a preferred leader saves reordering another partition.
-            let is_leader = draft.replicas(partition)[0] == source;
-            let should_lead = to.leaders + 1 < from.leaders;
-            (needs_copy, overshoot, traffic, Reverse(topic_excess), is_leader != should_lead, placement.known_bytes())
-        })
+        // A source that falls far below its share would need a move of its own.
+        let deficit = share - target_load;
+        let surplus = source_load.saturating_sub(share).saturating_add(self.tolerance / 2);
+        let up_to_ceiling = deficit.saturating_add(share / 100 * (CEILING_PERCENT - 100));
+        Some(Weights { ideal: deficit.min(surplus), max: below_gap.min(up_to_ceiling) })
+    }
+}
+
+/// Returns what each broker would have of `measure` if it were spread evenly over the `open` brokers: the mean of the
+/// cluster, or that of the broker's rack if that is higher.
+fn even_shares(draft: &Draft<'_>, open: &[usize], measure: impl Fn(&Broker) -> u64) -> Vec<u64> {
+    let open: Vec<&Broker> = open.iter().map(|index| &draft.brokers[*index]).collect();
+    let cluster_mean = mean(open.iter().copied().map(&measure));
+
+    let mut shares = Vec::new();
+    for broker in &draft.brokers {
+        let in_rack = open.iter().copied().filter(|other| other.rack == broker.rack);
+        shares.push(cluster_mean.max(mean(in_rack.map(&measure))));
+    }
+
+    shares
+}
+
+/// Returns 0 if there are no values.
+fn mean(values: impl Iterator<Item = u64>) -> u64 {
+    let mut sum: u64 = 0;
+    let mut count = 0;
+    for value in values {
+        sum = sum.saturating_add(value);
+        count += 1;
+    }
+
+    sum.checked_div(count).unwrap_or(0)
+}
+
+/// In a cluster that is nearly empty, only the number of replicas matters, so there is no ceiling.
+const fn ceiling_bytes(share_bytes: u64) -> u64 {
+    if share_bytes < MIN_LARGE_BYTES { u64::MAX } else { (share_bytes / 100).saturating_mul(CEILING_PERCENT) }
+}
+
+fn may_move(draft: &Draft<'_>, partition: usize, source: usize, target: usize) -> bool {
+    draft.is_candidate(partition, target)
+        && draft.keeps_racks(partition, source, target)
+        && draft.is_free(partition)
+        && draft.has_space(partition, target, Urgency::Optional)
+}
+
+/// The weight that a replica should have for a move between two brokers, and the most that it may have.
+#[derive(Debug, Clone, Copy)]
+struct Weights {
+    ideal: u64,
+    max: u64,
+}
+
+/// How bad a move is. The lowest value is best, and the fields are compared in their order.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MoveCost {
+    /// Redirecting a replica that the plan already moves copies no extra data.
+    needs_copy: bool,
+    /// By how much the replica exceeds the ideal weight.
+    overshoot: u64,
+    traffic: TrafficEffect,
+    /// How many more replicas of the topic the target has than the source. It should get a part of each topic, instead
+    /// of all of one.
+    topic_imbalance: isize,
+    /// If the target needs more leaderships, moving a preferred leader saves reordering another partition. Otherwise it
+    /// causes that.
+    is_wrong_role: bool,
+    size_bytes: u64,
+}
+
+impl MoveCost {
+    fn of(draft: &Draft<'_>, partition: usize, source: usize, target: usize, ideal_weight: u64) -> Self {
+        let from = &draft.brokers[source];
+        let to = &draft.brokers[target];
+        let placement = draft.placement(partition);
+        let (_, weight) = draft.class_and_weight(partition);
+
+        let is_leader = draft.replicas(partition)[0] == source;
+        let should_lead = to.leaders + 1 < from.leaders;
+
+        Self {
+            needs_copy: draft.is_original(partition, source),
+            overshoot: weight.saturating_sub(ideal_weight),
+            traffic: traffic_effect(placement.bytes_per_second, from.bytes_per_second, to.bytes_per_second),
+            topic_imbalance: draft.topic_count(partition, target) - draft.topic_count(partition, source),
+            is_wrong_role: is_leader != should_lead,
+            size_bytes: placement.known_bytes(),
+        }
     }
 }
 

@@ -68,8 +68,13 @@ impl<'a> Stop<'a> {
         let is_in_sync = partition.isr.contains(&self.broker);
         let others = partition.isr.iter().copied().filter(|other| *other != self.broker);
         let (dependable, doubtful): (Vec<i32>, Vec<i32>) = others.partition(|other| self.can_count_on(*other));
-        self.replicas_behind += usize::from(!is_in_sync);
-        self.leaders += usize::from(partition.leader == Some(self.broker) && self.has_successor(partition));
+
+        if !is_in_sync {
+            self.replicas_behind += 1;
+        }
+        if partition.leader == Some(self.broker) && self.has_successor(partition) {
+            self.leaders += 1;
+        }
 
         // A move can end at any time, so the partition must also do without the broker afterwards.
         let target = partition.target_replicas();
