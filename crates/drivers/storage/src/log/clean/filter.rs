@@ -68,7 +68,7 @@ impl RecordFilter {
         let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
         match (kind, header.delete_horizon()) {
             (BatchKind::Committed, _) => self.filter_records(header, batch, is_needed),
-            (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(remove_records(header, is_needed)),
+            (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(remove_records(header, is_needed())),
             // The leader set this delete horizon after it removed the transaction's data. This replica still has that
             // data, so clear the horizon.
             (BatchKind::Marker(_), Some(_)) => set_horizon(None),
@@ -85,6 +85,7 @@ impl RecordFilter {
         }
     }
 
+    /// Filters the records of a committed batch. `is_needed` tells whether its header must stay in the log.
     fn filter_records(
         &self,
         header: &BatchHeader,
@@ -92,29 +93,33 @@ impl RecordFilter {
         is_needed: impl Fn() -> bool,
     ) -> Result<FilterResult, String> {
         let horizon = header.delete_horizon();
-        let mut kept = 0_usize;
+        let mut record_count = 0_usize;
+        let mut retained_count = 0_usize;
+        let mut retains_tombstone = false;
 
-        let mut tombstones = 0_usize;
-        let mut all = 0_usize;
         each_record(batch, |record| {
-            all += 1;
+            record_count += 1;
             if self.should_retain(record, horizon) {
-                kept += 1;
-                tombstones += usize::from(record.value.is_none());
+                retained_count += 1;
+                retains_tombstone |= record.value.is_none();
             }
         })?;
 
-        if kept == 0 {
-            return Ok(remove_records(header, is_needed));
+        if retained_count == 0 {
+            return Ok(remove_records(header, is_needed()));
         }
-        if kept == all && (tombstones == 0 || horizon.is_some()) {
+
+        // The first round that retains a tombstone decides when it expires.
+        let needs_horizon = retains_tombstone && horizon.is_none();
+        if retained_count == record_count && !needs_horizon {
             return Ok(FilterResult::Unchanged);
         }
 
-        let new_horizon = if horizon.is_none() && tombstones > 0 { Some(self.delete_horizon) } else { horizon };
+        let new_horizon = if needs_horizon { Some(self.delete_horizon) } else { horizon };
         rebuild(header, batch, new_horizon, |record| self.should_retain(record, horizon)).map(FilterResult::Rewritten)
     }
 
+    /// Returns whether a record is the latest of its key, and is not a tombstone that has reached `horizon`.
     fn should_retain(&self, record: &Record<'_>, horizon: Option<Timestamp>) -> bool {
         let is_expired = record.value.is_none() && horizon.is_some_and(|horizon| horizon <= self.now);
         !is_expired && record.key.is_some_and(|key| !self.offset_map.is_superseded(key, record.offset))
@@ -150,12 +155,14 @@ impl RecordFilter {
     }
 }
 
-/// Returns the result for a batch that loses all its records. The header is kept if `is_needed` returns `true`.
-fn remove_records(header: &BatchHeader, is_needed: impl Fn() -> bool) -> FilterResult {
-    match (is_needed(), header.record_count) {
-        (true, 0) => FilterResult::Unchanged,
-        (true, _) => FilterResult::Rewritten(empty_batch(header)),
-        (false, _) => FilterResult::Dropped,
+/// Returns the result for a batch that loses all its records. The header is kept if `is_needed`.
+fn remove_records(header: &BatchHeader, is_needed: bool) -> FilterResult {
+    if !is_needed {
+        FilterResult::Dropped
+    } else if header.record_count == 0 {
+        FilterResult::Unchanged
+    } else {
+        FilterResult::Rewritten(empty_batch(header))
     }
 }
 

@@ -62,10 +62,19 @@ pub(super) use self::swap::recover_swap_files;
 #[derive(Debug, Default)]
 pub(crate) struct PausedRound(Option<Box<Round>>);
 
+/// The state of a cleaning round between two jobs. A round goes from `Mapping` to `Rewriting`, and can be abandoned in
+/// either state.
+///
+/// # Invariants
+///
+/// - Only the round itself replaces its segments. Whatever else changes them abandons the round first.
+/// - The first dirty offset advances only after every group has been swapped in, so an abandoned round is repeated.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "`PausedRound` boxes the whole enum")]
 enum Round {
+    /// Reads the dirty segments to build the offset map. No file has changed.
     Mapping(Mapping),
+    /// Rewrites one group of segments after another. The finished groups are already swapped in.
     Rewriting(Rewriting),
 }
 
@@ -82,6 +91,8 @@ impl PausedRound {
     }
 
     fn pause(&mut self, round: Round) -> CleanReport {
+        assert!(self.0.is_none(), "a log has at most one cleaning round");
+
         self.0 = Some(Box::new(round));
         CleanReport { is_paused: true, ..CleanReport::default() }
     }
@@ -109,9 +120,7 @@ impl Log {
 
         let mut budget = Budget { used_bytes: 0, max_bytes: job.max_io_bytes };
         let report = match self.advance_round(&mut paused, self.first_dirty(cleaned_to()), job, &mut budget, save) {
-            Err(error)
-                if error.kind == StorageErrorKind::Missing && !self.is_cleaning_stopped.load(Ordering::Acquire) =>
-            {
+            Err(error) if self.was_round_interrupted(&error) => {
                 CleanReport { next_check_in_ms: Some(0), ..CleanReport::default() }
             }
             other => other?,
@@ -119,6 +128,13 @@ impl Log {
         Ok(CleanReport { io_bytes: budget.used_bytes, ..report })
     }
 
+    /// Returns whether a round failed with `error` only because [`Log::interrupt_cleaning`] aborted it, so that it can
+    /// be retried.
+    fn was_round_interrupted(&self, error: &StorageError) -> bool {
+        error.kind == StorageErrorKind::Missing && !self.is_cleaning_stopped.load(Ordering::Acquire)
+    }
+
+    /// Runs the paused round, or a new one if one is due, until it ends or exhausts `budget`.
     fn advance_round(
         &self,
         paused: &mut PausedRound,
@@ -161,6 +177,7 @@ impl Log {
         Ok(CleanReport { cleaned: Some(rewriting.stats), next_check_in_ms: Some(0), ..CleanReport::default() })
     }
 
+    /// Persists what must be durable before the first record is removed, and enters the second phase.
     fn begin_rewriting(
         &self,
         mapping: Mapping,

@@ -61,7 +61,10 @@ impl Output {
 
     /// Writes the buffers and syncs the files.
     pub(super) fn finish(&mut self) -> Result<(), StorageError> {
-        self.txn_index.iter_mut().chain([&mut self.log]).try_for_each(CleanedFile::finish)
+        if let Some(txn_index) = &mut self.txn_index {
+            txn_index.finish()?;
+        }
+        self.log.finish()
     }
 
     /// Returns the size of the finished `.log.cleaned` file.
@@ -71,7 +74,10 @@ impl Output {
 
     /// Removes the files.
     pub(super) fn discard(&self) -> Result<(), StorageError> {
-        self.txn_index.iter().chain([&self.log]).try_for_each(|file| remove_if_exists(&*self.disk, &file.path))
+        if let Some(txn_index) = &self.txn_index {
+            remove_if_exists(&*self.disk, &txn_index.path)?;
+        }
+        remove_if_exists(&*self.disk, &self.log.path)
     }
 
     /// Frees the space of an incomplete output. If the removal fails, the next startup deletes the files.

@@ -41,11 +41,13 @@ impl Log {
         let (sealed, cleanable_at) = self.cleanable(first_dirty, now)?;
         let (clean, dirty) = sealed.split_at(sealed.partition_point(|sealed| sealed.next_base <= first_dirty));
         let overdue_at = self.overdue_at(dirty)?;
+
         let is_overdue = overdue_at.is_some_and(|at| now > at);
-        if !self.is_dirty_enough(clean, dirty) && !is_overdue {
-            return Ok(CleanDecision::Later([cleanable_at, overdue_at].into_iter().flatten().min()));
+        if is_overdue || self.is_dirty_enough(clean, dirty) {
+            return Ok(CleanDecision::Due(sealed));
         }
-        Ok(CleanDecision::Due(sealed))
+
+        Ok(CleanDecision::Later([cleanable_at, overdue_at].into_iter().flatten().min()))
     }
 
     /// Returns the cleanable segments, oldest first, and the time at which more segments may become cleanable even if
@@ -85,10 +87,8 @@ impl Log {
 
     /// Returns whether the dirty ratio exceeds `min.cleanable.dirty.ratio`.
     fn is_dirty_enough(&self, clean: &[SealedSegment], dirty: &[SealedSegment]) -> bool {
-        let size_bytes =
-            |part: &[SealedSegment]| part.iter().map(|sealed| u128::from(sealed.segment.size_bytes())).sum::<u128>();
-        let clean = size_bytes(clean);
-        let dirty = size_bytes(dirty);
+        let clean = u128::from(total_bytes(clean));
+        let dirty = u128::from(total_bytes(dirty));
         dirty * 1_000_000 > (clean + dirty) * u128::from(self.config().min_cleanable_dirty_ratio_ppm)
     }
 
@@ -110,35 +110,48 @@ impl Log {
 
     /// Groups adjacent segments that fit into one segment, based on their sizes before cleaning.
     pub(super) fn groups<'a>(&self, mut segments: &'a [SealedSegment]) -> Vec<&'a [SealedSegment]> {
-        let config = self.config();
         let mut groups = Vec::new();
-        while let Some(first) = segments.first() {
-            let mut size_bytes = 0;
-            let mut entries = 0;
-
-            let mut count = 0;
-            let max_count = self.shared.open_files.max_merged_segments();
-            for SealedSegment { segment, next_base } in segments.iter().take(max_count) {
-                size_bytes += segment.size_bytes();
-                entries += segment.offset_index.file().len().max(segment.time_index.file().len()) + 1;
-
-                let fits = size_bytes <= u64::from(config.segment_bytes)
-                    && entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
-                    && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET;
-                if !fits {
-                    break;
-                }
-
-                count += 1;
-            }
-
-            let (group, rest) = segments.split_at(count.max(1));
+        while !segments.is_empty() {
+            // A segment that exceeds the limits by itself forms its own group.
+            let count = self.mergeable_count(segments).max(1);
+            let (group, rest) = segments.split_at(count);
             groups.push(group);
             segments = rest;
         }
 
         groups
     }
+
+    /// Returns how many of the leading `segments` fit into one segment and its indexes.
+    fn mergeable_count(&self, segments: &[SealedSegment]) -> usize {
+        let Some(first) = segments.first() else { return 0 };
+        let config = self.config();
+        let max_count = self.shared.open_files.max_merged_segments();
+
+        let mut size_bytes = 0;
+        let mut index_entries = 0;
+        let mut count = 0;
+        for SealedSegment { segment, next_base } in segments.iter().take(max_count) {
+            size_bytes += segment.size_bytes();
+            index_entries += segment.offset_index.file().len().max(segment.time_index.file().len()) + 1;
+
+            let fits = size_bytes <= u64::from(config.segment_bytes)
+                && index_entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
+                && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET;
+            if !fits {
+                break;
+            }
+
+            count += 1;
+        }
+
+        count
+    }
+}
+
+/// Returns the combined size of the segments' `.log` files.
+pub(super) fn total_bytes(segments: &[SealedSegment]) -> u64 {
+    segments.iter().map(|sealed| sealed.segment.size_bytes()).sum()
 }
 
 /// Size of a time index entry, which is larger than an offset index entry.

@@ -6,6 +6,7 @@ use ottla_protocol::log::{CleanerStats, StorageError};
 
 use super::filter::{FilterResult, RecordFilter};
 use super::output::Output;
+use super::range::total_bytes;
 use super::range::{SealedSegment, corrupt_batch};
 use super::scan::{Budget, Progress, Scan};
 use super::transactions::BatchKind;
@@ -55,7 +56,7 @@ impl Rewriting {
 
             self.stats.segments_before += u32::try_from(group.len()).unwrap_or(u32::MAX);
             self.stats.segments_after += 1;
-            self.stats.size_bytes_before += group.iter().map(|sealed| sealed.segment.size_bytes()).sum::<u64>();
+            self.stats.size_bytes_before += total_bytes(&group);
 
             if output.is_changed {
                 output.finish().inspect_err(|_| output.abandon())?;
@@ -113,6 +114,7 @@ impl Rewriting {
     }
 }
 
+/// Writes what the filter has retained of a batch, and the transaction index entry of an abort marker.
 fn write_batch(
     batch: &[u8],
     kind: BatchKind,
@@ -127,7 +129,7 @@ fn write_batch(
 
     let retained: &[u8] = match result {
         FilterResult::Unchanged => batch,
-        FilterResult::Rewritten(rest) => rest,
+        FilterResult::Rewritten(rewritten) => rewritten,
         FilterResult::Dropped => {
             output.has_dropped_marker |= kind == BatchKind::MarkerWithoutData;
             return Ok(());

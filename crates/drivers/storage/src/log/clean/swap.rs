@@ -19,6 +19,7 @@ use ottla_protocol::log::StorageError;
 use super::Log;
 use super::output::Output;
 use super::range::SealedSegment;
+use crate::disk::Entry;
 use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::bounds::Extent;
 use crate::files::names::{CLEANED, FileKind, SWAP, append_suffix, parse_segment_file};
@@ -47,6 +48,19 @@ impl Log {
             self.remove_snapshots_with_open_transactions(next_base)?;
         }
 
+        self.commit_swap(output, base)?;
+
+        let sources: Vec<Offset> = group.iter().map(|sealed| sealed.segment.base).collect();
+        complete(self.disk(), &self.dir, base, &sources)?;
+        if output.has_txn_index() {
+            install(self.disk(), &self.dir, FileKind::TransactionIndex, base)?;
+        }
+
+        self.load_swapped_segment(base, next_base)
+    }
+
+    /// Durably renames the output's files from `.cleaned` to `.swap`. After that, recovery rolls the swap forward.
+    fn commit_swap(&self, output: &Output, base: Offset) -> Result<(), StorageError> {
         if output.has_txn_index() {
             // Persist both `.cleaned` names first. Otherwise a crash could leave one `.swap` file without the other
             // file, and recovery would treat the incomplete swap as committed.
@@ -55,15 +69,11 @@ impl Log {
         }
 
         self.rename_to_swap(FileKind::Log, base)?;
-        self.sync_dir(&self.dir)?;
+        self.sync_dir(&self.dir)
+    }
 
-        let sources: Vec<Offset> = group.iter().map(|sealed| sealed.segment.base).collect();
-        complete(self.disk(), &self.dir, base, &sources)?;
-
-        if output.has_txn_index() {
-            install(self.disk(), &self.dir, FileKind::TransactionIndex, base)?;
-        }
-
+    /// Indexes the new segment at `base`, and puts it in the place of the segments in `base..next_base`.
+    fn load_swapped_segment(&self, base: Offset, next_base: Offset) -> Result<(), StorageError> {
         let (segment, _) = Segment::load(&self.shared, &self.dir, base, next_base)?;
         self.grow_bounds(&|bounds| bounds.replace(segment.extent(next_base)))?;
 
@@ -111,22 +121,9 @@ impl Log {
 /// Completes or rolls back the swaps that a crash interrupted in a partition directory.
 pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
     let entries = disk.list(dir).context("list", dir)?;
-    let with_suffix = |target: &str| {
-        let mut found = Vec::new();
-        for entry in &entries {
-            if let Some((base, kind, suffix)) = parse_segment_file(&entry.name)
-                && suffix == target
-            {
-                found.push((base, kind));
-            }
-        }
-
-        found.sort_unstable();
-        found
-    };
-
-    let cleaned = with_suffix(CLEANED);
-    let mut swaps = with_suffix(SWAP);
+    let cleaned = files_with_suffix(&entries, CLEANED);
+    let mut swaps = files_with_suffix(&entries, SWAP);
+    let has_swaps = !swaps.is_empty();
 
     // Apache Kafka renames a segment's files one by one, so a swap is committed only if no `.cleaned` file remains at
     // or below its base offset.
@@ -134,10 +131,10 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         Some((first_cleaned, _)) => swaps.partition_point(|(base, _)| base < first_cleaned),
         None => swaps.len(),
     };
-    let undone = swaps.split_off(committed_count);
-    let has_swaps = !undone.is_empty() || !swaps.is_empty();
+    let uncommitted = swaps.split_off(committed_count);
 
-    for (base, kind) in undone {
+    // Roll back. The `.cleaned` files go last, because they are what marks a swap as uncommitted.
+    for (base, kind) in uncommitted {
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), SWAP))?;
     }
 
@@ -151,11 +148,12 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), CLEANED))?;
     }
 
+    // Roll forward: first the `.log` files, then the indexes.
     for (base, _) in swaps.iter().filter(|(_, kind)| *kind == FileKind::Log) {
         let end = end_offset_of(disk, &append_suffix(&FileKind::Log.path(dir, *base), SWAP), *base)?;
         // Even an empty output replaces the segment at its base offset.
         let replaced = *base..end.max(base.next());
-        let mut sources: Vec<Offset> = with_suffix("").into_iter().map(|(at, _)| at).collect();
+        let mut sources: Vec<Offset> = files_with_suffix(&entries, "").into_iter().map(|(at, _)| at).collect();
         sources.retain(|at| replaced.contains(at));
         complete(disk, dir, *base, &sources)?;
     }
@@ -170,6 +168,21 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
     }
 
     Ok(())
+}
+
+/// Returns the base offset and kind of each segment file that has `suffix` after its extension, sorted.
+fn files_with_suffix(entries: &[Entry], suffix: &str) -> Vec<(Offset, FileKind)> {
+    let mut files = Vec::new();
+    for entry in entries {
+        if let Some((base, kind, entry_suffix)) = parse_segment_file(&entry.name)
+            && entry_suffix == suffix
+        {
+            files.push((base, kind));
+        }
+    }
+
+    files.sort_unstable();
+    files
 }
 
 /// Deletes the source segments and renames the `.log.swap` file. The caller must rename the `.txnindex.swap` file only

@@ -74,14 +74,19 @@ impl TransactionTracker {
         }
 
         let Some(id) = header.producer_id else { return Ok(BatchKind::Committed) };
-        let next_abort = self.aborted.range((id, header.base_offset)..).next().map(|(_, entry)| entry);
-        if next_abort.is_some_and(|entry| entry.producer_id == id && entry.first_offset <= header.base_offset) {
+        if self.is_aborted(id, header.base_offset) {
             self.ongoing.entry(id).or_insert(TransactionResult::Abort);
             Ok(BatchKind::Aborted)
         } else {
             self.ongoing.entry(id).or_insert(TransactionResult::Commit);
             Ok(BatchKind::Committed)
         }
+    }
+
+    /// Returns whether `offset` lies within an aborted transaction of `producer`.
+    fn is_aborted(&self, producer: ProducerId, offset: Offset) -> bool {
+        let Some((_, next_abort)) = self.aborted.range((producer, offset)..).next() else { return false };
+        next_abort.producer_id == producer && next_abort.first_offset <= offset
     }
 
     fn classify_control(&mut self, offset: Offset, batch: &[u8]) -> Result<BatchKind, String> {
