@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::log::Tiering;
 use ottla_protocol::log::{
     LogConfig, ProducerExpiration, RemovalReason, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind,
 };
@@ -20,12 +21,26 @@ pub(crate) struct Removed {
     pub(crate) files: Vec<PathBuf>,
 }
 
-/// The state of a retention run. The caller holds `writer` throughout.
+/// The state of a retention run. The caller holds `writer` while it deletes segments.
+///
+/// # Invariants
+///
+/// - Segments are deleted oldest first, so the log never has a hole, and the log keeps at least one segment.
+/// - Only records below the high watermark are deleted.
 #[derive(Default)]
 struct Removal {
     removed: Removed,
-    /// Set while only the local copies of remote records are deleted, which leaves the log start offset unchanged.
-    is_local: bool,
+    scope: Scope,
+}
+
+/// What the current pass deletes.
+#[derive(Clone, Copy, Default)]
+enum Scope {
+    /// The records themselves, so the log start offset advances.
+    #[default]
+    Records,
+    /// Only the local copies of remote records, so the log start offset stays.
+    LocalCopies,
 }
 
 impl Log {
@@ -46,12 +61,7 @@ impl Log {
         paused_round.abandon();
 
         let mut removal = Removal::default();
-        let result = {
-            let _writer = self.writer.lock();
-            self.run_retention_passes(&mut removal, now, limits)
-        };
-        let result = result.and_then(|()| self.expire_within_segment(now, limits));
-        match result.map(|pass| removal.removed.passes.extend(pass)) {
+        match self.run_retention(&mut removal, now, limits) {
             Ok(()) => Ok(removal.removed),
             // On a full disk, report the passes that succeeded. The next run handles the rest.
             Err(error) if error.kind == StorageErrorKind::Full && !removal.removed.passes.is_empty() => {
@@ -84,54 +94,81 @@ impl Log {
         self.recovery_checkpoint.lock().expired_producers += expired;
     }
 
-    fn run_retention_passes(
+    /// Runs all passes, and stops at the first that fails.
+    fn run_retention(
         &self,
         removal: &mut Removal,
         now: Timestamp,
         limits: RetentionLimits,
     ) -> Result<(), StorageError> {
+        let writer = self.writer.lock();
         let config = self.config();
         self.remove_below_start(removal)?;
 
         // Older records that are only remote have to expire first, which the leader decides.
-        if config.cleanup_policy.delete && (config.tiering.is_none() || self.local_start() == self.offsets().start) {
-            let end = self.offsets().end;
-            let is_allowed = |next: Option<Offset>| next.unwrap_or(end) <= limits.log_start_offset;
-            self.remove_by_size(removal, config.retention_bytes, is_allowed)?;
+        let has_remote_only_records = config.tiering.is_some() && self.local_start() != self.offsets().start;
+        if config.cleanup_policy.delete && !has_remote_only_records {
+            self.remove_expired(removal, &config, now, limits.log_start_offset)?;
+        }
 
-            if let Some(ms) = config.retention_ms {
-                self.remove_while(removal, RemovalReason::Time, |segment, next| {
-                    Ok(is_allowed(next) && now.get().saturating_sub(segment.largest_timestamp()?.get()) > ms)
-                })?;
+        if let Some(tiering) = config.tiering {
+            self.remove_local_copies(removal, tiering, now, limits.local_log_start_offset)?;
+
+            // Only closed segments are uploaded, and a quiet log has no append that would roll its active segment.
+            let active = self.active();
+            if is_due_for_upload(&active, tiering, config.segment_ms, now)? {
+                self.mark_modified();
+                self.roll(&active, self.offsets().end)?;
             }
         }
+        drop(writer);
 
-        let Some(tiering) = config.tiering else { return Ok(()) };
-        removal.is_local = true;
-
-        let limit = limits.local_log_start_offset.min(self.checkpoint_offset());
-        let is_uploaded = |next: Option<Offset>| next.is_some_and(|next| next <= limit);
-        let is_expired = |segment: &Segment| -> Result<bool, StorageError> {
-            let Some(retention_ms) = tiering.local_retention_ms else { return Ok(false) };
-            Ok(segment.age_ms(segment.largest_timestamp()?, now)? > retention_ms)
-        };
-
-        self.remove_by_size(removal, tiering.local_retention_bytes, is_uploaded)?;
-        self.remove_while(removal, RemovalReason::Time, |segment, next| Ok(is_uploaded(next) && is_expired(segment)?))?;
-
-        // Only closed segments are uploaded, and a quiet log has no append that would roll its active segment.
-        let active = self.active();
-        if let Some(first) = active.first_timestamp()?
-            && !tiering.is_copy_disabled
-            && (tiering.local_retention_bytes == Some(0)
-                || active.age_ms(first, now)? > config.segment_ms
-                || is_expired(&active)?)
-        {
-            self.mark_modified();
-            self.roll(&active, self.offsets().end)?;
-        }
-
+        let pass = self.expire_within_segment(now, limits)?;
+        removal.removed.passes.extend(pass);
         Ok(())
+    }
+
+    /// Applies `retention.bytes` and `retention.ms` to the segments that end at or below `limit`.
+    fn remove_expired(
+        &self,
+        removal: &mut Removal,
+        config: &LogConfig,
+        now: Timestamp,
+        limit: Offset,
+    ) -> Result<(), StorageError> {
+        let end = self.offsets().end;
+        let is_below_limit = |next_base: Option<Offset>| next_base.unwrap_or(end) <= limit;
+        self.remove_by_size(removal, config.retention_bytes, is_below_limit)?;
+
+        let Some(retention_ms) = config.retention_ms else { return Ok(()) };
+        self.remove_while(removal, RemovalReason::Time, |segment, next_base| {
+            if !is_below_limit(next_base) {
+                return Ok(false);
+            }
+
+            let age_ms = now.get().saturating_sub(segment.largest_timestamp()?.get());
+            Ok(age_ms > retention_ms)
+        })
+    }
+
+    /// Applies `local.retention.bytes` and `local.retention.ms` to the sealed segments that end at or below
+    /// `uploaded_end`.
+    fn remove_local_copies(
+        &self,
+        removal: &mut Removal,
+        tiering: Tiering,
+        now: Timestamp,
+        uploaded_end: Offset,
+    ) -> Result<(), StorageError> {
+        removal.scope = Scope::LocalCopies;
+
+        let limit = uploaded_end.min(self.checkpoint_offset());
+        let is_uploaded = |next_base: Option<Offset>| next_base.is_some_and(|next_base| next_base <= limit);
+        self.remove_by_size(removal, tiering.local_retention_bytes, is_uploaded)?;
+
+        self.remove_while(removal, RemovalReason::Time, |segment, next_base| {
+            Ok(is_uploaded(next_base) && exceeds_local_retention_ms(segment, tiering, now)?)
+        })
     }
 
     /// Deletes segments as long as `retained_bytes` remain. `may_remove` receives the base offset of the next segment.
@@ -220,28 +257,23 @@ impl Log {
         self.remove_front(removal, reason, count)
     }
 
+    /// Deletes the `count` oldest segments: records the new start in the bounds file, advances the offsets, and then
+    /// renames the files.
     fn remove_front(&self, removal: &mut Removal, reason: RemovalReason, count: usize) -> Result<(), StorageError> {
         let first_base = self.segments.read().get(count).map_or(self.offsets().end, |first| first.base);
         self.sync_producer_snapshot(first_base)?;
 
-        let new_start = if removal.is_local { Offset::ZERO } else { first_base };
-        let change = |bounds: &mut Bounds| {
-            self.raise_start_in(bounds, new_start);
-            bounds.remove_front(first_base);
+        let new_start = match removal.scope {
+            Scope::Records => first_base,
+            Scope::LocalCopies => Offset::ZERO,
         };
-
-        let is_saved = if self.config().tiering.is_some() && new_start > self.offsets().start {
-            // Recovery would take the missing segments for remote ones. The caller retries with the reserve.
-            self.shrink_bounds(&change)?;
-            true
-        } else {
-            self.shrink_bounds_without_space(&change)?
-        };
+        let is_saved = self.save_new_front(first_base, new_start)?;
 
         // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file
         // missing will retry.
         let removed: Vec<Arc<Segment>> = {
             let mut segments = self.segments.write();
+            assert!(count < segments.len(), "retention keeps the active segment");
             let removed = segments.drain(..count).collect();
             let mut offsets = self.offsets.lock();
             offsets.start = offsets.start.max(new_start);
@@ -287,9 +319,49 @@ impl Log {
         Ok(())
     }
 
+    /// Records in the bounds file that the first segment is now at `first_base`, and that the log starts at or after
+    /// `new_start`. Returns `false` if the disk is too full for that and the deletion is safe without it.
+    fn save_new_front(&self, first_base: Offset, new_start: Offset) -> Result<bool, StorageError> {
+        let change = |bounds: &mut Bounds| {
+            self.raise_start_in(bounds, new_start);
+            bounds.remove_front(first_base);
+        };
+
+        if self.config().tiering.is_some() && new_start > self.offsets().start {
+            // Recovery would take the missing segments for remote ones. The caller retries with the reserve.
+            self.shrink_bounds(&change)?;
+            return Ok(true);
+        }
+
+        self.shrink_bounds_without_space(&change)
+    }
+
     /// Returns `file.delete.delay.ms`.
     pub(crate) fn delete_delay_ms(&self) -> i64 {
         let config: Arc<LogConfig> = self.config();
         config.file_delete_delay_ms
     }
+}
+
+/// Returns whether the newest record of `segment` is older than `local.retention.ms`.
+fn exceeds_local_retention_ms(segment: &Segment, tiering: Tiering, now: Timestamp) -> Result<bool, StorageError> {
+    let Some(retention_ms) = tiering.local_retention_ms else { return Ok(false) };
+    Ok(segment.age_ms(segment.largest_timestamp()?, now)? > retention_ms)
+}
+
+/// Returns whether the active segment of a tiered log should be rolled, so that its records can be uploaded.
+fn is_due_for_upload(
+    active: &Segment,
+    tiering: Tiering,
+    segment_ms: i64,
+    now: Timestamp,
+) -> Result<bool, StorageError> {
+    let Some(first_timestamp) = active.first_timestamp()? else { return Ok(false) };
+    if tiering.is_copy_disabled {
+        return Ok(false);
+    }
+
+    Ok(tiering.local_retention_bytes == Some(0)
+        || active.age_ms(first_timestamp, now)? > segment_ms
+        || exceeds_local_retention_ms(active, tiering, now)?)
 }
