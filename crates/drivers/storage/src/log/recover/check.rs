@@ -23,6 +23,32 @@ use crate::segment::{
     Verifier,
 };
 
+/// What recovery does with a range of invalid bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum DamageAction {
+    /// The range stays between valid batches, until another replica supplies its batches.
+    Keep,
+    /// The range stays at the end of the file, and stands for the offsets below `end`.
+    KeepAtEnd { end: Offset },
+    /// The segment is truncated at the start of the range.
+    Truncate,
+}
+
+/// What is known about a range of invalid bytes.
+#[derive(Debug, Clone, Copy)]
+struct Symptoms {
+    /// The length of the segment file, in bytes.
+    file_bytes: u64,
+    /// Whether the range reaches the end of the file.
+    is_last: bool,
+    /// Whether the range starts with a header whose batch ends exactly at the end of the file.
+    is_one_batch: bool,
+    /// Whether the bytes look like a write that never reached the device.
+    is_torn: bool,
+    /// Whether the range starts below the recovery point, so that its first batch was once intact on the device.
+    is_flushed: bool,
+}
+
 impl Recovery<'_> {
     /// Validates everything beyond the recovery point, and truncates the log at the first torn write. Returns the
     /// log end offset.
@@ -32,21 +58,11 @@ impl Recovery<'_> {
         let first_index = segments.partition_point(|segment| segment.base <= recovery_point).saturating_sub(1);
         let Some(first) = segments.get(first_index) else { return Ok(Offset::ZERO) };
 
-        // Accept a snapshot at the first segment's base offset even if it is above the recovery point. If earlier
-        // segments were deleted, their producer state survives only in that snapshot.
-        let front = segments.first().map_or(recovery_point, |front| front.base);
-        let (producers, snapshot_at) = self.load_snapshot(recovery_point.max(front))?;
-        self.producers = producers;
-        self.producers_at = snapshot_at;
-
-        if snapshot_at < first.base {
-            replay(&mut self.producers, segments, snapshot_at..first.base, drop)?;
-            self.producers_at = first.base;
-        }
-
+        self.restore_producers_below(first.base, segments)?;
         let mut end = self.check_recovery_point_segment(first)?;
-        let mut at = first_index + 1;
-        while let Some(segment) = segments.get(at) {
+
+        let mut valid_count = first_index + 1;
+        for (previous, segment) in segments.iter().zip(segments.iter().skip(1)).skip(first_index) {
             if segment.base != end {
                 if !self.is_gap_allowed(end, segment)? {
                     break;
@@ -54,29 +70,11 @@ impl Recovery<'_> {
                 self.last_gap_end = segment.base;
             }
 
-            if self.producers_at <= segment.base {
-                // Write a producer snapshot at the segment's base offset, just as rolling a segment does. It is needed
-                // once the earlier segments are deleted.
-                let path = FileKind::ProducerSnapshot.path(self.dir, segment.base);
-                let snapshot = Snapshot::from_table(&self.producers);
-                snapshot.write(self.shared.disk.as_ref(), &path, false).context("write", &path)?;
-            }
-
-            let bounds = IndexBounds { indexed_below: segment.base, aborted_below: segment.base };
-            let previous_epoch = self.epochs.latest();
-            end = self.check_segment(segment, 0, segment.base, &bounds)?;
-
-            if self.epochs.epoch_at(segment.base) < previous_epoch
-                && let Some(previous) = segments.get(at - 1)
-            {
-                // Only this segment shows that the last batch of the previous one has too high an epoch.
-                previous.suspect_anywhere();
-            }
-
-            at += 1;
+            end = self.check_unflushed_segment(segment, previous)?;
+            valid_count += 1;
         }
 
-        let removed: Vec<Segment> = segments.drain(at..).collect();
+        let removed: Vec<Segment> = segments.drain(valid_count..).collect();
         self.truncated_bytes += removed.iter().map(Segment::size_bytes).sum::<u64>();
         self.cut_segments(&removed)?;
 
@@ -88,6 +86,47 @@ impl Recovery<'_> {
             // Flushed data was lost, so the snapshot includes records that are no longer in the log.
             coverage::RECOVERY_LOSES_FLUSHED_RECORDS.hit();
             self.rebuild_producers(segments, end)?;
+        }
+
+        Ok(end)
+    }
+
+    /// Loads the producer snapshot for the recovery point. If the snapshot is below `base`, replays the batches up to
+    /// `base`.
+    fn restore_producers_below(&mut self, base: Offset, segments: &[Segment]) -> Result<(), StorageError> {
+        // Accept a snapshot at the first segment's base offset even if it is above the recovery point. If earlier
+        // segments were deleted, their producer state survives only in that snapshot.
+        let recovery_point = self.recovery_point();
+        let front = segments.first().map_or(recovery_point, |front| front.base);
+        let (producers, snapshot_at) = self.load_snapshot(recovery_point.max(front))?;
+        self.producers = producers;
+        self.producers_at = snapshot_at;
+
+        if snapshot_at < base {
+            replay(&mut self.producers, segments, snapshot_at..base, drop)?;
+            self.producers_at = base;
+        }
+
+        Ok(())
+    }
+
+    /// Validates a segment that lies entirely beyond the recovery point and follows `previous`. Returns its end offset.
+    fn check_unflushed_segment(&mut self, segment: &Segment, previous: &Segment) -> Result<Offset, StorageError> {
+        if self.producers_at <= segment.base {
+            // Write a producer snapshot at the segment's base offset, just as rolling a segment does. It is needed once
+            // the earlier segments are deleted.
+            let path = FileKind::ProducerSnapshot.path(self.dir, segment.base);
+            let snapshot = Snapshot::from_table(&self.producers);
+            snapshot.write(self.shared.disk.as_ref(), &path, false).context("write", &path)?;
+        }
+
+        let previous_epoch = self.epochs.latest();
+        let bounds = IndexBounds { indexed_below: segment.base, aborted_below: segment.base };
+        let end = self.check_segment(segment, 0, segment.base, &bounds)?;
+
+        if self.epochs.epoch_at(segment.base) < previous_epoch {
+            // Only this segment shows that the last batch of the previous one has too high an epoch.
+            previous.suspect_anywhere();
         }
 
         Ok(end)
@@ -157,33 +196,46 @@ impl Recovery<'_> {
     /// Validates the segment that contains the recovery point. Returns its end offset.
     fn check_recovery_point_segment(&mut self, segment: &Segment) -> Result<Offset, StorageError> {
         let recovery_point = self.recovery_point();
-        // Deleting records raises the recovery point to the log start offset without syncing the indexes.
-        let is_raised = self.checkpointed.start.is_some_and(|start| start >= recovery_point);
-        let is_synced = recovery_point <= segment.base || !is_raised;
-        if is_synced
-            && let Some((position, from)) = self.last_indexed(segment, recovery_point)?
-            && self.check_time_index(segment)?
-        {
-            if self.producers_at < from {
-                replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
-                self.producers_at = from;
-            }
+        let Some((position, from)) = self.find_scan_start(segment)? else {
+            return self.check_from_start(segment, segment.base.max(self.producers_at));
+        };
 
-            // Transaction markers at or above `aborted_below` are applied and indexed again.
-            let bounds = IndexBounds { indexed_below: recovery_point, aborted_below: from.max(self.producers_at) };
-            let end = self.check_segment(segment, position, from, &bounds)?;
-            let may_end_with_gap = self.next_base(segment).is_some_and(|next| self.may_inherit_gap_before(next));
-            if end >= recovery_point.max(self.producers_at) || may_end_with_gap {
-                return Ok(end);
-            }
-
-            // Flushed batches were lost, so the indexes and the producer state are ahead of the log. Rebuild the
-            // indexes now, and set `producers_at` beyond the log end so that `check` rebuilds the producer state.
-            self.producers_at = Offset::new(i64::MAX);
-            return self.check_from_start(segment, end);
+        if self.producers_at < from {
+            replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
+            self.producers_at = from;
         }
 
-        self.check_from_start(segment, segment.base.max(self.producers_at))
+        // Transaction markers at or above `aborted_below` are applied and indexed again.
+        let bounds = IndexBounds { indexed_below: recovery_point, aborted_below: from.max(self.producers_at) };
+        let end = self.check_segment(segment, position, from, &bounds)?;
+
+        let may_end_with_gap = self.next_base(segment).is_some_and(|next| self.may_inherit_gap_before(next));
+        if end >= recovery_point.max(self.producers_at) || may_end_with_gap {
+            return Ok(end);
+        }
+
+        // Flushed batches were lost, so the indexes and the producer state are ahead of the log. Rebuild the indexes
+        // now, and set `producers_at` beyond the log end so that `check` rebuilds the producer state.
+        self.producers_at = Offset::new(i64::MAX);
+        self.check_from_start(segment, end)
+    }
+
+    /// Returns the position and base offset of the last indexed batch below the recovery point. Returns `None` if the
+    /// segment's indexes cannot be trusted up to there.
+    fn find_scan_start(&self, segment: &Segment) -> Result<Option<(u64, Offset)>, StorageError> {
+        // Deleting records raises the recovery point to the log start offset without syncing the indexes.
+        let recovery_point = self.recovery_point();
+        let is_raised = self.checkpointed.start.is_some_and(|start| start >= recovery_point);
+        if is_raised && recovery_point > segment.base {
+            return Ok(None);
+        }
+
+        let Some(start) = self.last_indexed(segment, recovery_point)? else { return Ok(None) };
+        if !self.check_time_index(segment)? {
+            return Ok(None);
+        }
+
+        Ok(Some(start))
     }
 
     /// Validates a segment from its start and rebuilds its indexes. Syncs the indexes if the segment starts below the
@@ -235,9 +287,16 @@ impl Recovery<'_> {
             match found {
                 Found::Batch(batch) => self.recover_batch(segment, &batch)?,
                 Found::Damage(damage) => {
-                    if !self.keep_damage(segment, &damage)? {
-                        break;
+                    let symptoms = self.symptoms_of(segment, &damage)?;
+                    match self.choose_action(segment, &damage, symptoms)? {
+                        DamageAction::Keep => coverage::RECOVERY_KEEPS_DAMAGE.hit(),
+                        DamageAction::KeepAtEnd { end } => segment.extend_over_damage(symptoms.file_bytes, end),
+                        DamageAction::Truncate => {
+                            self.prepare_truncation(segment, &damage, symptoms)?;
+                            break;
+                        }
                     }
+
                     segment.suspect_anywhere();
                 }
             }
@@ -247,33 +306,43 @@ impl Recovery<'_> {
         Ok(segment.state().next_offset)
     }
 
+    /// Adds a valid batch to the indexes, the leader epochs and the producer state.
     fn recover_batch(&mut self, segment: &Segment, batch: &BatchInfo) -> Result<(), StorageError> {
-        let BatchHeader { base_offset, leader_epoch, .. } = batch.header;
-        let epoch = leader_epoch.unwrap_or(LeaderEpoch::new(0));
-        let offsets = base_offset..batch.header.next_offset();
-
+        let base_offset = batch.header.base_offset;
         if base_offset > segment.state().next_offset {
             self.last_gap_end = base_offset;
         }
-        segment.recover_batch(batch, self.config.index_interval_bytes)?;
 
-        let is_deleted = Some(base_offset) < self.checkpointed.start;
-        if offsets.end > self.recovery_point() || (is_deleted && self.epochs.latest() < Some(epoch)) {
+        segment.recover_batch(batch, self.config.index_interval_bytes)?;
+        self.recover_epoch(segment, &batch.header);
+
+        if base_offset >= self.producers_at {
+            let aborted = apply(&mut self.producers, segment, batch)?;
+            index_aborted(segment, aborted)?;
+        }
+
+        Ok(())
+    }
+
+    /// Adds a batch's leader epoch to the cache, or compares the two if the cache already covers the batch. A
+    /// contradiction makes the segment suspect.
+    fn recover_epoch(&mut self, segment: &Segment, header: &BatchHeader) {
+        let epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+        let offsets = header.base_offset..header.next_offset();
+        let is_deleted = Some(header.base_offset) < self.checkpointed.start;
+
+        // The stored epochs reach from the log start offset to the recovery point.
+        let extends_cache = offsets.end > self.recovery_point() || (is_deleted && self.epochs.latest() < Some(epoch));
+        if extends_cache {
             if self.epochs.latest() > Some(epoch) {
                 segment.suspect_anywhere();
             }
-            self.observe_epoch(&batch.header);
+            self.observe_epoch(header);
         } else if !is_deleted && !self.epochs.covers(epoch, &offsets) {
             // The leader epoch checkpoint is damaged. A scan of the segment corrects its earlier entries.
             self.epochs.correct(epoch, &offsets);
             segment.suspect_anywhere();
         }
-
-        if base_offset >= self.producers_at {
-            index_aborted(segment, apply(&mut self.producers, segment, batch)?)?;
-        }
-
-        Ok(())
     }
 
     /// Returns the end offset of the damaged batches at the end of a file, if their headers show it, and records their
@@ -306,58 +375,97 @@ impl Recovery<'_> {
         Ok(Some(end))
     }
 
-    /// Returns whether `damage` stays in the log. Otherwise the segment is truncated at its start.
-    fn keep_damage(&mut self, segment: &Segment, damage: &Damage) -> Result<bool, StorageError> {
+    /// Inspects the bytes of `damage`.
+    fn symptoms_of(&self, segment: &Segment, damage: &Damage) -> Result<Symptoms, StorageError> {
         let file = segment.file()?;
-        let path = segment.path();
-        let len = file.len().context("stat", path)?;
-        let first = BatchScanner::new(Arc::clone(&file), damage.bytes.start, len).next_header();
-        let is_last = damage.bytes.end >= len;
-        let batch_bytes = if let Ok(Step::Batch { header, .. }) = first { Some(header.size_bytes) } else { None };
+        let file_bytes = file.len().context("stat", segment.path())?;
 
-        let is_torn = is_torn_write(&file, len, &damage.bytes, damage.offsets.start);
-        let is_flushed = damage.offsets.start < self.recovery_point();
-        if !is_last && (is_flushed || !is_torn) {
-            coverage::RECOVERY_KEEPS_DAMAGE.hit();
-            return Ok(true);
+        let is_one_batch = match BatchScanner::new(Arc::clone(&file), damage.bytes.start, file_bytes).next_header() {
+            Ok(Step::Batch { header, .. }) => damage.bytes.start + u64::from(header.size_bytes) == file_bytes,
+            Ok(Step::End | Step::Corrupt { .. }) | Err(_) => false,
+        };
+
+        Ok(Symptoms {
+            file_bytes,
+            is_last: damage.bytes.end >= file_bytes,
+            is_one_batch,
+            is_torn: is_torn_write(&file, file_bytes, &damage.bytes, damage.offsets.start),
+            is_flushed: damage.offsets.start < self.recovery_point(),
+        })
+    }
+
+    /// Decides whether `damage` stays in the log. A torn write is truncated, together with any batches after it.
+    fn choose_action(
+        &mut self,
+        segment: &Segment,
+        damage: &Damage,
+        symptoms: Symptoms,
+    ) -> Result<DamageAction, StorageError> {
+        let Symptoms { is_last, is_one_batch, is_torn, is_flushed, .. } = symptoms;
+        if !is_last {
+            return Ok(if is_torn && !is_flushed { DamageAction::Truncate } else { DamageAction::Keep });
         }
 
         // Damage at the end of a file can stay only if it is known where its offsets end.
-        let end = if let Some(next_base) = self.next_base(segment) {
-            next_base
-        } else if is_last
-            && !is_torn
-            && let Some(by_headers) = self.follow_headers(segment, damage)?
-        {
-            by_headers.max(self.recovery_point())
-        } else {
-            self.recovery_point()
-        };
+        let end = self.end_of_trailing_damage(segment, damage, is_torn)?;
 
-        let is_one_batch = batch_bytes.is_some_and(|size| damage.bytes.start + u64::from(size) == len);
+        // Flushed bytes that look torn are damage if they still form a batch, or were found damaged before.
         let marker = FileKind::DamageMarker.path(self.dir, segment.base);
-        let is_known = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
-        let may_stay = !is_torn || (is_flushed && is_known);
-        if is_last && may_stay && end > damage.offsets.start {
-            segment.extend_over_damage(len, end);
-            return Ok(true);
+        let is_known_damage = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
+        let may_stay = !is_torn || (is_flushed && is_known_damage);
+
+        if may_stay && end > damage.offsets.start {
+            Ok(DamageAction::KeepAtEnd { end })
+        } else {
+            Ok(DamageAction::Truncate)
+        }
+    }
+
+    /// Returns the offset that the batches in `damage`, at the end of a file, are known to have reached.
+    fn end_of_trailing_damage(
+        &mut self,
+        segment: &Segment,
+        damage: &Damage,
+        is_torn: bool,
+    ) -> Result<Offset, StorageError> {
+        if let Some(next_base) = self.next_base(segment) {
+            return Ok(next_base);
+        }
+        if !is_torn && let Some(by_headers) = self.follow_headers(segment, damage)? {
+            return Ok(by_headers.max(self.recovery_point()));
         }
 
+        Ok(self.recovery_point())
+    }
+
+    /// Records what a truncation at the start of `damage` loses, and copies the bytes to a file unless they are only a
+    /// torn write.
+    ///
+    /// # Errors
+    /// Fails if the device cannot read the bytes, because they may be intact.
+    fn prepare_truncation(
+        &mut self,
+        segment: &Segment,
+        damage: &Damage,
+        symptoms: Symptoms,
+    ) -> Result<(), StorageError> {
         if damage.is_unreadable {
-            return Err(corrupt("recover", path.display(), &damage.reason));
+            return Err(corrupt("recover", segment.path().display(), &damage.reason));
         }
 
         coverage::RECOVERY_TRUNCATES_SEGMENT.hit();
-        if !is_torn {
+        if !symptoms.is_torn {
             self.lost_below = Some(damage.offsets.start.next());
         }
 
-        let is_only_torn_tail = is_last && is_torn && !is_flushed;
+        let is_only_torn_tail = symptoms.is_last && symptoms.is_torn && !symptoms.is_flushed;
         if !is_only_torn_tail {
             let disk = self.shared.disk.as_ref();
-            self.kept_files.push(keep_bytes(disk, self.dir, &*file, damage.bytes.start..len, damage.offsets.start)?);
+            let bytes = damage.bytes.start..symptoms.file_bytes;
+            let kept = keep_bytes(disk, self.dir, &*segment.file()?, bytes, damage.offsets.start)?;
+            self.kept_files.push(kept);
         }
 
-        Ok(false)
+        Ok(())
     }
 }

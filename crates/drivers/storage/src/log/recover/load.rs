@@ -24,12 +24,10 @@ impl Recovery<'_> {
                 segment.update_trust(TrustEvent::Marked);
             }
 
-            // A log that was never written has no index files, and needs none.
-            let is_unwritten = self.bases == [Offset::ZERO] && segment.size_bytes() == 0;
-            let is_indexed = is_indexed || (is_unwritten && self.recovery_point() == Offset::ZERO);
+            let has_indexes = is_indexed || self.was_never_written(&segment);
             segments.push(segment);
 
-            if !is_indexed && self.recovery_point() > *base {
+            if !has_indexes && self.recovery_point() > *base {
                 // Rebuild the transaction index whenever another index is missing. A lost transaction index cannot be
                 // detected directly, because a segment without aborts has no such file. Rebuild it first: otherwise,
                 // after a second crash, recovery could find the other indexes complete and trust an incomplete
@@ -39,11 +37,10 @@ impl Recovery<'_> {
             }
 
             let segment = segments.last().expect("the segment was just added");
-            let is_trusted = next.is_some_and(|next| self.checkpointed.is_clean || next <= self.recovery_point());
-            if !is_indexed && is_trusted {
+            if !has_indexes && self.is_sealed_and_flushed(next) {
                 coverage::RECOVERY_REBUILDS_INDEXES.hit();
                 segment.rebuild_indexes(next, self.config.index_interval_bytes)?;
-            } else if !is_indexed && self.recovery_point() > *base {
+            } else if !has_indexes && self.recovery_point() > *base {
                 // The offset index and the time index are only valid together, and one is missing. Clear the offset
                 // index, so that recovery scans the whole segment and rebuilds both.
                 segment.clear_offset_index()?;
@@ -55,33 +52,44 @@ impl Recovery<'_> {
         Ok((segments, clean_end))
     }
 
+    /// Returns whether `segment` is the only segment of a log that was never written. It needs no index files.
+    fn was_never_written(&self, segment: &Segment) -> bool {
+        self.bases == [Offset::ZERO] && segment.size_bytes() == 0 && self.recovery_point() == Offset::ZERO
+    }
+
+    /// Returns whether a segment that is followed by one at `next_base` was flushed to its end, so that its batches
+    /// need no validation.
+    fn is_sealed_and_flushed(&self, next_base: Option<Offset>) -> bool {
+        next_base.is_some_and(|next_base| self.checkpointed.is_clean || next_base <= self.recovery_point())
+    }
+
     /// Finds the end offset of the last segment after a clean shutdown, by scanning the headers from the last index
     /// entry. The end stays unknown if the scan does not reach the end of the file.
     fn find_end(&self, segment: &Segment) -> Result<Option<Offset>, StorageError> {
-        let mut next_offset = segment.base;
-        let mut indexed_at = 0;
-        if segment.size_bytes() > 0 {
-            // Use the same lookup as crash recovery, so that the next startup finds the same end offset if the node
-            // crashes before its next checkpoint.
-            let Some((position, from)) = self.last_indexed(segment, self.recovery_point())? else {
-                return segment.clear_offset_index().map(|()| None);
+        if segment.size_bytes() == 0 {
+            segment.set_end(segment.base, 0)?;
+            return Ok(Some(segment.base));
+        }
+
+        // Use the same lookup as crash recovery, so that the next startup finds the same end offset if the node crashes
+        // before its next checkpoint.
+        let Some((indexed_at, mut next_offset)) = self.last_indexed(segment, self.recovery_point())? else {
+            segment.clear_offset_index()?;
+            return Ok(None);
+        };
+
+        let mut scanner = segment.scanner_from(indexed_at)?;
+        loop {
+            let header = match scanner.next_header() {
+                Ok(Step::Batch { header, .. }) => header,
+                Ok(Step::End) => break,
+                Ok(Step::Corrupt { .. }) | Err(_) => return Ok(None),
             };
-
-            next_offset = from;
-            indexed_at = position;
-
-            let mut scanner = segment.scanner_from(position)?;
-            loop {
-                match scanner.next_header() {
-                    Ok(Step::Batch { header, .. })
-                        if segment.is_valid_next(&header, next_offset, true) && self.has_epoch_of(&header) =>
-                    {
-                        next_offset = header.next_offset();
-                    }
-                    Ok(Step::End) => break,
-                    Ok(Step::Batch { .. } | Step::Corrupt { .. }) | Err(_) => return Ok(None),
-                }
+            if !segment.is_valid_next(&header, next_offset, true) || !self.has_epoch_of(&header) {
+                return Ok(None);
             }
+
+            next_offset = header.next_offset();
         }
 
         segment.set_end(next_offset, indexed_at)?;

@@ -49,7 +49,19 @@ pub(crate) struct Checkpointed {
     pub(crate) gaps: Gaps,
 }
 
-/// The state of a log recovery in progress.
+/// The state of a log recovery in progress. [`Recovery::run`] takes it through these steps:
+///
+/// 1. Load the segments, and rebuild the missing indexes below the recovery point ([`load`]).
+/// 2. Restore the leader epochs below the recovery point ([`epochs`]).
+/// 3. Unless the shutdown was clean, validate the batches beyond the recovery point ([`check`]).
+/// 4. Derive the log's offsets, and restore the transactions that hold back the last stable offset ([`transactions`]).
+///
+/// # Invariants
+///
+/// - No batch is applied to `producers` twice: they cover exactly the batches below `producers_at`, plus those that
+///   step 3 has validated since.
+/// - Truncated bytes are kept in a file, unless they are only a torn write at the end of a segment.
+/// - The recovered log has a segment, and its start offset ≤ its high watermark ≤ its end offset.
 pub(super) struct Recovery<'a> {
     shared: &'a Shared,
     dir: &'a Path,
@@ -127,6 +139,7 @@ impl<'a> Recovery<'a> {
 }
 
 impl Recovery<'_> {
+    /// Recovers the log whose files are in `listing`.
     pub(super) fn run(mut self, listing: &Listing) -> Result<Recovered, StorageError> {
         // Unlike the leader epoch checkpoint, the bounds have a checksum.
         let bounds = listing.bounds.as_ref().filter(|bounds| bounds.first_base.is_some());
@@ -140,16 +153,26 @@ impl Recovery<'_> {
         // are more reliable than the batches, because the CRC does not cover a batch's leader epoch.
         self.epochs.truncate_end(self.recovery_point());
 
-        let is_unconfirmed = bounds.is_none() && self.checkpointed.gaps == Gaps::UNKNOWN;
-        self.has_rebuilt_epochs =
-            self.epochs.entries().is_empty() || (is_unconfirmed && !self.do_batches_confirm_epochs(&segments)?);
-
+        self.has_rebuilt_epochs = !self.are_epochs_usable(&segments, bounds.is_some())?;
         if self.has_rebuilt_epochs {
             self.rebuild_epochs(&segments, self.recovery_point())?;
         }
 
         let end = if self.checkpointed.is_clean { self.recovery_point() } else { self.check(&mut segments)? };
         self.finish(segments, end)
+    }
+
+    /// Returns whether the stored leader epochs can be used below the recovery point. Epochs without a checksum, in a
+    /// log that another program may have written, are compared with the batches first.
+    fn are_epochs_usable(&self, segments: &[Segment], has_checksum: bool) -> Result<bool, StorageError> {
+        if self.epochs.entries().is_empty() {
+            return Ok(false);
+        }
+        if has_checksum || self.checkpointed.gaps != Gaps::UNKNOWN {
+            return Ok(true);
+        }
+
+        self.do_batches_confirm_epochs(segments)
     }
 
     /// Returns whether the log is unchanged since its clean shutdown: it ends with a complete batch at its recovery
@@ -193,6 +216,7 @@ impl Recovery<'_> {
         Segment::create(self.shared, self.dir, start)
     }
 
+    /// Derives the log's offsets and state from its valid segments, which end at `end`.
     fn finish(mut self, mut segments: Vec<Segment>, end: Offset) -> Result<Recovered, StorageError> {
         let start = self.checkpointed.start.unwrap_or(Offset::ZERO);
         if segments.is_empty() || end < start {
@@ -201,9 +225,10 @@ impl Recovery<'_> {
 
         let end = end.max(start);
         let local_start = start.max(segments.first().map_or(start, |first| first.base));
+        // A tiered log may start with records that are only remote.
         let start = if self.config.tiering.is_some() { start } else { local_start };
-        self.epochs.truncate_end(end);
 
+        self.epochs.truncate_end(end);
         let all_epochs = self.epochs.clone();
         self.epochs.truncate_to_log(start..end);
 
@@ -212,7 +237,7 @@ impl Recovery<'_> {
         self.producers.prune_completed_transactions(high_watermark);
 
         let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };
-        let reached = self.checkpointed.recovery_point.max(self.lost_below);
+        let previously_reached = self.checkpointed.recovery_point.max(self.lost_below);
 
         // After an unclean shutdown, the leader epoch checkpoint may not be durable.
         let epochs_changed = self.epochs != self.checkpointed_epochs || !self.checkpointed.is_clean;
@@ -223,7 +248,7 @@ impl Recovery<'_> {
 
         Ok(Recovered {
             gaps,
-            lost_below: reached.filter(|reached| *reached > end),
+            lost_below: previously_reached.filter(|reached| *reached > end),
             offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
             derived: DerivedStateWriter::new(self.producers, self.epochs),
             is_clean: self.checkpointed.is_clean,

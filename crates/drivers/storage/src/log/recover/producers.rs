@@ -28,15 +28,18 @@ impl Recovery<'_> {
         self.snapshot = found.as_ref().map(|(_, at)| *at);
 
         for offset in offsets.into_iter().rev() {
-            let is_kept = self
-                .snapshot
-                .is_some_and(|at| offset == at || (offset < at && self.bases.binary_search(&offset).is_ok()));
-            if !is_kept {
+            if !self.keeps_snapshot_at(offset) {
                 remove_if_exists(disk, &FileKind::ProducerSnapshot.path(self.dir, offset))?;
             }
         }
 
         Ok(found.unwrap_or_default())
+    }
+
+    /// Returns whether the snapshot at `offset` is the loaded one, or an older one at a segment's base offset.
+    fn keeps_snapshot_at(&self, offset: Offset) -> bool {
+        let Some(loaded) = self.snapshot else { return false };
+        offset == loaded || (offset < loaded && self.bases.binary_search(&offset).is_ok())
     }
 
     /// Returns the latest valid snapshot at or below `limit` with its offset, or the empty state at offset 0.
