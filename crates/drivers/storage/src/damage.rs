@@ -63,8 +63,12 @@ pub fn give_up(
 /// Builds a batch without records that covers `offsets`, or as many of them as one batch can.
 pub(crate) fn gap_batch(offsets: &Range<Offset>, epoch: Option<LeaderEpoch>) -> Bytes {
     let last_offset_delta = i32::try_from(offsets.end.get() - offsets.start.get() - 1).unwrap_or(i32::MAX);
-    let builder = BatchBuilder::new().base_offset(offsets.start).last_offset_delta(last_offset_delta);
-    epoch.into_iter().fold(builder, BatchBuilder::leader_epoch).build()
+    let mut builder = BatchBuilder::new().base_offset(offsets.start).last_offset_delta(last_offset_delta);
+    if let Some(epoch) = epoch {
+        builder = builder.leader_epoch(epoch);
+    }
+
+    builder.build()
 }
 
 /// Returns whether a crash can explain damage to unflushed batches. Either the file ends within the first damaged

@@ -15,6 +15,7 @@ mod rebuild;
 mod repair;
 mod scrub;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -22,6 +23,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{DamagedRange, StorageError};
 use ottla_protocol::records::BatchHeader;
 
+use self::repair::is_made_up;
 pub(crate) use self::scrub::LogScrubber;
 use super::Log;
 use crate::FileMode;
@@ -72,8 +74,10 @@ impl Log {
     /// the segment suspect.
     pub(super) fn check_replay(&self, from: Offset) -> Result<(), StorageError> {
         let segments = self.segments_from(from);
-        let skipped = segments.iter().find(|segment| segment.is_suspect() || !segment.health().damage.is_empty());
-        skipped.map_or(Ok(()), |segment| self.request_rebuild(segment.base))
+        match segments.iter().find(|segment| segment.is_suspect() || !segment.health().damage.is_empty()) {
+            Some(skipped) => self.request_rebuild(skipped.base),
+            None => Ok(()),
+        }
     }
 
     /// Records that the derived state is unreliable from `from` on.
@@ -110,18 +114,23 @@ impl Log {
     /// Corrects the leader epoch cache if it contradicts an intact batch. Returns whether it did.
     fn correct_epoch(&self, header: &BatchHeader) -> bool {
         let epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
-        let offsets = || header.base_offset.max(self.offsets().start)..header.next_offset();
-        let is_right = self.derived().with_epochs(|epochs| epochs.covers(epoch, &offsets()));
-        if is_right || (header.leader_epoch.is_none() && header.record_count == 0) {
+        let is_right = self.derived().with_epochs(|epochs| epochs.covers(epoch, &self.retained_offsets(header)));
+        if is_right || is_made_up(header) {
             return false;
         }
 
+        // Retention may have advanced the log start offset before the lock is taken.
         let _writer = self.writer.lock();
-        let offsets = offsets();
+        let offsets = self.retained_offsets(header);
         self.derived.update_epochs(|epochs| epochs.correct(epoch, &offsets));
         self.epochs_file.mark_dirty();
         self.mark_modified();
         true
+    }
+
+    /// Returns the offsets of a batch that are at or above the log start offset.
+    fn retained_offsets(&self, header: &BatchHeader) -> Range<Offset> {
+        header.base_offset.max(self.offsets().start)..header.next_offset()
     }
 
     /// Makes `segment` a sealed segment below the persisted recovery point, so that neither appends nor crash recovery

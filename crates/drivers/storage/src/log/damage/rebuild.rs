@@ -54,30 +54,29 @@ impl Log {
         let next_base = self.roll_past(segment, &writer)?;
 
         // Appends and checkpoints have to wait only for the last step, because they use the producer state.
-        let locks = (segments.len() == 1).then_some((flushing, writer));
+        let is_last_step = segments.len() == 1;
+        if !is_last_step {
+            drop(flushing);
+            drop(writer);
+        }
+
         let Some(mut producers) = self.producers_at(segment.base)? else { return Ok(None) };
         if let Some(next_base) = next_base {
             let mut entries = Vec::new();
             replay(&mut producers, &segments, segment.base..next_base, |entry| entries.extend(entry.encode()))?;
-
             if segment.is_suspect() {
+                // The replay has met damage, which must be repaired first.
                 return Ok(None);
             }
 
             self.replace_snapshots(segment.base, next_base, &producers)?;
-            let path = FileKind::TransactionIndex.path(&self.dir, segment.base);
-            self.reload(segment, next_base, Vec::new(), || {
-                if entries.is_empty() {
-                    return remove_if_exists(self.disk(), &path);
-                }
-                replace_file(self.disk(), &path, &entries).context("write", &path)
-            })?;
+            self.replace_txn_index(segment, next_base, &entries)?;
         }
 
-        if locks.is_none() {
+        if !is_last_step {
             self.derived.update_damage(|damage| {
                 // A read may have requested a rebuild of an earlier segment in the meantime.
-                let has_earlier_request = damage.rebuild_from.is_some_and(|it| it < segment.base.min(from));
+                let has_earlier_request = damage.rebuild_from.is_some_and(|offset| offset < segment.base.min(from));
                 if !has_earlier_request {
                     damage.rebuild_from = next_base;
                 }
@@ -86,6 +85,23 @@ impl Log {
             return Ok(None);
         }
 
+        self.finish_rebuild(producers)?;
+        Ok(Some(format!("the transaction indexes and the producer state of {}", self.dir.display())))
+    }
+
+    /// Replaces the transaction index of a sealed segment with the encoded `entries`. Without entries, it has no file.
+    fn replace_txn_index(&self, segment: &Segment, next_base: Offset, entries: &[u8]) -> Result<(), StorageError> {
+        let path = FileKind::TransactionIndex.path(&self.dir, segment.base);
+        self.reload(segment, next_base, Vec::new(), || {
+            if entries.is_empty() {
+                return remove_if_exists(self.disk(), &path);
+            }
+            replace_file(self.disk(), &path, entries).context("write", &path)
+        })
+    }
+
+    /// Installs `producers`, the rebuilt state at the log end offset, and withdraws the request for a rebuild.
+    fn finish_rebuild(&self, mut producers: ProducerTable) -> Result<(), StorageError> {
         coverage::REPAIR_REBUILDS_PRODUCER_STATE.hit();
         let high_watermark = self.offsets().high_watermark;
         self.derived.update_producers(|current| {
@@ -96,7 +112,7 @@ impl Log {
 
         remove_if_exists(self.disk(), &self.file(REBUILD_MARKER))?;
         self.derived.update_damage(|damage| damage.rebuild_from = None);
-        Ok(Some(format!("the transaction indexes and the producer state of {}", self.dir.display())))
+        Ok(())
     }
 
     /// Returns whether the producer snapshot at the start of `segment` is corrupt and could be rebuilt.

@@ -28,7 +28,7 @@ pub(crate) struct LogScrubber {
     end_offset: Offset,
     scan: Option<SegmentScan>,
     transactions: TransactionCheck,
-    /// The log's counts of truncations and segment removals at the last step.
+    /// The log's counts of truncations and of segment removals at the last step.
     changes: (u64, u64),
 }
 
@@ -64,8 +64,9 @@ impl LogScrubber {
         log.check_not_aborted()?;
 
         let changes = log.changes();
-        let previous = std::mem::replace(&mut self.changes, changes);
-        if previous != changes {
+        let was_truncated = changes.0 != self.changes.0;
+        if changes != self.changes {
+            self.changes = changes;
             self.transactions = TransactionCheck::default();
         }
 
@@ -77,20 +78,16 @@ impl LogScrubber {
         let segment = segments.first().expect("an open log always has a segment");
 
         let next_offset = segments.get(1).map_or(self.end_offset, |next| next.base);
-        let paused = self.scan.take().filter(|scan| previous.0 == changes.0 && Arc::ptr_eq(&scan.segment, segment));
+
+        // A paused scan is valid only for the same segment, and only if the log was not truncated.
+        let paused = self.scan.take().filter(|scan| !was_truncated && Arc::ptr_eq(&scan.segment, segment));
         let is_first_step = paused.is_none();
         let mut scan = paused.unwrap_or_else(|| SegmentScan::new(log, segment));
+
         let is_missing = segment.is_file_missing()?;
         let read_bytes = if is_missing { 0 } else { scan.advance(log, &mut self.transactions, max_bytes)? };
 
-        let known = segment.health().damage;
-        let has_changed = !known.starts_with(&scan.damage) || (scan.is_done && known.len() != scan.damage.len());
-        if is_missing
-            || has_changed
-            || !scan.indexes.is_valid
-            || scan.indexes.is_sparse
-            || (is_first_step && log.has_corrupt_snapshot(segment)?)
-        {
+        if is_missing || scan.has_new_findings() || (is_first_step && log.has_corrupt_snapshot(segment)?) {
             segment.suspect_anywhere();
         } else if !scan.is_done {
             self.scan = Some(scan);
@@ -98,6 +95,7 @@ impl LogScrubber {
         }
 
         if !scan.is_done {
+            // The rest of the segment is skipped, and may hold the markers of the open transactions.
             self.transactions = TransactionCheck::default();
         }
         self.next_offset = next_offset;
@@ -129,6 +127,13 @@ impl SegmentScan {
             has_corrected_epochs: false,
             is_done: false,
         }
+    }
+
+    /// Returns whether the scan so far has found wrong indexes, or other damage than the segment is known to have.
+    fn has_new_findings(&self) -> bool {
+        let known = self.segment.health().damage;
+        let is_known = if self.is_done { known == self.damage } else { known.starts_with(&self.damage) };
+        !is_known || !self.indexes.is_valid || self.indexes.is_sparse
     }
 
     /// Scans about `max_bytes`, and returns the number of bytes.
@@ -200,7 +205,10 @@ impl Log {
         let scan = self.scan_segment(segment)?;
         ignore_full_disk(self.repair_epochs_file(scan.has_corrected_epochs))?;
 
-        let mut rebuilt = Vec::from_iter(scan.has_corrected_epochs.then_some("the leader epochs"));
+        let mut rebuilt = Vec::new();
+        if scan.has_corrected_epochs {
+            rebuilt.push("the leader epochs");
+        }
         if self.has_corrupt_snapshot(segment)? && self.rebuild_snapshot(segment.base)? {
             rebuilt.push("the producer snapshot");
         }
@@ -218,7 +226,10 @@ impl Log {
             rebuilt.push("the indexes");
         }
 
-        Ok((!rebuilt.is_empty()).then(|| format!("{} of {}", rebuilt.join(" and "), segment.path().display())))
+        if rebuilt.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(format!("{} of {}", rebuilt.join(" and "), segment.path().display())))
     }
 
     /// Scans a whole segment, and records its damage.
@@ -261,11 +272,13 @@ impl Log {
             coverage::REPAIR_SAVES_DELETED_FILE.hit();
             let copy = write_copy(self.disk(), path, &*file, segment.size_bytes(), &(0..0), &[])?;
             let install = || install_copy(self.disk(), &self.dir, &copy, path);
-            return self.reload(segment, next_base, segment.health().damage, install).map(|()| true);
+            self.reload(segment, next_base, segment.health().damage, install)?;
+            return Ok(true);
         }
 
         segment.recreate_file()?;
-        self.sync_dir(&self.dir).map(|()| false)
+        self.sync_dir(&self.dir)?;
+        Ok(false)
     }
 }
 
