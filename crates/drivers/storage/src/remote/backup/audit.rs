@@ -48,16 +48,23 @@ pub(super) fn packs_below<'a>(
     catalog: &Catalog,
     logs: impl Iterator<Item = &'a CatalogLog>,
 ) -> OrdSet<Arc<str>> {
-    let mut used = OrdMap::<&Arc<str>, u64>::new();
+    let mut used_bytes = OrdMap::<&Arc<str>, u64>::new();
     for part in logs.flat_map(|log| log.copy.parts()) {
-        *used.entry(&part.pack).or_default() += part.size_bytes;
+        *used_bytes.entry(&part.pack).or_default() += part.size_bytes;
     }
 
-    used.retain(|name, bytes| catalog.objects.get(*name).is_some_and(|it| 100 * *bytes < percent * it.size_bytes));
-    used.into_keys().cloned().collect()
+    let mut packs = OrdSet::new();
+    for (name, used_bytes) in used_bytes {
+        if catalog.objects.get(name).is_some_and(|pack| 100 * used_bytes < percent * pack.size_bytes) {
+            packs.insert(Arc::clone(name));
+        }
+    }
+
+    packs
 }
 
 impl Backup {
+    /// Finds the lost and the sparse objects, and the lost remote segments of the partitions that `broker` leads.
     pub(super) async fn audit(&self, catalog: &Catalog, broker: NodeId) -> Outcome<Findings> {
         let sizes = self.list_objects().await?;
         let mut findings = Findings { sparse: packs_below(50, catalog, catalog.logs.values()), ..Findings::default() };
@@ -78,6 +85,7 @@ impl Backup {
         Ok(findings)
     }
 
+    /// Returns the last remote segment of a partition that lacks an object, with that object's key.
     async fn find_lost_segment(&self, key: LogKey, log: &CatalogLog) -> Outcome<Option<(LogKey, Arc<str>, String)>> {
         let dir = partition_dir(&self.key_prefix, &log.topic, key.0);
         let listed: OrdSet<String> = self.bucket.list_keys(&dir).await?.into_iter().collect();

@@ -1,4 +1,10 @@
 //! The state of a backup after one entry of its catalog. The maps are `BTreeMap`s because they are serialized.
+//!
+//! No broker can copy the whole cluster at one moment, so the catalog works out what is complete from [`Stamp`]s. After
+//! a round, a broker puts the round's stamp on itself and on each partition that it has copied in full. The oldest of
+//! all stamps is what the whole cluster has *confirmed*, and its entry is the *commit point*. Group offsets are
+//! restored from the commit point and records from the latest entry, so a restored offset never points past the
+//! records.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,12 +12,22 @@ use std::sync::Arc;
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::crc32c;
+use ottla_protocol::remote::BackupRound;
 use ottla_protocol::remote::{BackupRequests, BackupSummary, BackupTime, HistoryId, Laggard};
 use serde::{Deserialize, Serialize};
 
 use super::manifest::LogCopy;
 use super::tombstone::Tombstone;
 
+/// What a backup holds, and how far it is complete. Each entry changes it with [`Catalog::apply`], or replaces it.
+///
+/// # Invariants
+///
+/// A catalog is read from the store, so these are not asserted.
+///
+/// - `floor` rises only up to the commit point, so the latest complete restore point never expires.
+/// - An object is deleted only after `floor` has reached its `unused_since`. A segment must also have been released.
+/// - `confirmed` and `checkpoints` are sorted by entry number.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct Catalog {
     /// The [`HistoryId`] of the only cluster that may append entries.
@@ -214,6 +230,11 @@ impl Catalog {
         self.logs.get(&LogKey(log))
     }
 
+    /// Returns whether `round` has later metadata than the catalog.
+    pub(super) fn is_behind(&self, round: &BackupRound) -> bool {
+        self.metadata.as_ref().is_none_or(|metadata| metadata.end_offset < round.metadata_end.get())
+    }
+
     /// Returns what all brokers and logs have confirmed. Its `entry` is the commit point.
     pub(super) fn latest_confirmed(&self) -> Option<Stamp> {
         self.confirmed.last().map(|(_, stamp)| *stamp)
@@ -236,7 +257,13 @@ impl Catalog {
 
     /// Returns the oldest checkpoint that can be restored.
     pub(super) fn oldest_restorable(&self) -> Option<Point> {
-        self.checkpoints.iter().find(|it| it.commit_point.is_some_and(|number| number >= self.floor)).map(|it| it.point)
+        for checkpoint in &self.checkpoints {
+            if checkpoint.commit_point.is_some_and(|commit_point| commit_point >= self.floor) {
+                return Some(checkpoint.point);
+            }
+        }
+
+        None
     }
 
     pub(super) fn summary(&self) -> BackupSummary {
@@ -261,6 +288,8 @@ impl Catalog {
         }
     }
 
+    /// Returns the broker or partition that holds back the commit point.
+    ///
     /// Prefers a broker that is at least half as far behind as the oldest partition, because it explains that too.
     fn laggard(&self) -> Option<Laggard> {
         let age = |stamp: Option<Stamp>| stamp.map_or(u64::MAX, |stamp| self.point.number.saturating_sub(stamp.entry));

@@ -87,6 +87,10 @@ impl<T: Clone + PartialEq> Splice<T> {
         Self(skipped, kept, new.iter().skip(kept).cloned().collect())
     }
 
+    fn added(&self) -> &[T] {
+        &self.2
+    }
+
     fn apply(self, list: &mut Vec<T>) {
         let Self(skipped, kept, added) = self;
         list.drain(..skipped.min(list.len()));
@@ -180,6 +184,8 @@ impl Catalog {
         self.update_confirmed();
     }
 
+    /// Adds and removes brokers and partitions. A new one, or one with a new leader, starts at the oldest stamp.
+    ///
     /// A broker learns of its leadership before it accepts a record. So up to the oldest stamp of all brokers, no
     /// record was written under the new metadata. What a deposed leader has confirmed since then does not count.
     fn apply_metadata(&mut self, change: MetadataChange) {
@@ -226,11 +232,13 @@ impl Catalog {
     }
 
     fn hold_added_segments(&mut self, change: &LogChange) {
-        for manifest in [&change.current].into_iter().chain(&change.rewrite) {
-            self.hold(&manifest.segments.2);
+        self.hold(change.current.segments.added());
+        if let Some(rewrite) = &change.rewrite {
+            self.hold(rewrite.segments.added());
         }
     }
 
+    /// Makes `segments` the only ones that the restored cluster needs.
     fn inherit(&mut self, segments: &[Segment], used_ids: UsedIds) {
         self.used_ids = used_ids;
         self.hold(segments);
@@ -241,6 +249,7 @@ impl Catalog {
         }
     }
 
+    /// Marks `segments` as used by this restore point.
     fn hold(&mut self, segments: &[Segment]) {
         for segment in segments {
             let held = self.segments.entry(Arc::clone(&segment.stem)).or_default();
@@ -249,26 +258,22 @@ impl Catalog {
         }
     }
 
+    /// Puts `stamp` on `broker`, and on the logs that it has copied as their current leader, apart from `except`.
     fn confirm(&mut self, broker: i32, stamp: Stamp, except: Vec<LogKey>) {
-        let advance = |own: &mut Option<Stamp>| {
-            if own.is_none_or(|own| own.entry <= stamp.entry) {
-                let purge = own.map_or(stamp.purge, |own| own.purge.max(stamp.purge));
-                *own = Some(Stamp { purge, ..stamp });
-            }
-        };
         if let Some(own) = self.brokers.get_mut(&broker) {
-            advance(own);
+            advance_stamp(own, stamp);
         }
 
         let except: OrdSet<LogKey> = except.into_iter().collect();
         for (key, log) in &mut self.logs {
             let is_deposed = log.copy.leader_epoch().is_none_or(|epoch| epoch < LeaderEpoch::new(log.leader_epoch));
             if log.copy.is_led_by(broker) && !is_deposed && !except.contains(key) {
-                advance(&mut log.stamp);
+                advance_stamp(&mut log.stamp, stamp);
             }
         }
     }
 
+    /// Records the oldest stamp of all brokers and logs, and forgets the records before the commit point.
     fn update_confirmed(&mut self) {
         let stamps = self.brokers.values().copied().chain(self.logs.values().map(|log| log.stamp));
         let Some(stamp) = oldest(stamps) else { return };
@@ -278,6 +283,15 @@ impl Catalog {
 
         let reached = self.confirmed.partition_point(|(number, _)| *number <= stamp.entry);
         self.confirmed.drain(..reached.saturating_sub(1));
+    }
+}
+
+/// Replaces `current` with `new`, unless `new` is from an earlier round. The purge request never goes back.
+fn advance_stamp(current: &mut Option<Stamp>, new: Stamp) {
+    match *current {
+        None => *current = Some(new),
+        Some(old) if old.entry <= new.entry => *current = Some(Stamp { purge: old.purge.max(new.purge), ..new }),
+        Some(_) => {}
     }
 }
 

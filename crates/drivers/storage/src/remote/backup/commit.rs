@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::{LogId, StorageError};
+use ottla_protocol::remote::LogBackup;
 use ottla_protocol::remote::{BackupRound, MetadataBackup};
 
 use super::Backup;
@@ -72,35 +73,60 @@ impl Commit {
         if self.entry < catalog.floor || self.entry.max(self.round.entry) > catalog.point.number {
             return None;
         }
-        let new = self.objects.iter().filter(|(name, _)| !catalog.objects.contains_key(name));
-        let mut changes: Vec<_> = new.map(|(name, object)| Change::Object(Arc::clone(name), *object)).collect();
-        let stored_end = catalog.metadata.as_ref().map(|metadata| metadata.end_offset);
-        let own_end = self.round.metadata_end.get();
-        let is_metadata_newer = stored_end.is_none_or(|stored_end| own_end > stored_end);
-        let is_metadata_older = stored_end.is_some_and(|stored_end| own_end < stored_end);
-        if !is_metadata_older
-            && let Some(metadata) = &self.round.metadata
-            && let Some(snapshot) = &self.snapshot
-            && is_usable(snapshot, catalog, &self.objects)
-        {
-            changes.push(Change::Metadata(metadata_change(catalog, metadata, snapshot, self.last_batch)));
-        } else if is_metadata_newer {
-            return None;
+        let mut changes = Vec::new();
+        for (name, object) in &self.objects {
+            if !catalog.objects.contains_key(name) {
+                changes.push(Change::Object(Arc::clone(name), *object));
+            }
+        }
+
+        match self.metadata_change(catalog) {
+            Some(change) => changes.push(Change::Metadata(change)),
+            // The round's logs would belong to metadata that the catalog lacks.
+            None if catalog.is_behind(&self.round) => return None,
+            None => {}
         }
 
         changes.extend(catalog.report_deletions(&self.round));
         changes.extend(self.turns.iter().filter_map(|turn| turn.to_change(catalog)));
 
-        let empty = LogCopy::default();
+        let incomplete = self.add_log_changes(catalog, &mut changes);
+        changes.push(Change::Confirm { broker: self.broker, stamp: self.stamp(), except: incomplete });
+
+        Some(changes)
+    }
+
+    /// Returns the change to the round's metadata, unless the catalog has later metadata or cannot use the snapshot.
+    fn metadata_change(&self, catalog: &Catalog) -> Option<MetadataChange> {
+        let metadata = self.round.metadata.as_ref()?;
+        let snapshot = self.snapshot.as_ref()?;
+
+        let is_outdated =
+            catalog.metadata.as_ref().is_some_and(|stored| self.round.metadata_end.get() < stored.end_offset);
+        if is_outdated || !is_usable(snapshot, catalog, &self.objects) {
+            return None;
+        }
+
+        Some(diff_metadata(catalog, metadata, snapshot, self.last_batch))
+    }
+
+    /// Adds the new copies to `changes`, except those that another broker has changed meanwhile. Returns the logs that
+    /// this broker must not confirm: those that are incomplete, and those that it has copied but no longer leads.
+    fn add_log_changes(&self, catalog: &Catalog, changes: &mut Vec<Change>) -> Vec<LogKey> {
         let led = catalog.logs.iter().filter(|(_, log)| log.copy.is_led_by(self.broker));
-        let mut except: OrdSet<LogKey> = led.map(|(key, _)| *key).collect();
+        let mut incomplete: OrdSet<LogKey> = led.map(|(key, _)| *key).collect();
+
+        let empty = LogCopy::default();
         for leader in &self.round.logs {
             let key = LogKey(leader.log);
             let mut copy = match catalog.logs.get(&key) {
                 Some(log) => &*log.copy,
-                None if is_metadata_newer => &empty,
+                // The round's metadata adds the partition.
+                None if catalog.is_behind(&self.round) => &empty,
+                // The partition has been deleted.
                 None => continue,
             };
+
             if let Some((old, new)) = self.copies.get(&leader.log)
                 && **old == *copy
             {
@@ -108,23 +134,24 @@ impl Commit {
                 copy = new;
             }
 
-            let is_complete = leader.is_high_watermark_current
-                && copy.leader_epoch() == Some(leader.leader_epoch)
-                && !copy.current.header.is_stale
-                && copy.current.offsets().end >= leader.offsets.end
-                && (self.lost.is_empty() || copy.current.parts.iter().all(|part| !self.lost.contains(&part.pack)));
-            if is_complete {
-                except.remove(&key);
+            if self.is_complete(copy, leader) {
+                incomplete.remove(&key);
             } else {
-                except.insert(key);
+                incomplete.insert(key);
             }
         }
-        changes.push(Change::Confirm {
-            broker: self.broker,
-            stamp: self.stamp(),
-            except: except.into_iter().collect(),
-        });
-        Some(changes)
+
+        incomplete.into_iter().collect()
+    }
+
+    /// Returns whether `copy` has all records that `leader` had committed at the start of the round.
+    fn is_complete(&self, copy: &LogCopy, leader: &LogBackup) -> bool {
+        let current = &copy.current;
+        leader.is_high_watermark_current
+            && copy.leader_epoch() == Some(leader.leader_epoch)
+            && !current.header.is_stale
+            && current.offsets().end >= leader.offsets.end
+            && (self.lost.is_empty() || current.parts.iter().all(|part| !self.lost.contains(&part.pack)))
     }
 
     fn stamp(&self) -> Stamp {
@@ -134,7 +161,8 @@ impl Commit {
     }
 }
 
-/// An object that a checkpoint has marked as unused must stay unused.
+/// Returns whether an entry may refer to the object `name`. One that a checkpoint has marked as unused must stay
+/// unused.
 fn is_usable(name: &Arc<str>, catalog: &Catalog, uploaded: &[(Arc<str>, Object)]) -> bool {
     match catalog.objects.get(name) {
         Some(object) => object.unused_since.is_none(),
@@ -142,7 +170,8 @@ fn is_usable(name: &Arc<str>, catalog: &Catalog, uploaded: &[(Arc<str>, Object)]
     }
 }
 
-fn metadata_change(
+/// Returns the change that turns the catalog's metadata into `new`.
+fn diff_metadata(
     catalog: &Catalog,
     new: &MetadataBackup,
     snapshot: &Arc<str>,

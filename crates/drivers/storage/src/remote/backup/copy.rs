@@ -1,4 +1,9 @@
 //! Brings the copy of one partition up to date, as far as a job's packs have space.
+//!
+//! A copy normally grows: each job appends the newly committed batches as *parts*, and drops the parts that retention
+//! or an uploaded segment has made redundant. When appending would give a wrong result, for example because compaction
+//! has removed a tombstone that the copy never saw, the copy is *stale*. A second manifest, the *rewrite*, then starts
+//! from the log start offset. A restore uses the old manifest until the rewrite has caught up with it.
 
 use std::sync::Arc;
 
@@ -13,6 +18,7 @@ use super::download::within;
 use super::local::{Slice, View, fingerprint_before, read_batches, set_epochs};
 use super::manifest::{Baseline, LogCopy, LogManifest, Part};
 use super::packer::Packer;
+use crate::log::Log;
 use crate::remote::RemoteStorage;
 use crate::remote::bucket::Outcome;
 
@@ -35,25 +41,39 @@ pub(super) struct Copier<'a> {
 }
 
 impl Copier<'_> {
+    /// Returns whether [`Self::update`] may change `copy`.
     pub(super) fn has_work(&self, leader: &LogBackup, copy: &LogCopy) -> bool {
         let current = &copy.current;
-        copy.leader != Some(self.leader_of(leader))
-            || current.offsets().end != leader.offsets.end
-            || current.offsets().end < current.copied_end()
-            || (leader.lineage.is_some() && current.header.uploaded_end < leader.uploaded_end.get())
-            || (leader.lineage.is_none() && !current.segments.is_empty())
-            || current.header.was_compacted != leader.is_compacted
+        let has_new_leader = copy.leader != Some(self.leader_of(leader));
+        let has_other_end = current.offsets().end != leader.offsets.end;
+        let has_unrestorable_parts = current.offsets().end < current.copied_end();
+        let has_new_segments = leader.lineage.is_some() && current.header.uploaded_end < leader.uploaded_end.get();
+        let has_other_policy = current.header.was_compacted != leader.is_compacted;
+
+        has_new_leader
+            || has_other_end
+            || has_unrestorable_parts
+            || has_new_segments
+            || has_other_policy
+            || is_no_longer_tiered(current, leader)
             || copy.rewrite.is_some()
             || self.has_garbage(leader, copy)
     }
 
     /// Returns whether a copy keeps records in the store that it should not.
     pub(super) fn has_garbage(&self, leader: &LogBackup, copy: &LogCopy) -> bool {
-        let must_move =
-            |manifest: &LogManifest| manifest.parts.iter().any(|part| self.must_move(part, manifest.header.start));
-        copy.current.offsets().start < leader.offsets.start
-            || copy.current.header.purge < self.purge
-            || ((self.is_purging || !self.retired.is_empty()) && copy.manifests().any(must_move))
+        let has_deleted_records = copy.current.offsets().start < leader.offsets.start;
+        let awaits_purge = copy.current.header.purge < self.purge;
+        has_deleted_records || awaits_purge || self.has_parts_to_move(copy)
+    }
+
+    fn has_parts_to_move(&self, copy: &LogCopy) -> bool {
+        // Usually no part can have to move, so avoid the scan.
+        if !self.is_purging && self.retired.is_empty() {
+            return false;
+        }
+
+        copy.manifests().any(|manifest| manifest.parts.iter().any(|part| self.must_move(part, manifest.header.start)))
     }
 
     /// Returns the new copy. `stamp` is what has been confirmed about the old one.
@@ -61,16 +81,24 @@ impl Copier<'_> {
         let epoch = leader.leader_epoch;
         let end = leader.offsets.end;
         let view = self.storage.with_log(leader.log, move |log| View::of(log, epoch, end)).await?;
+
+        let mut copy = self.reconcile(old, leader, &view).await?;
+        self.advance(&mut copy.current, leader, &view, stamp).await?;
+        self.advance_rewrite(&mut copy, leader, &view).await?;
+
+        Ok(copy)
+    }
+
+    /// Returns what remains valid of `old` in the leader's log. Notes in `truncated` if that log has lost records.
+    async fn reconcile(&mut self, old: &LogCopy, leader: &LogBackup, view: &View) -> Outcome<LogCopy> {
         let mut copy = LogCopy { leader: Some(self.leader_of(leader)), ..old.clone() };
-        let mut has_lost = false;
+        let mut has_diverged = false;
+
         for manifest in [&mut copy.current].into_iter().chain(&mut copy.rewrite) {
             view.reconcile(manifest, old.leader_epoch(), leader);
-            if let Some(&Part { end, last_batch: Some(expected), .. }) = manifest.parts.last() {
-                let found = self.storage.with_log(leader.log, move |log| Ok(fingerprint_before(log, Offset::new(end))));
-                if found.await?.is_some_and(|found| found != expected) {
-                    has_lost |= !manifest.header.is_stale;
-                    manifest.header.is_stale = true;
-                }
+            if self.has_other_last_batch(manifest, leader.log).await? {
+                has_diverged |= !manifest.header.is_stale;
+                manifest.header.is_stale = true;
             }
 
             // Each replica compacts at its own times.
@@ -78,48 +106,66 @@ impl Copier<'_> {
                 manifest.header.baseline = None;
             }
         }
-        if has_lost || copy.current.header.end < old.current.header.end {
+
+        if has_diverged || copy.current.header.end < old.current.header.end {
             self.truncated.push(leader.log);
         }
-        self.advance(&mut copy.current, leader, &view, stamp).await?;
 
-        copy.rewrite.take_if(|it| it.header.is_stale || it.header.purge < self.purge);
-        if copy.rewrite.is_none() && self.needs_rewrite(&copy.current, leader, &view) {
-            let mut fresh = LogManifest::default();
-            fresh.header.start = copy.current.header.start;
-            view.reconcile(&mut fresh, Some(epoch), leader);
-            copy.rewrite = Some(fresh);
-        }
-        if let Some(mut rewrite) = copy.rewrite.take() {
-            self.advance(&mut rewrite, leader, &view, None).await?;
-
-            // A new leader's high watermark may still be below the end of the backup.
-            if !rewrite.header.is_stale && rewrite.header.end >= copy.current.header.end {
-                copy.current = rewrite;
-            } else {
-                copy.rewrite = Some(rewrite);
-            }
-        }
         Ok(copy)
+    }
+
+    /// Returns whether the log is known to have another batch where the manifest ends.
+    async fn has_other_last_batch(&self, manifest: &LogManifest, log: LogId) -> Outcome<bool> {
+        let Some(&Part { end, last_batch: Some(expected), .. }) = manifest.parts.last() else { return Ok(false) };
+        let found = self.storage.with_log(log, move |log| Ok(fingerprint_before(log, Offset::new(end)))).await?;
+        Ok(found.is_some_and(|found| found != expected))
+    }
+
+    /// Starts or continues the rewrite of a copy that needs one. A rewrite that has caught up replaces the copy.
+    async fn advance_rewrite(&mut self, copy: &mut LogCopy, leader: &LogBackup, view: &View) -> Outcome<()> {
+        let mut rewrite = match copy.rewrite.take() {
+            Some(rewrite) if !rewrite.header.is_stale && rewrite.header.purge >= self.purge => rewrite,
+            Some(_) | None => {
+                if !self.needs_rewrite(&copy.current, leader, view) {
+                    return Ok(());
+                }
+
+                let mut fresh = LogManifest::default();
+                fresh.header.start = copy.current.header.start;
+                view.reconcile(&mut fresh, Some(leader.leader_epoch), leader);
+                fresh
+            }
+        };
+        self.advance(&mut rewrite, leader, view, None).await?;
+
+        // A new leader's high watermark may still be below the end of the backup.
+        if !rewrite.header.is_stale && rewrite.header.end >= copy.current.header.end {
+            copy.current = rewrite;
+        } else {
+            copy.rewrite = Some(rewrite);
+        }
+
+        Ok(())
     }
 
     const fn leader_of(&self, leader: &LogBackup) -> (i32, i32) {
         (self.storage.config.node_id.get(), leader.leader_epoch.get())
     }
 
+    /// Returns whether only a fresh copy can bring `current` in line with the log.
     fn needs_rewrite(&self, current: &LogManifest, leader: &LogBackup, view: &View) -> bool {
         let is_mostly_garbage = view.delete_retention_ms.is_some() && current.size_bytes() > 2 * view.size_bytes;
-        let is_no_longer_tiered = leader.lineage.is_none() && !current.segments.is_empty();
 
         // No cleaner would remove the superseded values from a restored topic.
         let is_no_longer_compacted = current.header.was_compacted && !leader.is_compacted;
         current.header.is_stale
             || current.header.purge < self.purge
             || is_mostly_garbage
-            || is_no_longer_tiered
+            || is_no_longer_tiered(current, leader)
             || is_no_longer_compacted
     }
 
+    /// Moves, merges and adds parts. Each of these steps can find the manifest stale, which ends the work on it.
     async fn advance(
         &mut self,
         manifest: &mut LogManifest,
@@ -159,9 +205,8 @@ impl Copier<'_> {
             let target = leader.offsets.end;
             let max_bytes = self.packer.next_part_bytes();
             let truncations = view.truncations;
-            let read =
-                self.storage.with_log(leader.log, move |it| Slice::read(it, from..target, max_bytes, truncations));
-            let slice = read.await?;
+            let read = move |log: &Log| Slice::read(log, from..target, max_bytes, truncations);
+            let slice = self.storage.with_log(leader.log, read).await?;
 
             let is_first = manifest.parts.is_empty();
             if !is_first && slice.has_gaps && self.may_miss_tombstone(manifest, &slice, view, stamp) {
@@ -177,7 +222,8 @@ impl Copier<'_> {
 
             // Until its high watermark is current, a new leader does not see all that has replaced removed records.
             let has_caught_up = slice.is_last && leader.is_high_watermark_current;
-            if has_caught_up || (!slice.has_gaps && manifest.offsets().end == from) {
+            let continues_without_gap = !slice.has_gaps && manifest.offsets().end == from;
+            if has_caught_up || continues_without_gap {
                 manifest.header.end = slice.end.get();
             }
 
@@ -210,6 +256,7 @@ impl Copier<'_> {
         !stamp.is_some_and(|stamp| is_recent(stamp.clock_ms, stamp.wall_ms))
     }
 
+    /// Returns whether a part is in a retired pack, or has deleted records that a purge must remove.
     fn must_move(&self, part: &Part, log_start: i64) -> bool {
         self.retired.contains(&part.pack) || (self.is_purging && part.start < log_start)
     }
@@ -275,4 +322,9 @@ impl Copier<'_> {
             Ok(_) | Err(_) => self.storage.backup().download_part(part).await,
         }
     }
+}
+
+/// Returns whether a manifest refers to remote segments although its topic has stopped using them.
+fn is_no_longer_tiered(manifest: &LogManifest, leader: &LogBackup) -> bool {
+    leader.lineage.is_none() && !manifest.segments.is_empty()
 }

@@ -103,9 +103,13 @@ impl Catalog {
         self.remove_tombstones(|tombstone| tombstone.last_used_entry < floor);
     }
 
+    /// Removes tombstones, and remembers the latest of their deletions so that no broker reports it again.
     fn remove_tombstones(&mut self, is_removed: impl Fn(&Tombstone) -> bool) {
-        let offsets = self.deleted.values().filter(|it| is_removed(it)).map(|it| it.topic().metadata_offset);
-        self.expired_deletion = self.expired_deletion.max(offsets.max());
+        for tombstone in self.deleted.values() {
+            if is_removed(tombstone) {
+                self.expired_deletion = self.expired_deletion.max(Some(tombstone.topic().metadata_offset));
+            }
+        }
         self.deleted.retain(|_, tombstone| !is_removed(tombstone));
     }
 

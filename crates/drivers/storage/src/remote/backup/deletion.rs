@@ -27,22 +27,7 @@ impl Backup {
         if forgotten.is_empty() && catalog.swept_floor == catalog.floor {
             return Ok(false);
         }
-        let mut keys = Vec::new();
-        let sizes = self.list_objects().await?;
-        for name in sizes.keys() {
-            let is_garbage = match catalog.objects.get(name.as_str()) {
-                Some(object) => !catalog.is_retained(object.unused_since),
-                None => parse_name(name).is_some_and(|(entry, job)| entry < catalog.floor && history.has_issued(job)),
-            };
-            if is_garbage {
-                keys.push(self.key(name));
-            }
-        }
-        for entry in self.list_entries(0).await? {
-            if entry < catalog.first_entry() {
-                keys.push(self.entry_key(entry));
-            }
-        }
+        let mut keys = self.list_garbage(catalog, history).await?;
         let has_more = keys.len() > MAX_DELETIONS || forgotten.len() == MAX_DELETIONS;
         keys.truncate(MAX_DELETIONS);
         self.bucket.delete_all(keys).await?;
@@ -57,6 +42,29 @@ impl Backup {
         changes.push(Change::Forget(forgotten));
         appender.append(self, None, &|_| Some(Body::Changes(changes.clone()))).await?;
         Ok(has_more)
+    }
+
+    /// Returns the keys of the expired packs, snapshots and entries, and of the uploads that can no longer be
+    /// committed.
+    async fn list_garbage(&self, catalog: &Catalog, history: HistoryId) -> Outcome<Vec<String>> {
+        let mut keys = Vec::new();
+        for name in self.list_objects().await?.keys() {
+            let is_garbage = match catalog.objects.get(name.as_str()) {
+                Some(object) => !catalog.is_retained(object.unused_since),
+                None => parse_name(name).is_some_and(|(entry, job)| entry < catalog.floor && history.has_issued(job)),
+            };
+            if is_garbage {
+                keys.push(self.key(name));
+            }
+        }
+
+        for entry in self.list_entries(0).await? {
+            if entry < catalog.first_entry() {
+                keys.push(self.entry_key(entry));
+            }
+        }
+
+        Ok(keys)
     }
 
     /// Deletes those segments that no backup of another history holds.

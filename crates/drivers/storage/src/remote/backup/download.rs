@@ -26,9 +26,14 @@ impl Backup {
     #[must_use]
     pub fn batches<'a>(&'a self, plan: &'a PartitionPlan) -> BoxStream<'a, Outcome<Bytes>> {
         let mut sources = Vec::new();
-        for link in plan.lineage.from(plan.offsets.start).iter().take_while(|it| it.offsets.start < plan.local_start) {
+        for link in plan.lineage.from(plan.offsets.start) {
+            if link.offsets.start >= plan.local_start {
+                break;
+            }
+
             let offsets = link.offsets.start..link.offsets.end.min(plan.local_start);
-            sources.push(self.segment_batches(stem(&link.segment)).map_ok(move |it| within(&it, &offsets)).boxed());
+            let batches = self.segment_batches(stem(&link.segment));
+            sources.push(batches.map_ok(move |bytes| within(&bytes, &offsets)).boxed());
         }
 
         for part in &plan.parts {

@@ -50,6 +50,14 @@ pub(super) struct Head {
 }
 
 /// Follows the catalog of one history, and appends to it.
+///
+/// Brokers append concurrently, without a lock: each one tries to create the object with the next number, which the
+/// store grants to only one of them. The others read that entry and derive theirs again.
+///
+/// # Invariants
+///
+/// - `head` is `None` until a catalog of the own history has been read, and after it has disappeared.
+/// - `head` contains only entries that have been read back from the store.
 #[derive(Debug, Default)]
 pub(super) struct Appender {
     head: Option<Head>,
@@ -77,6 +85,21 @@ fn encode(point: Point, checkpoint: u64, parent: Option<u32>, body: Body) -> Byt
 }
 
 impl Head {
+    /// Applies consecutive entries up to the first that is lost. Returns `None` unless they start with a checkpoint.
+    fn from_entries(entries: Vec<Option<Entry>>) -> Option<Self> {
+        let mut entries = entries.into_iter();
+        let Some(Some(Entry { body: Body::Checkpoint(catalog), checksum, .. })) = entries.next() else { return None };
+
+        let mut head = Self { catalog: *catalog, checksum };
+        for entry in entries {
+            if !head.advance(entry) {
+                break;
+            }
+        }
+
+        Some(head)
+    }
+
     /// Applies an entry. Returns `false` if it is lost, or is not the next one.
     pub(super) fn advance(&mut self, entry: Option<Entry>) -> bool {
         let Some(entry) = entry else { return false };
@@ -119,7 +142,10 @@ impl Backup {
         let json = bytes.slice(CHECKSUM_BYTES..);
         match serde_json::from_slice::<Entry>(&json) {
             Ok(entry) if entry.version == VERSION => {
-                Ok((entry.point.number == number).then(|| Entry { checksum: crc32c(&json), ..entry }))
+                if entry.point.number != number {
+                    return Ok(None);
+                }
+                Ok(Some(Entry { checksum: crc32c(&json), ..entry }))
             }
             // It must not count as damaged, or it would be replaced.
             Ok(_) | Err(_) => Err(unavailable(format!(
@@ -142,15 +168,13 @@ impl Backup {
             let Some(entry) = self.read_entry(number).await? else { continue };
             last = entry.checkpoint.saturating_sub(1);
 
-            let earlier = listed.iter().copied().filter(|it| (entry.checkpoint..number).contains(it)).collect();
-            let mut entries = self.read_entries(earlier).await?.into_iter().chain([Some(entry)]);
-            if let Some(Some(Entry { body: Body::Checkpoint(catalog), checksum, .. })) = entries.next() {
-                let mut head = Head { catalog: *catalog, checksum };
-                for entry in entries {
-                    if !head.advance(entry) {
-                        break;
-                    }
-                }
+            let since_checkpoint = entry.checkpoint..number;
+            let earlier = listed.iter().copied().filter(|other| since_checkpoint.contains(other)).collect();
+            let mut entries = self.read_entries(earlier).await?;
+            entries.push(Some(entry));
+
+            // If the checkpoint is lost, continue with the entries before it.
+            if let Some(head) = Head::from_entries(entries) {
                 return Ok(Some(head));
             }
         }
@@ -253,8 +277,10 @@ impl Appender {
                 continue;
             }
 
-            let known = self.head.iter().chain(&stored).filter(|it| it.number() <= last).max_by_key(|it| it.number());
-            let catalog = known.ok_or_else(|| backup.catalog_damage(None))?.catalog.clone();
+            // An entry is lost. Continue the catalog with a checkpoint of the latest state that is known.
+            let known = self.head.iter().chain(&stored).filter(|head| head.number() <= last);
+            let latest = known.max_by_key(|head| head.number()).ok_or_else(|| backup.catalog_damage(None))?;
+            let catalog = latest.catalog.clone();
             let point = Point { number: last.saturating_add(1), ..catalog.point };
             self.write(backup, point.number, encode(point, 0, None, Body::Checkpoint(Box::new(catalog)))).await?;
         }
@@ -272,7 +298,10 @@ impl Appender {
             owner = self.sync(backup, history).await?;
         }
 
-        if owner == Owner::Other { Err(backup.foreign_error()) } else { self.catalog().map(drop) }
+        if owner == Owner::Other {
+            return Err(backup.foreign_error());
+        }
+        self.catalog().map(drop)
     }
 
     /// Appends the entry that `build` derives from the latest catalog, if it returns one. It must tolerate a catalog
@@ -305,6 +334,7 @@ impl Appender {
         Err(contention(backup))
     }
 
+    /// Creates the entry `number`. Returns `false` if it already exists.
     async fn write(&mut self, backup: &Backup, number: u64, entry: Bytes) -> Outcome<bool> {
         self.sent_bytes += entry.len() as u64;
         backup.bucket.create(&backup.entry_key(number), entry).await

@@ -15,17 +15,21 @@ const CHECKPOINTS_PER_RETENTION: i64 = 16;
 const MAX_CLOCK_LAG_MS: i64 = 60_000;
 
 impl Catalog {
+    /// Returns whether the next entry should be a checkpoint.
     pub(super) fn is_checkpoint_due(&self, retention_ms: i64) -> bool {
         let Some(last) = self.checkpoints.last() else { return true };
-        let entries = self.point.number.saturating_sub(last.point.number);
+        let has_many_entries = self.point.number.saturating_sub(last.point.number) >= CHECKPOINT_ENTRIES;
 
         let age_ms = self.point.clock_ms.saturating_sub(last.point.clock_ms);
+        let is_old = age_ms >= retention_ms / CHECKPOINTS_PER_RETENTION;
         let has_advanced = self.commit_point() > last.commit_point;
-        entries >= CHECKPOINT_ENTRIES
-            || (has_advanced && age_ms >= retention_ms / CHECKPOINTS_PER_RETENTION)
-            || (has_advanced && self.oldest_restorable().is_none())
-            || self.followed_purge() > last.purge
-            || self.purge_floor().is_some_and(|floor| floor > self.floor)
+        let needs_restorable_checkpoint = has_advanced && (is_old || self.oldest_restorable().is_none());
+
+        // A purge takes two checkpoints: one after all logs have followed it, and one that raises the floor to that.
+        let advances_purge =
+            self.followed_purge() > last.purge || self.purge_floor().is_some_and(|floor| floor > self.floor);
+
+        has_many_entries || needs_restorable_checkpoint || advances_purge
     }
 
     /// Expires the restore points that are purged, or are not needed for any time in the last `retention_ms`.
@@ -65,11 +69,14 @@ impl Catalog {
             used.extend(manifest.segments.iter().map(|segment| &*segment.stem));
         }
 
-        let objects = self.objects.iter_mut().map(|(name, it)| (name, &mut it.unused_since));
-        let segments = self.segments.iter_mut().map(|(stem, it)| (stem, &mut it.unused_since));
-        for (name, unused_since) in objects.chain(segments) {
+        for (name, object) in &mut self.objects {
             if !used.contains(&**name) {
-                unused_since.get_or_insert(point.number);
+                object.unused_since.get_or_insert(point.number);
+            }
+        }
+        for (stem, segment) in &mut self.segments {
+            if !used.contains(&**stem) {
+                segment.unused_since.get_or_insert(point.number);
             }
         }
 
@@ -96,6 +103,7 @@ impl Catalog {
         self.checkpoints.iter().rfind(|it| it.point.number <= self.floor).map_or(0, |it| it.purge)
     }
 
+    /// Returns the latest purge request that all brokers and logs have followed.
     pub(super) fn followed_purge(&self) -> i64 {
         self.latest_confirmed().map_or(0, |stamp| stamp.purge)
     }

@@ -75,6 +75,7 @@ fn local_log(round: &BackupRound, log: LogId) -> LocalLog {
     index.and_then(|index| round.deleted.get(index)).map_or(LocalLog::Absent, |item| item.local)
 }
 
+/// Returns whether `broker` is the next pending replica or, if there is none, may try again with a log that it has.
 fn is_turn_of(broker: i32, local: LocalLog, sources: &Sources, catalog: &Catalog) -> bool {
     match sources.turn(|other| catalog.brokers.contains_key(&other)) {
         Some(next) => next == broker && local != LocalLog::Closing,
@@ -132,6 +133,7 @@ impl Copier<'_> {
         Ok(turns)
     }
 
+    /// Extends the turn's copy from this broker's kept log. Returns `Pending` if a later job has to continue.
     async fn upload_kept(&mut self, turn: &mut Turn, catalog: &Catalog) -> Outcome<Upload> {
         let logs = Arc::clone(&self.storage.logs);
         let id = turn.log;
@@ -221,6 +223,7 @@ fn is_behind(log: &Log, copy: &LogManifest) -> bool {
     }
 }
 
+/// Returns the id and the epoch of each producer that has an open transaction in `log`.
 fn open_producers(log: &Log) -> BTreeMap<i64, i16> {
     let mut open = BTreeMap::new();
     log.derived().for_each_producer(|id, producer| {

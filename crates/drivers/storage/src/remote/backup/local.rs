@@ -59,48 +59,68 @@ impl View {
     /// Removes from a manifest what this log has deleted, has uploaded as segments, or has lost in an unclean election.
     /// `writer` is the epoch of the leader that has written the manifest.
     pub(super) fn reconcile(&self, manifest: &mut LogManifest, writer: Option<LeaderEpoch>, leader: &LogBackup) {
-        let old_start = manifest.offsets().start;
-        // This replica may have missed a deletion. After an unclean election, it may instead have other records there.
-        let is_start_shared =
-            old_start <= self.offsets.end && self.epochs.epoch_at(Offset::new(old_start.get() - 1)) <= writer;
-        let start = if is_start_shared { self.offsets.start.max(old_start) } else { self.offsets.start };
-        let shared = start..self.offsets.end.min(manifest.copied_end());
-        let valid_end =
-            if start < old_start { start } else { self.epochs.first_difference(&manifest.epochs(), &shared) };
+        let valid = self.agreed_offsets(manifest, writer);
+        let uploaded_end = reconcile_segments(manifest, &valid, leader);
 
-        let mut uploaded_end = Offset::new(manifest.header.uploaded_end);
-        if uploaded_end > valid_end || uploaded_end <= start {
-            uploaded_end = start;
-            manifest.segments.clear();
-        }
-        // A leader may not know of all segments yet, even of those whose records it has deleted before a restart. And
-        // its lineage lacks those that it is about to delete.
-        if let Some(lineage) = &leader.lineage
-            && let Some(last) =
-                lineage.from(uploaded_end).iter().rfind(|it| it.is_whole() && it.offsets.end <= leader.uploaded_end)
-            && leader.offsets.start <= start
-        {
-            uploaded_end = last.offsets.end;
-            let links = lineage.from(start).iter().take_while(|link| link.offsets.start < uploaded_end);
-            manifest.segments = links.map(|link| Segment::of(&link.segment)).collect();
-        }
-        manifest.segments.retain(|segment| segment.end > start.get());
-
+        // Keep the parts that continue the segments without a gap.
         let mut end = uploaded_end;
         manifest.parts.retain(|part| {
-            let is_next = part.offsets().contains(&end) && part.offsets().end <= valid_end;
+            let is_next = part.offsets().contains(&end) && part.offsets().end <= valid.end;
             if is_next {
                 end = part.offsets().end;
             }
             is_next
         });
-        manifest.header.start = start.get();
+
+        manifest.header.start = valid.start.get();
         manifest.header.uploaded_end = uploaded_end.get();
         manifest.header.end = manifest.header.end.clamp(uploaded_end.get(), end.get());
         set_epochs(manifest, &self.epochs);
     }
+
+    /// Returns the offsets from the manifest's new start up to the first record in which it may differ from this log.
+    fn agreed_offsets(&self, manifest: &LogManifest, writer: Option<LeaderEpoch>) -> Range<Offset> {
+        // This replica may have missed a deletion. After an unclean election, it may instead have other records there.
+        let old_start = manifest.offsets().start;
+        let is_start_shared =
+            old_start <= self.offsets.end && self.epochs.epoch_at(Offset::new(old_start.get() - 1)) <= writer;
+        let start = if is_start_shared { self.offsets.start.max(old_start) } else { self.offsets.start };
+        if start < old_start {
+            return start..start;
+        }
+
+        let in_both = start..self.offsets.end.min(manifest.copied_end());
+        start..self.epochs.first_difference(&manifest.epochs(), &in_both)
+    }
 }
 
+/// Drops the manifest's remote segments unless they end within `valid`, and adopts the leader's if those reach further.
+/// Returns the offset at which the segments end.
+fn reconcile_segments(manifest: &mut LogManifest, valid: &Range<Offset>, leader: &LogBackup) -> Offset {
+    let mut uploaded_end = Offset::new(manifest.header.uploaded_end);
+    if uploaded_end > valid.end || uploaded_end <= valid.start {
+        uploaded_end = valid.start;
+        manifest.segments.clear();
+    }
+
+    // A leader may not know of all segments yet, even of those whose records it has deleted before a restart. And its
+    // lineage lacks those that it is about to delete.
+    if let Some(lineage) = &leader.lineage
+        && leader.offsets.start <= valid.start
+    {
+        let later = lineage.from(uploaded_end);
+        if let Some(last) = later.iter().rfind(|link| link.is_whole() && link.offsets.end <= leader.uploaded_end) {
+            uploaded_end = last.offsets.end;
+            let links = lineage.from(valid.start).iter().take_while(|link| link.offsets.start < uploaded_end);
+            manifest.segments = links.map(|link| Segment::of(&link.segment)).collect();
+        }
+    }
+
+    manifest.segments.retain(|segment| segment.end > valid.start.get());
+    uploaded_end
+}
+
+/// Stores in a manifest the part of `epochs` that covers its copied records.
 pub(super) fn set_epochs(manifest: &mut LogManifest, epochs: &EpochCache) {
     let epochs = epochs.slice(&(manifest.offsets().start..manifest.copied_end()));
     manifest.header.leader_epochs = epochs.entries().iter().map(|(epoch, at)| (epoch.get(), at.get())).collect();
@@ -138,6 +158,7 @@ pub(super) fn fingerprint_before(log: &Log, end: Offset) -> Option<u32> {
     if header.base_offset < end { fingerprint(&header) } else { None }
 }
 
+/// Returns whether the batches lack any record from offset `next` to their end.
 fn has_gaps(bytes: &[u8], mut next: Offset) -> bool {
     for batch in batches(bytes).flatten() {
         let header = batch.header();

@@ -23,6 +23,18 @@ pub(super) struct LogCopy {
 }
 
 /// One copy of a partition.
+///
+/// ```text
+/// start            uploaded_end                 end          copied_end()
+///   |-- segments --------|-- parts ---------------|-- parts -------|
+///   |<------------ a restore has these ---------->|
+/// ```
+///
+/// # Invariants
+///
+/// - `start` ≤ `uploaded_end` ≤ `end` ≤ `copied_end()`.
+/// - Each part starts where the previous one ends.
+/// - A stale manifest gets no further parts, but can still be restored.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct LogManifest {
     pub(super) header: Header,

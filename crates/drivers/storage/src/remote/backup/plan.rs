@@ -90,34 +90,44 @@ impl Backup {
             self.plan_segments(&mut plan, topic, manifest).await?;
         }
 
-        let is_missing = |part: &Part| point.sizes.get(&*part.pack).is_none_or(|size| *size < part.range().end);
         if plan.offsets.start == plan.local_start {
-            let missing = plan.parts.iter().take_while(|part| is_missing(part)).count();
-            if let Some(last) = plan.parts.drain(..missing).next_back() {
-                let reason = format!("{} is missing or truncated", self.key(&last.pack));
-                plan.losses.push(Loss { offsets: plan.local_start..last.offsets().end, reason });
-                plan.local_start = last.offsets().end;
-                plan.offsets.start = plan.local_start;
-            }
+            self.skip_missing_front(&mut plan, point);
         }
-
-        let present_count = plan.parts.iter().take_while(|part| !is_missing(part)).count();
-        let dropped = plan.parts.split_off(present_count);
-        plan.offsets.end = plan.parts.last().map_or(plan.local_start, |last| last.offsets().end);
-
-        if plan.offsets.end < manifest.offsets().end {
-            let cause = match dropped.first() {
-                Some(missing) => self.key(&missing.pack),
-                None => "a remote segment".to_owned(),
-            };
-            let reason = format!("{cause} is missing or truncated, so the log ends before it");
-            plan.losses.push(Loss { offsets: plan.offsets.end..manifest.offsets().end, reason });
-        }
+        self.end_before_missing_part(&mut plan, point, manifest.offsets().end);
 
         plan.size_bytes = plan.parts.iter().map(|part| part.size_bytes).sum();
         Ok(plan)
     }
 
+    /// Makes a plan without remote segments start after the missing parts at its front.
+    fn skip_missing_front(&self, plan: &mut PartitionPlan, point: &RestorePoint) {
+        let missing_count = plan.parts.iter().take_while(|part| !point.has_part(part)).count();
+        let Some(last) = plan.parts.drain(..missing_count).next_back() else { return };
+
+        let reason = format!("{} is missing or truncated", self.key(&last.pack));
+        plan.losses.push(Loss { offsets: plan.local_start..last.offsets().end, reason });
+        plan.local_start = last.offsets().end;
+        plan.offsets.start = plan.local_start;
+    }
+
+    /// Makes a plan end before its first missing part, and reports the offsets up to `listed_end` as lost.
+    fn end_before_missing_part(&self, plan: &mut PartitionPlan, point: &RestorePoint, listed_end: Offset) {
+        let present_count = plan.parts.iter().take_while(|part| point.has_part(part)).count();
+        let dropped = plan.parts.split_off(present_count);
+        plan.offsets.end = plan.parts.last().map_or(plan.local_start, |last| last.offsets().end);
+
+        if plan.offsets.end < listed_end {
+            let cause = match dropped.first() {
+                Some(missing) => self.key(&missing.pack),
+                None => "a remote segment".to_owned(),
+            };
+            let reason = format!("{cause} is missing or truncated, so the log ends before it");
+            plan.losses.push(Loss { offsets: plan.offsets.end..listed_end, reason });
+        }
+    }
+
+    /// Gives a plan the manifest's intact remote segments, and reports the gaps between them as lost. Drops the parts
+    /// if no intact segment ends where they start.
     async fn plan_segments(&self, plan: &mut PartitionPlan, topic: &str, manifest: &LogManifest) -> Outcome<()> {
         let remote = plan.offsets.start..plan.local_start;
         let dir = partition_dir(&self.key_prefix, topic, plan.log);

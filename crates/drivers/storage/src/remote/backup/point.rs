@@ -13,6 +13,7 @@ use super::Backup;
 use super::catalog::{Catalog, Point, UsedIds};
 use super::change::Change;
 use super::entries::{Appender, Body, Head};
+use super::manifest::Part;
 use super::manifest::Segment;
 use super::packer::parse_name;
 use crate::remote::bucket::{Outcome, damaged};
@@ -108,6 +109,11 @@ impl RestorePoint {
     #[must_use]
     pub fn defaults(&self) -> BTreeMap<String, String> {
         self.catalog.metadata.as_ref().map(|metadata| metadata.defaults.clone()).unwrap_or_default()
+    }
+
+    /// Returns whether the store has the pack of `part`, with at least the part's bytes.
+    pub(super) fn has_part(&self, part: &Part) -> bool {
+        self.sizes.get(&*part.pack).is_some_and(|size_bytes| *size_bytes >= part.range().end)
     }
 
     /// Returns whether this point's cluster, or a restore point that has not expired by now, needs a segment.
@@ -218,15 +224,7 @@ impl Backup {
             let next = checkpoints.get(index + 1);
             points.push(*checkpoint);
 
-            let encloses = next.is_none_or(|next| {
-                // Without a clock step, the wall clock has advanced by as much as the catalog clock.
-                let elapsed_ms = next.clock_ms.saturating_sub(checkpoint.clock_ms).saturating_add(SKEW_MS);
-                let earliest_ms = checkpoint.wall_ms.min(next.wall_ms.saturating_sub(elapsed_ms));
-                let latest_ms = next.wall_ms.max(checkpoint.wall_ms.saturating_add(elapsed_ms));
-                (earliest_ms..=latest_ms).contains(&time.get())
-            });
-
-            if encloses {
+            if next.is_none_or(|next| may_enclose(*checkpoint, *next, time)) {
                 let end = next.map_or(last.saturating_add(1), |next| next.number);
                 let numbers: Vec<u64> = (checkpoint.number + 1..end).collect();
                 let mut point = *checkpoint;
@@ -240,6 +238,15 @@ impl Backup {
 
         select(&points, time.get())
     }
+}
+
+/// Returns whether an entry between two consecutive checkpoints may have the wall-clock time `time`.
+fn may_enclose(first: Point, next: Point, time: Timestamp) -> bool {
+    // Without a clock step, the wall clock has advanced by as much as the catalog clock.
+    let elapsed_ms = next.clock_ms.saturating_sub(first.clock_ms).saturating_add(SKEW_MS);
+    let earliest_ms = first.wall_ms.min(next.wall_ms.saturating_sub(elapsed_ms));
+    let latest_ms = next.wall_ms.max(first.wall_ms.saturating_add(elapsed_ms));
+    (earliest_ms..=latest_ms).contains(&time.get())
 }
 
 /// Returns the point after which the wall clock has passed `time_ms`.

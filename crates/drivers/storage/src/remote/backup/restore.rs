@@ -43,39 +43,12 @@ impl RemoteStorage {
         (leader_epoch, now): (LeaderEpoch, Timestamp),
         rewrite: &(dyn Fn(Bytes) -> Bytes + Sync),
     ) -> Outcome<RestoredLog> {
-        let PartitionPlan { log, local_start, ref epochs, .. } = *plan;
+        let log = plan.log;
         let start = plan.offsets.start;
-        let mut prefix = None;
-        if start < local_start
-            && let Some(anchor) = plan.lineage.from(Offset::new(local_start.get() - 1)).first()
-        {
-            prefix = Some(LogPrefix { epochs: epochs.clone(), ..self.load_prefix(&anchor.segment).await? });
-        }
+        let LogState { log_dir, log_end_offset: resumed_at, .. } = self.open_for_restore(plan, open).await?;
 
-        let logs = Arc::clone(&self.logs);
-        let known = epochs.clone();
-        let offsets = plan.offsets.clone();
-        let LogState { log_dir, log_end_offset: mut end, .. } = self
-            .blocking(move || {
-                let state = logs.open(&open)?;
-                let valid_end =
-                    known.first_difference(&state.derived.epochs(), &(start..state.log_end_offset.min(offsets.end)));
-                if valid_end > local_start
-                    && state.log_start_offset <= start
-                    && state.local_log_start_offset <= local_start
-                {
-                    return logs.truncate(log, valid_end);
-                }
-
-                match prefix {
-                    Some(prefix) => logs.restart(&LogRestart { log, log_start_offset: start, prefix }),
-                    None => logs.truncate_fully(log, start),
-                }
-            })
-            .await?;
-
+        let mut end = resumed_at;
         let mut loss = None;
-        let resumed_at = end;
         for part in plan.parts.iter().filter(|part| part.end > resumed_at.get()) {
             let key = backup.key(&part.pack);
             let Some(bytes) = backup.download_part(part).await? else {
@@ -84,42 +57,85 @@ impl RemoteStorage {
                 break;
             };
 
-            let mut missing = Vec::new();
-            for batch in batches(&bytes).flatten() {
-                let header = batch.header();
-                if header.next_offset() <= end {
-                    continue;
-                }
-
-                let epoch = header.leader_epoch.or_else(|| epochs.epoch_at(header.last_offset()));
-                let rewritten = rewrite(bytes.slice_ref(batch.bytes()));
-                let pending = PendingBatch::parse(rewritten, header.base_offset, epoch.unwrap_or(LeaderEpoch::new(0)));
-                missing.push(pending.ok_or_else(|| damaged(&key, "a batch is invalid"))?);
-            }
-
+            let batches =
+                batches_from(end, &bytes, plan, rewrite).ok_or_else(|| damaged(&key, "a batch is invalid"))?;
             let logs = Arc::clone(&self.logs);
-            end = self
-                .blocking(move || {
-                    // The log start offset may be inside the first batch.
-                    if let Some(first) = missing.first()
-                        && first.base_offset < end
-                    {
-                        if end == start {
-                            logs.truncate_fully(log, first.base_offset)?;
-                        } else {
-                            logs.truncate(log, first.base_offset)?;
-                        }
-                    }
-
-                    Ok(logs.append(&LogWrite { log, batches: missing, now })?.log_end_offset)
-                })
-                .await?;
+            end = self.blocking(move || append(&logs, &LogWrite { log, batches, now }, start..end)).await?;
         }
 
         let logs = Arc::clone(&self.logs);
-        self.blocking(move || Ok(RestoredLog { loss, ..finish(&logs, (log, log_dir), start..end, leader_epoch, now)? }))
-            .await
+        let restored = self.blocking(move || finish(&logs, (log, log_dir), start..end, leader_epoch, now)).await?;
+        Ok(RestoredLog { loss, ..restored })
     }
+
+    /// Opens the log, and keeps what an earlier call has restored of the same plan. If there is nothing to keep, the
+    /// log restarts after the plan's remote segments.
+    async fn open_for_restore(&self, plan: &PartitionPlan, open: LogOpen) -> Outcome<LogState> {
+        let PartitionPlan { log, local_start, .. } = *plan;
+        let Range { start, end } = plan.offsets;
+        let epochs = plan.epochs.clone();
+
+        let mut prefix = None;
+        if start < local_start
+            && let Some(anchor) = plan.lineage.from(Offset::new(local_start.get() - 1)).first()
+        {
+            prefix = Some(LogPrefix { epochs: epochs.clone(), ..self.load_prefix(&anchor.segment).await? });
+        }
+
+        let logs = Arc::clone(&self.logs);
+        self.blocking(move || {
+            let state = logs.open(&open)?;
+            let valid_end = epochs.first_difference(&state.derived.epochs(), &(start..state.log_end_offset.min(end)));
+            let has_front = state.log_start_offset <= start && state.local_log_start_offset <= local_start;
+            if has_front && valid_end > local_start {
+                return logs.truncate(log, valid_end);
+            }
+
+            match prefix {
+                Some(prefix) => logs.restart(&LogRestart { log, log_start_offset: start, prefix }),
+                None => logs.truncate_fully(log, start),
+            }
+        })
+        .await
+    }
+}
+
+/// Returns the rewritten batches of a part that end after offset `from`, or `None` if one is invalid.
+fn batches_from(
+    from: Offset,
+    part: &Bytes,
+    plan: &PartitionPlan,
+    rewrite: &(dyn Fn(Bytes) -> Bytes + Sync),
+) -> Option<Vec<PendingBatch>> {
+    let mut pending = Vec::new();
+    for batch in batches(part).flatten() {
+        let header = batch.header();
+        if header.next_offset() <= from {
+            continue;
+        }
+
+        let epoch = header.leader_epoch.or_else(|| plan.epochs.epoch_at(header.last_offset()));
+        let rewritten = rewrite(part.slice_ref(batch.bytes()));
+        pending.push(PendingBatch::parse(rewritten, header.base_offset, epoch.unwrap_or(LeaderEpoch::new(0)))?);
+    }
+
+    Some(pending)
+}
+
+/// Appends batches to a log that has the offsets `restored`. Returns the new log end offset.
+fn append(logs: &LogManager, write: &LogWrite, restored: Range<Offset>) -> Outcome<Offset> {
+    // The log start offset may be inside the first batch.
+    if let Some(first) = write.batches.first()
+        && first.base_offset < restored.end
+    {
+        if restored.start == restored.end {
+            logs.truncate_fully(write.log, first.base_offset)?;
+        } else {
+            logs.truncate(write.log, first.base_offset)?;
+        }
+    }
+
+    Ok(logs.append(write)?.log_end_offset)
 }
 
 /// Aborts the open transactions, which would hold back the last stable offset forever, and commits the log.

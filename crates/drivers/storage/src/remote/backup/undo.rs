@@ -6,6 +6,7 @@ use ottla_protocol::log::DeletedTopic;
 use ottla_protocol::remote::Completeness;
 
 use super::point::RestorePoint;
+use super::tombstone::{Sources, Tombstone};
 
 /// What the restore of a deleted topic needs besides its records.
 #[derive(Debug, Clone)]
@@ -47,26 +48,36 @@ impl RestorePoint {
         for (index, partition) in &tombstone.partitions {
             let completeness = self.catalog.completeness(tombstone, *index, partition);
             if let (Some(sources), Completeness::Complete) = (&partition.sources, &completeness) {
-                for (id, epoch) in &sources.open_producers {
-                    let producer = ProducerId::new(*id);
-                    match tombstone.marker_of(*id, *epoch) {
-                        Some(marker) if marker.is_commit => {
-                            _ = deletion.committed.insert((PartitionId::new(*index), producer))
-                        }
-                        Some(_) => {}
-                        None => _ = deletion.undecided.insert(producer),
-                    }
-                }
-
-                if let Some((leader, upload)) = sources.replicas.first()
-                    && !upload.is_done()
-                {
-                    deletion.absent_leaders.insert(NodeId::new(*leader));
-                }
+                deletion.add_complete_partition(PartitionId::new(*index), sources, tombstone);
             }
 
             deletion.partitions.push(completeness);
         }
+
         Some(deletion)
+    }
+}
+
+impl Deletion {
+    /// Notes how the open transactions of a complete partition have ended, and whether a follower had to upload it.
+    fn add_complete_partition(&mut self, partition: PartitionId, sources: &Sources, tombstone: &Tombstone) {
+        for (id, epoch) in &sources.open_producers {
+            let producer = ProducerId::new(*id);
+            match tombstone.marker_of(*id, *epoch) {
+                Some(marker) if marker.is_commit => {
+                    self.committed.insert((partition, producer));
+                }
+                Some(_aborted) => {}
+                None => {
+                    self.undecided.insert(producer);
+                }
+            }
+        }
+
+        if let Some((leader, upload)) = sources.replicas.first()
+            && !upload.is_done()
+        {
+            self.absent_leaders.insert(NodeId::new(*leader));
+        }
     }
 }

@@ -78,20 +78,35 @@ impl Backup {
             result.checked_bytes += item.size_bytes();
             on_progress(&result);
         }
+        result.errors = self.describe_failures(failed).await?;
+        Ok(result)
+    }
+
+    /// Returns the messages for those items that have failed their check and are still needed.
+    async fn describe_failures(&self, failed: Vec<(&Item, String)>) -> Result<Vec<String>, SelectError> {
         // A running cluster deletes the objects that expire meanwhile.
         let latest = self.load(At::Latest).await?;
-        failed.retain(|(item, _)| item.is_needed(&latest.catalog));
+
+        // Expire everything before the commit point in a copy, to see what the latest restore point needs.
         let mut current = self.load_commit_point(&latest).await?.catalog;
         current.floor = current.point.number;
         current.mark_checkpoint(current.point);
-        for (item, reason) in &mut failed {
-            if matches!(item, Item::Object(name, _) if current.objects.contains_key(name)) && !item.is_needed(&current)
-            {
+
+        let mut errors = Vec::new();
+        for (item, mut reason) in failed {
+            if !item.is_needed(&latest.catalog) {
+                continue;
+            }
+
+            let is_listed_object = matches!(item, Item::Object(name, _) if current.objects.contains_key(name));
+            if is_listed_object && !item.is_needed(&current) {
                 reason.push_str(". Only earlier restore points use it, until they expire or are purged");
             }
+            errors.push(reason);
         }
-        result.errors = failed.into_iter().map(|(_, reason)| reason).chain(latest.damage).collect();
-        Ok(result)
+
+        errors.extend(latest.damage);
+        Ok(errors)
     }
 
     async fn verify_item(&self, item: &Item) -> Outcome<()> {

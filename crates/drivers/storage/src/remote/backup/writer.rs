@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::StorageErrorKind;
+use ottla_protocol::remote::LogBackup;
 use ottla_protocol::remote::{
     BackupJob, BackupProgress, BackupRound, BackupStep, HistoryId, MetadataBackup, SegmentDeletion,
 };
@@ -16,12 +17,19 @@ use super::commit::Commit;
 use super::copy::Copier;
 use super::entries::{Appender, Body, Owner};
 use super::final_upload::Turn;
+use super::manifest::LogCopy;
 use super::packer::Packer;
 use crate::remote::RemoteStorage;
 use crate::remote::bucket::Outcome;
 use crate::remote::manifest::{partition_dir, stem};
 
-/// What a broker keeps between its jobs.
+/// What a broker keeps between its jobs. A round is one `Read` job, `Copy` jobs until nothing is left, and on one
+/// broker `Sweep` jobs.
+///
+/// # Invariants
+///
+/// - An entry refers only to objects whose upload has succeeded.
+/// - `unfinished` is dropped whenever the catalog is read from scratch, because its objects may be gone too.
 #[derive(Debug, Default)]
 pub(in crate::remote) struct Writer {
     appender: Appender,
@@ -30,7 +38,16 @@ pub(in crate::remote) struct Writer {
     unfinished: Option<Commit>,
 }
 
+/// The copy of a partition on which its leader has work to do.
+struct OutdatedCopy<'a> {
+    leader: &'a LogBackup,
+    old: Arc<LogCopy>,
+    /// What has been confirmed about `old`.
+    stamp: Option<Stamp>,
+}
+
 impl RemoteStorage {
+    /// Executes one step of a round.
     pub(in crate::remote) async fn back_up(&self, job: &BackupJob) -> Outcome<BackupProgress> {
         let backup = self.backup();
         let mut writer = self.writer.lock().await;
@@ -64,6 +81,7 @@ impl RemoteStorage {
         Ok(progress)
     }
 
+    /// Reads the new entries, or all if `audits`. After reading all of them, also compares them with the store.
     async fn read_catalog(&self, writer: &mut Writer, backup: &Backup, job: &BackupJob, audits: bool) -> Outcome<()> {
         if audits {
             writer.appender.reload(backup, job.history).await?;
@@ -81,6 +99,8 @@ impl RemoteStorage {
         Ok(())
     }
 
+    /// Uploads what the catalog lacks, appends the entry that commits it, and then a checkpoint if one is due.
+    /// Continues the work of a failed job instead, if there is any.
     async fn copy(
         &self,
         writer: &mut Writer,
@@ -105,17 +125,7 @@ impl RemoteStorage {
         writer.appender.append(backup, Some(job.now), &|catalog| commit.changes(catalog).map(Body::Changes)).await?;
 
         let commit = writer.unfinished.take().expect("the commit has just been stored");
-        let checkpoint = |catalog: &Catalog| {
-            if !catalog.is_checkpoint_due(round.retention_ms) {
-                return None;
-            }
-
-            let mut catalog = catalog.clone();
-            catalog.raise_floor(round.retention_ms);
-            Some(Body::Checkpoint(Box::new(catalog)))
-        };
-
-        writer.appender.append(backup, None, &checkpoint).await?;
+        writer.appender.append(backup, None, &|catalog| checkpoint_if_due(catalog, round.retention_ms)).await?;
         Ok(commit)
     }
 
@@ -131,23 +141,14 @@ impl RemoteStorage {
         let broker = self.config.node_id;
         let packer = Packer::new(broker, catalog.point.number, job.id, self.config.chunk_bytes, max_bytes);
         let mut copier = self.copier(catalog, findings, job, round, packer);
-        let snapshot = round.metadata.as_ref().and_then(|it| add_snapshot(it, catalog, findings, &mut copier.packer));
-        let is_metadata_newer = catalog.metadata.as_ref().is_none_or(|it| it.end_offset < round.metadata_end.get());
-        let mut has_garbage = is_metadata_newer;
-        let mut work = Vec::new();
-        for leader in &round.logs {
-            let known = catalog.log(leader.log);
-            let old = known.map(|log| Arc::clone(&log.copy)).unwrap_or_default();
+        let snapshot = match &round.metadata {
+            Some(metadata) => add_snapshot(metadata, catalog, findings, &mut copier.packer),
+            None => None,
+        };
 
-            let is_deleted = known.is_none() && !is_metadata_newer;
-            let is_deposed = old.leader_epoch().is_some_and(|epoch| epoch > leader.leader_epoch);
-            if !is_deleted && !is_deposed && copier.has_work(leader, &old) {
-                has_garbage |= copier.has_garbage(leader, &old);
-                work.push((leader, old, known.and_then(|log| log.stamp)));
-            }
-        }
-        // A large backlog must not delay the other partitions.
-        work.sort_by_key(|(it, old, _)| (old.rewrite.is_some(), it.offsets.end.get() - old.current.copied_end().get()));
+        let outdated = outdated_copies(catalog, round, &copier);
+        let has_garbage =
+            catalog.is_behind(round) || outdated.iter().any(|copy| copier.has_garbage(copy.leader, &copy.old));
 
         // Neither the deleted partitions nor the others may take all of the space.
         let mut errors = Vec::new();
@@ -156,7 +157,7 @@ impl RemoteStorage {
         copier.packer.add_space(withheld_bytes);
 
         let mut copies = OrdMap::new();
-        for (leader, old, stamp) in work {
+        for OutdatedCopy { leader, old, stamp } in outdated {
             if copier.packer.is_full() {
                 break;
             }
@@ -168,6 +169,7 @@ impl RemoteStorage {
                 Err(error) => errors.push(error),
             }
         }
+
         // Each change can leave other packs partly unused, so a purge ends only with a job that finds none.
         let is_purge_open = copier.is_purging && has_garbage;
         let has_more = (copier.packer.is_full() || is_purge_open) && (!copies.is_empty() || snapshot.is_some());
@@ -191,6 +193,7 @@ impl RemoteStorage {
         })
     }
 
+    /// Prepares the work on the round's partitions, and selects the packs whose parts have to move.
     fn copier(
         &self,
         catalog: &Catalog,
@@ -200,14 +203,13 @@ impl RemoteStorage {
         packer: Packer,
     ) -> Copier<'_> {
         let purge = round.requests.purge;
-        let led = || round.logs.iter().filter_map(|leader| catalog.log(leader.log));
-        let is_before_purge = |stamp: Option<Stamp>| stamp.map_or(0, |stamp| stamp.purge) < purge;
-        let is_purging = led().any(|log| is_before_purge(log.stamp));
+        let led_logs = round.logs.iter().filter_map(|leader| catalog.log(leader.log));
+        let is_purging = led_logs.clone().any(|log| log.stamp.map_or(0, |stamp| stamp.purge) < purge);
 
         let mut retired: OrdSet<_> = findings.lost.iter().chain(&findings.sparse).cloned().collect();
         if is_purging {
             // The parts of other leaders count as unused, because they may be about to delete them.
-            retired.extend(packs_below(100, catalog, led()));
+            retired.extend(packs_below(100, catalog, led_logs));
         }
 
         Copier { storage: self, packer, now: job.now, retired, purge, is_purging, truncated: Vec::new() }
@@ -244,9 +246,44 @@ impl RemoteStorage {
 
         drop(writer);
         backup.delete_segments(stems.into_iter().collect(), job.history).await?;
-        job.segments.iter().for_each(|segment| self.cache.evict(segment.id));
+        for segment in &job.segments {
+            self.cache.evict(segment.id);
+        }
         Ok(())
     }
+}
+
+/// Returns the copies that the round has to update, in the order in which it does so.
+fn outdated_copies<'a>(catalog: &Catalog, round: &'a BackupRound, copier: &Copier<'_>) -> Vec<OutdatedCopy<'a>> {
+    let mut outdated = Vec::new();
+    for leader in &round.logs {
+        let known = catalog.log(leader.log);
+        let old = known.map(|log| Arc::clone(&log.copy)).unwrap_or_default();
+
+        let is_deleted = known.is_none() && !catalog.is_behind(round);
+        let is_deposed = old.leader_epoch().is_some_and(|epoch| epoch > leader.leader_epoch);
+        if !is_deleted && !is_deposed && copier.has_work(leader, &old) {
+            outdated.push(OutdatedCopy { leader, old, stamp: known.and_then(|log| log.stamp) });
+        }
+    }
+
+    // A rewrite or a large backlog must not delay the other partitions.
+    outdated.sort_by_key(|OutdatedCopy { leader, old, .. }| {
+        let backlog = leader.offsets.end.get() - old.current.copied_end().get();
+        (old.rewrite.is_some(), backlog)
+    });
+    outdated
+}
+
+/// Returns a checkpoint without the expired restore points, if one is due.
+fn checkpoint_if_due(catalog: &Catalog, retention_ms: i64) -> Option<Body> {
+    if !catalog.is_checkpoint_due(retention_ms) {
+        return None;
+    }
+
+    let mut catalog = catalog.clone();
+    catalog.raise_floor(retention_ms);
+    Some(Body::Checkpoint(Box::new(catalog)))
 }
 
 /// Returns the object with the metadata, unless the catalog's is as recent. Uploads no snapshot twice.
