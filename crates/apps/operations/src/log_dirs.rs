@@ -69,7 +69,9 @@ pub async fn cordon(admin: &Admin, broker: i32, path: &str, is_cordoned: bool) -
         cordoned.clear();
     }
 
-    cordoned.extend(is_cordoned.then_some(entry));
+    if is_cordoned {
+        cordoned.push(entry);
+    }
     let value = (!cordoned.is_empty()).then(|| cordoned.join(","));
     admin.alter_configs(&resource, &[(CORDONED.to_owned(), value)]).await
 }

@@ -104,7 +104,9 @@ pub fn read_cluster(
         let mut controller_ids = BTreeSet::new();
         for (id, other) in listed {
             controller_ids.insert(id);
-            controllers.extend((!controllers.contains(&other)).then_some(other));
+            if !controllers.contains(&other) {
+                controllers.push(other);
+            }
         }
         return Ok(Cluster { id, controllers, controller_ids, brokers: [].into(), node_ids: None, is_remote: false });
     }

@@ -182,7 +182,9 @@ async fn follow(cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> 
 
             copied_bytes += copy_bytes.unwrap_or(0).min(dir_move.size_bytes);
             running += usize::from(is_elsewhere && copy_bytes.is_some());
-            failed.extend((is_elsewhere && copy_bytes.is_none()).then_some(name));
+            if is_elsewhere && copy_bytes.is_none() {
+                failed.push(name);
+            }
         }
 
         if running == 0 && failed.is_empty() {

@@ -89,7 +89,9 @@ async fn update(
             return Err(error.hint(format!("use `ottla cluster features {verb}`")));
         }
 
-        updates.extend((level != current).then_some(FeatureUpdate { feature, level, is_downgrade }));
+        if level != current {
+            updates.push(FeatureUpdate { feature, level, is_downgrade });
+        }
     }
 
     let before = |it: &FeatureUpdate| features[&it.feature].level;

@@ -146,7 +146,9 @@ impl Encoding {
 /// Writes `key=value` pairs, separated by commas. A header without a value has no equals sign.
 fn write_headers(record: &ConsumerRecord, formats: &HeaderFormats, encoding: Encoding, out: &mut Vec<u8>) {
     for (index, header) in record.headers.iter().enumerate() {
-        out.extend((index > 0).then_some(b','));
+        if index > 0 {
+            out.push(b',');
+        }
         Encoding::Printable.write(&header.key, out);
 
         if let Some(value) = &header.value {

@@ -64,7 +64,9 @@ impl ClusterSnapshot {
 
         let mut snapshot = Self { metadata, quorum, lag: Some(lag), ..Self::default() };
         for (broker, status) in brokers.join_all().await {
-            snapshot.reachable.extend(status.is_reachable.then_some(broker));
+            if status.is_reachable {
+                snapshot.reachable.insert(broker);
+            }
             snapshot.offsets.extend(status.offsets);
         }
 

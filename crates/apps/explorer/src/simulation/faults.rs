@@ -142,7 +142,9 @@ impl Simulation {
 
             match (self.machine(&id), &id) {
                 (Some(machine), _) if self.is_running(&id) => {
-                    self.restarts.extend(is_stopping.then_some(machine));
+                    if is_stopping {
+                        self.restarts.insert(machine);
+                    }
                     self.sim.thaw(machine);
                 }
                 (Some(machine), _) => self.boot(machine),

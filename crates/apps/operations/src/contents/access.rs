@@ -20,6 +20,9 @@ use crate::failure::{Failure, Rejection};
 use crate::quotas::parse_limit;
 use crate::text::abbreviate;
 
+/// What the diff shows in place of a password.
+const HIDDEN: &str = "(hidden)";
+
 /// What to do with the password of a user that exists. The cluster does not reveal even its hash.
 #[allow(missing_debug_implementations, reason = "the properties can include a password")]
 pub enum Passwords {
@@ -102,7 +105,7 @@ impl Plan<'_> {
                     }
 
                     self.risks.push(format!("the clients of {name} can log in only with the declared password"));
-                    self.show("user", name, Some("password"), [(); 2].map(|()| Some("(hidden)".to_owned())));
+                    self.show("user", name, Some("password"), [Some(HIDDEN.to_owned()), Some(HIDDEN.to_owned())]);
                     (current.credentials.clone(), password)
                 }
             };
@@ -178,7 +181,9 @@ impl Plan<'_> {
             for (name, limit) in &quota.limits {
                 let (key, value) = parse_limit(name, &limit.0).map_err(|why| self.invalid(limit.line, why))?;
                 extra.set(entity.clone(), key.name(), None);
-                values.extend((current.get(&entity, key.name()) != Some(value)).then_some((key, Some(value))));
+                if current.get(&entity, key.name()) != Some(value) {
+                    values.push((key, Some(value)));
+                }
             }
 
             changes.push((quota.line, entity, values));

@@ -281,7 +281,9 @@ pub fn unexpected_response() -> Error {
 
 fn query(parameters: &[&str], normalize: Normalize) -> String {
     let mut parameters = parameters.to_vec();
-    parameters.extend((normalize == Normalize::Yes).then_some("normalize=true"));
+    if normalize == Normalize::Yes {
+        parameters.push("normalize=true");
+    }
     if parameters.is_empty() { String::new() } else { format!("?{}", parameters.join("&")) }
 }
 

@@ -48,10 +48,18 @@ impl PlanOptions<'_> {
 
     fn required(self) -> Vec<Feature> {
         let mut required = self.with.to_vec();
-        required.extend(self.transactions.then_some(Feature::Transactions));
-        required.extend(self.share_group.then_some(Feature::ShareGroup));
-        required.extend(self.tiering.then_some(Feature::Tiering));
-        required.extend(self.self_healing.then_some(Feature::SelfHealing));
+        if self.transactions {
+            required.push(Feature::Transactions);
+        }
+        if self.share_group {
+            required.push(Feature::ShareGroup);
+        }
+        if self.tiering {
+            required.push(Feature::Tiering);
+        }
+        if self.self_healing {
+            required.push(Feature::SelfHealing);
+        }
         required
     }
 }

@@ -130,7 +130,9 @@ impl LogDirs {
     /// Takes a directory offline until the node restarts. Returns whether it was online.
     pub(super) fn fail(&mut self, log_dir: Uuid) -> bool {
         let was_online = self.online.remove(&log_dir);
-        self.failed.extend(was_online.then_some(log_dir));
+        if was_online {
+            self.failed.push(log_dir);
+        }
         was_online
     }
 

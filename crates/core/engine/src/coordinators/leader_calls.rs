@@ -114,7 +114,9 @@ impl<T: CallItem> LeaderCalls<T> {
                 }
 
                 self.busy.insert(node, calls);
-                self.queued.extend((!queue.is_empty()).then_some((node, queue)));
+                if !queue.is_empty() {
+                    self.queued.insert(node, queue);
+                }
             } else {
                 leaderless.extend(queue);
             }

@@ -70,12 +70,18 @@ impl Requests {
                 *stage = Stage::Deciding;
                 cx.effects.push(Effect::Run(Job(Task::Decide(id, Arc::downgrade(handler)))));
             }
-            _ => cx.effects.extend(self.remove(id).then_some(Effect::CaughtUp(id, Ok(())))),
+            _ => {
+                if self.remove(id) {
+                    cx.effects.push(Effect::CaughtUp(id, Ok(())));
+                }
+            }
         }
     }
 
     pub(super) fn respond(&mut self, id: RequestId, response: Response, cx: &mut Context<'_>) {
-        cx.effects.extend(self.remove(id).then_some(Effect::Respond(id, response)));
+        if self.remove(id) {
+            cx.effects.push(Effect::Respond(id, response));
+        }
     }
 
     pub(super) fn fail(&mut self, id: RequestId, code: u32, message: String, cx: &mut Context<'_>) {

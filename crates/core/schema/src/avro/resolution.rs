@@ -99,7 +99,9 @@ impl<'a> Rules<'a> {
             }
             (&Kind::Fixed(reader), &Kind::Fixed(writer)) => {
                 found.violations.extend(self.check_name(pair));
-                found.violations.extend((reader != writer).then_some(Violation::FixedSize { reader, writer }));
+                if reader != writer {
+                    found.violations.push(Violation::FixedSize { reader, writer });
+                }
             }
             _ => found.violations.push(Violation::Type),
         }

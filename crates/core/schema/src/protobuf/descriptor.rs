@@ -90,8 +90,12 @@ fn retain_imports(file: &mut FileDescriptorProto, mut available: BTreeSet<&str>)
     let weak: BTreeSet<_> = std::mem::take(&mut file.weak_dependency).into_iter().collect();
     let imports = (0_i32..).zip(std::mem::take(&mut file.dependency));
     for (new_index, (old_index, path)) in (0_i32..).zip(imports.filter(|(_, path)| available.remove(path.as_str()))) {
-        file.public_dependency.extend(public.contains(&old_index).then_some(new_index));
-        file.weak_dependency.extend(weak.contains(&old_index).then_some(new_index));
+        if public.contains(&old_index) {
+            file.public_dependency.push(new_index);
+        }
+        if weak.contains(&old_index) {
+            file.weak_dependency.push(new_index);
+        }
         file.dependency.push(path);
     }
 }

@@ -165,7 +165,9 @@ impl<M: Machine> Task<M> {
 
             let Poll::Ready(result) = poll else { return true };
             reports.extend(result.err().map(Report::Failed));
-            reports.extend(connection.has_unwritten_records().then_some(Report::DroppedRecords));
+            if connection.has_unwritten_records() {
+                reports.push(Report::DroppedRecords);
+            }
             reports.push(Report::Input(Input::Closed { connection: id }));
             false
         });

@@ -77,7 +77,11 @@ impl<'a> Deliveries<'a> {
                         let mut earlier = records.get_mut(&offset).into_iter().flatten();
                         match earlier.rfind(|it| it.op.server == op.server && it.op.completed < op.invoked) {
                             Some(last) if last.member == &**member => last.acknowledgements.push((op, verdict)),
-                            _ => all.strays.extend((op.outcome == Outcome::Ok).then_some((op, offset))),
+                            _ => {
+                                if op.outcome == Outcome::Ok {
+                                    all.strays.push((op, offset));
+                                }
+                            }
                         }
                     }
                 }

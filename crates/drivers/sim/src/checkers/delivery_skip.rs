@@ -32,7 +32,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut read_committed_groups = OrdSet::new();
     for (op, tp, _, response) in history.polls() {
         if let Some(group) = groups.get(&op.process) {
-            read_committed_groups.extend(response.is_read_committed.then_some(*group));
+            if response.is_read_committed {
+                read_committed_groups.insert(*group);
+            }
             delivered.entry((*group, tp)).or_default().extend(response.records.iter().map(|record| record.offset));
         }
     }

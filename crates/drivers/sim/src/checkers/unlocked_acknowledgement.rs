@@ -18,7 +18,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let mut locked_at = Some(delivery.op.completed);
             for (op, verdict) in &delivery.acknowledgements {
                 let is_held = locked_at.is_some_and(|at| op.invoked <= at + rules.lock_ms * 1000 + EXPIRED_WITHIN_US);
-                unlocked.extend((op.outcome == Outcome::Ok && !is_held).then_some((*op, offset)));
+                if op.outcome == Outcome::Ok && !is_held {
+                    unlocked.push((*op, offset));
+                }
 
                 match verdict {
                     Verdict::Renew => locked_at = locked_at.map(|_| op.completed),

@@ -182,7 +182,9 @@ fn leadership_of(machine: &Machine, served: &Served<'_>) -> Option<Leadership> {
 fn served(body: &ResponseBody) -> Vec<Served<'_>> {
     let mut all = Vec::new();
     let mut add = |topic, id, partition, code, acknowledged| {
-        all.extend((code == 0).then_some(Served { topic, id, partition, acknowledged }));
+        if code == 0 {
+            all.push(Served { topic, id, partition, acknowledged });
+        }
     };
     match body {
         ResponseBody::Produce(respond) => {

@@ -86,7 +86,9 @@ impl Simulation {
         let mut finished = Vec::new();
         for topic in response.groups.iter().flat_map(|group| &group.topics) {
             for partition in topic.partitions.iter().filter(|it| it.error_code == 0) {
-                finished.extend((partition.lag == 0).then_some((topic.topic_id, partition.partition_index)));
+                if partition.lag == 0 {
+                    finished.push((topic.topic_id, partition.partition_index));
+                }
 
                 let tp = Tp {
                     topic: Arc::from(&*topic.topic_name),

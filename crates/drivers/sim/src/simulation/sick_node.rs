@@ -224,8 +224,12 @@ impl Simulation {
                 for other in
                     (0..self.machines.len()).filter(|other| *other != at && peer.is_none_or(|peer| peer == *other))
                 {
-                    links.extend(outgoing.then_some((Host::Machine(at), Host::Machine(other))));
-                    links.extend(incoming.then_some((Host::Machine(other), Host::Machine(at))));
+                    if outgoing {
+                        links.push((Host::Machine(at), Host::Machine(other)));
+                    }
+                    if incoming {
+                        links.push((Host::Machine(other), Host::Machine(at)));
+                    }
                 }
 
                 self.apply_network_fault(at, &links, Fault::Blocked, until);

@@ -46,7 +46,9 @@ impl Listing {
                 Some((_, FileKind::ProducerSnapshot, "")) => {}
                 Some((base, kind, "")) => {
                     listing.indexed.insert(base);
-                    listing.marked.extend((kind == FileKind::DamageMarker).then_some(base));
+                    if kind == FileKind::DamageMarker {
+                        listing.marked.insert(base);
+                    }
                 }
                 Some((base, _, DELETED)) if entry.name != bounds::SENTINEL => {
                     listing.last_deleted = Some(base);

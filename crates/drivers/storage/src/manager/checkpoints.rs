@@ -63,7 +63,9 @@ impl Checkpoints {
             offsets.retain(|(topic, partition), _| {
                 let dir = names::partition_dir(topic, *partition);
                 let is_kept = exists(&dir);
-                removed.extend((!is_kept).then_some(dir));
+                if !is_kept {
+                    removed.insert(dir);
+                }
                 is_kept
             });
 

@@ -154,10 +154,22 @@ impl Moves {
 
         let is_online = replicas.get(log).is_some_and(Replica::is_online);
         match dir_move.phase {
-            Phase::Assigning | Phase::Reverting => self.unreported.extend((dir_move.phase != previous).then_some(log)),
+            Phase::Assigning | Phase::Reverting => {
+                if dir_move.phase != previous {
+                    self.unreported.push(log);
+                }
+            }
             Phase::Discarding => self.urgent.extend([log]),
-            Phase::Creating => self.urgent.extend(is_online.then_some(log)),
-            Phase::Copying | Phase::Assigned => self.ready.extend(is_online.then_some(log)),
+            Phase::Creating => {
+                if is_online {
+                    self.urgent.insert(log);
+                }
+            }
+            Phase::Copying | Phase::Assigned => {
+                if is_online {
+                    self.ready.insert(log);
+                }
+            }
         }
     }
 

@@ -245,9 +245,9 @@ impl Shares {
 
         let writer = Writer::new(leader_epoch, state, read_at);
         let mut partition = SharePartition::new(replica.name.clone(), window, writer, jitter);
-        partition
-            .changes
-            .extend((end_offset > log_end_offset).then_some(ShareChange::Ahead { end_offset, log_end_offset }));
+        if end_offset > log_end_offset {
+            partition.changes.push(ShareChange::Ahead { end_offset, log_end_offset });
+        }
         entry.phase = Phase::Active(load, Box::new(partition));
         self.ready.extend(&entry.waiting);
         self.missing_state.remove(key);

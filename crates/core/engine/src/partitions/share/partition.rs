@@ -88,7 +88,9 @@ impl SharePartition {
             self.window.normalize();
         }
 
-        self.changes.extend((records > 0).then_some(ShareChange::Deleted { log_start_offset, records }));
+        if records > 0 {
+            self.changes.push(ShareChange::Deleted { log_start_offset, records });
+        }
         records > 0
     }
 

@@ -233,7 +233,9 @@ impl Shares {
 
         if let Some(log_start_offset) = write.copies_from {
             let records = write.offsets.partition_point(|offset| *offset < log_start_offset) as u64;
-            partition.changes.extend((records > 0).then_some(ShareChange::Deleted { log_start_offset, records }));
+            if records > 0 {
+                partition.changes.push(ShareChange::Deleted { log_start_offset, records });
+            }
         }
 
         if let Some(&first_offset) = write.omitted.first() {
