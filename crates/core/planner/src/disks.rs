@@ -35,7 +35,7 @@ fn relieve_disk(draft: &mut Draft<'_>, source: usize, disk: &Disk) {
     }
 
     let mut excess_bytes = disk.bytes_above(disk_goal_percent(draft.max_disk_percent)) - leaving_bytes;
-    staying.retain(|it| draft.is_free(*it) && size(it) >= MIN_BYTES);
+    staying.retain(|it| draft.may_move_optionally(*it) && size(it) >= MIN_BYTES);
     staying.sort_by_key(size);
 
     while excess_bytes > 0 && !staying.is_empty() {

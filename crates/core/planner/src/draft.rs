@@ -41,7 +41,8 @@ pub(crate) struct Broker {
     /// Whether it is neither down nor stalled.
     pub(crate) is_up: bool,
     pub(crate) accepts_replicas: bool,
-    pub(crate) is_last_resort: bool,
+    /// Whether the broker may get a replica that a partition cannot do without, even if it accepts no others.
+    pub(crate) accepts_required_replicas: bool,
     /// The sum of the weights of its replicas, by class.
     pub(crate) load: [u64; 2],
     /// The size of its replicas of both classes.
@@ -156,7 +157,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns whether an optional goal may move the partition. One that lacks a replica is not put at further risk.
-    pub(crate) fn is_free(&self, partition: usize) -> bool {
+    pub(crate) fn may_move_optionally(&self, partition: usize) -> bool {
         let placement = self.placement(partition);
         placement.mobility == Mobility::Free
             && !placement.has_offline_replica
@@ -191,8 +192,8 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns whether the broker could have a replica that the partition needs, if it has the space.
-    fn is_last_resort(&self, partition: usize, broker: usize) -> bool {
-        self.brokers[broker].is_last_resort && !self.replicas(partition).contains(&broker)
+    fn can_take_required_replica(&self, partition: usize, broker: usize) -> bool {
+        self.brokers[broker].accepts_required_replicas && !self.replicas(partition).contains(&broker)
     }
 
     /// Returns whether the broker could have a replica of the partition, if it has the space.
@@ -210,7 +211,7 @@ impl<'a> Draft<'a> {
     pub(crate) fn best_target(&self, partition: usize, source: Option<usize>, urgency: Urgency) -> Option<usize> {
         let allowed = (0..self.brokers.len()).filter(|&broker| match urgency {
             Urgency::Optional => self.is_candidate(partition, broker),
-            Urgency::Required => self.is_last_resort(partition, broker),
+            Urgency::Required => self.can_take_required_replica(partition, broker),
         });
 
         allowed
@@ -236,7 +237,7 @@ impl<'a> Draft<'a> {
         if self.placement(partition).mobility == Mobility::Pinned {
             return Err(Obstacle::Pinned);
         }
-        if !(0..self.brokers.len()).any(|it| self.is_last_resort(partition, it)) {
+        if !(0..self.brokers.len()).any(|it| self.can_take_required_replica(partition, it)) {
             return Err(Obstacle::NoBroker);
         }
         self.best_target(partition, source, Urgency::Required).ok_or(Obstacle::NoSpace)
@@ -360,7 +361,7 @@ fn brokers_of(layout: &Layout, max_disk_percent: Option<u8>) -> Vec<Broker> {
             rack,
             is_up: !broker.status.condition.is_outage(),
             accepts_replicas: broker.accepts_replicas(),
-            is_last_resort: broker.is_last_resort(),
+            accepts_required_replicas: broker.is_last_resort(),
             capacity_bytes: [optional, required],
             disks,
             ..Broker::default()

@@ -14,7 +14,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
     for (id, reason) in brokers {
         let Some(source) = draft.index_of(*id) else { continue };
         draft.brokers[source].accepts_replicas = false;
-        draft.brokers[source].is_last_resort = false;
+        draft.brokers[source].accepts_required_replicas = false;
         replicas.extend(draft.hosted(source).map(|partition| (partition, source, *reason)));
     }
 
@@ -29,7 +29,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
             Ok(target) => {
                 draft.replace(partition, source, target, reason);
                 if draft.replicas(partition)[0] == target {
-                    choose_leader(draft, partition, brokers);
+                    prefer_least_leading(draft, partition, brokers);
                 }
             }
             Err(obstacle) => blocked.push(Blocked { partition, broker: draft.brokers[source].id, obstacle }),
@@ -40,7 +40,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
 }
 
 /// Gives a partition that has lost its preferred leader to the replica whose broker leads the fewest.
-fn choose_leader(draft: &mut Draft<'_>, partition: usize, evacuated: &OrdMap<i32, Reason>) {
+fn prefer_least_leading(draft: &mut Draft<'_>, partition: usize, evacuated: &OrdMap<i32, Reason>) {
     let replicas = draft.replicas(partition);
     let stays = |it: &usize| draft.brokers[*it].is_up && !evacuated.contains_key(&draft.brokers[*it].id);
 

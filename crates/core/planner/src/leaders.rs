@@ -47,7 +47,7 @@ fn hand_to_follower(draft: &mut Draft<'_>, partition: usize, mean: usize) {
 
 /// Returns the followers that could become the partition's preferred leader.
 fn successors<'a>(draft: &'a Draft<'_>, partition: usize) -> impl Iterator<Item = usize> + 'a {
-    let followers = if draft.is_free(partition) { &draft.replicas(partition)[1..] } else { &[] };
+    let followers = if draft.may_move_optionally(partition) { &draft.replicas(partition)[1..] } else { &[] };
     followers.iter().copied().filter(|it| draft.brokers[*it].accepts_replicas)
 }
 

@@ -19,22 +19,28 @@ pub(crate) fn repair(draft: &mut Draft<'_>) {
     }
 }
 
-/// Returns the source and the target of a move that spreads the partition more evenly.
+/// Returns the source and the target of a move that spreads the partition more evenly. `one_per_rack` has one broker
+/// of each rack that accepts replicas. A partition that is being moved, or lacks a replica, is left alone.
 fn find_move(draft: &Draft<'_>, partition: usize, one_per_rack: &[usize]) -> Option<(usize, usize)> {
-    // The source shares its rack with the most other replicas. Among equals, the more loaded broker gives up its
-    // replica.
-    let (class, _) = draft.class_and_weight(partition);
-    let neighbors = |broker| draft.rack_count(partition, broker, broker);
-    let replicas = draft.replicas(partition).iter().copied();
-    let source = replicas.max_by_key(|&broker| (neighbors(broker), draft.brokers[broker].load[class as usize]))?;
-
-    let is_better = |target: &usize| draft.rack_count(partition, *target, source) < neighbors(source);
-
-    // Most partitions are in order, which the racks alone show.
-    if !draft.is_free(partition) || !one_per_rack.iter().any(is_better) {
+    if !draft.may_move_optionally(partition) {
         return None;
     }
 
-    let target = draft.best_target(partition, Some(source), Urgency::Optional).filter(is_better)?;
+    // The source shares its rack with the most other replicas. Among equals, the more loaded broker gives up its
+    // replica.
+    let (class, _) = draft.class_and_weight(partition);
+    let other_replicas_in_rack = |broker| draft.rack_count(partition, broker, broker);
+    let replicas = draft.replicas(partition).iter().copied();
+    let source =
+        replicas.max_by_key(|&broker| (other_replicas_in_rack(broker), draft.brokers[broker].load[class as usize]))?;
+
+    // Skip the search over all brokers if no rack is less crowded, which is the usual case.
+    let is_less_crowded =
+        |target: &usize| draft.rack_count(partition, *target, source) < other_replicas_in_rack(source);
+    if !one_per_rack.iter().any(is_less_crowded) {
+        return None;
+    }
+
+    let target = draft.best_target(partition, Some(source), Urgency::Optional).filter(is_less_crowded)?;
     Some((source, target))
 }

@@ -197,7 +197,7 @@ const fn ceiling_bytes(share_bytes: u64) -> u64 {
 fn may_move(draft: &Draft<'_>, partition: usize, source: usize, target: usize) -> bool {
     draft.is_candidate(partition, target)
         && draft.keeps_racks(partition, source, target)
-        && draft.is_free(partition)
+        && draft.may_move_optionally(partition)
         && draft.has_space(partition, target, Urgency::Optional)
 }
 
@@ -233,14 +233,14 @@ impl MoveCost {
         let (_, weight) = draft.class_and_weight(partition);
 
         let is_leader = draft.replicas(partition)[0] == source;
-        let should_lead = to.leaders + 1 < from.leaders;
+        let target_needs_leaders = to.leaders + 1 < from.leaders;
 
         Self {
             needs_copy: draft.is_original(partition, source),
             overshoot: weight.saturating_sub(ideal_weight),
             traffic: traffic_effect(placement.bytes_per_second, from.bytes_per_second, to.bytes_per_second),
             topic_imbalance: draft.topic_count(partition, target) - draft.topic_count(partition, source),
-            is_wrong_role: is_leader != should_lead,
+            is_wrong_role: is_leader != target_needs_leaders,
             size_bytes: placement.known_bytes(),
         }
     }

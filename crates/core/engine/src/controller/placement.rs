@@ -51,7 +51,8 @@ impl Controller {
             }
         }
 
-        // Like a fenced broker, one that is not among the best gets replicas only where the others are too few.
+        // The lowest rank is the best. Like a fenced broker, one with a worse rank is avoided: it never leads, and it
+        // follows only where its rack has no other broker left.
         let best_rank = usable.iter().map(|(.., status)| status.leader_rank()).min();
         let mut candidates = Vec::new();
         for (node, broker, status) in usable {

@@ -15,7 +15,8 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Returns `OFFSET_OUT_OF_RANGE` if the offset is outside this log, or the epoch is later than any in this log.
+    /// Returns `OFFSET_OUT_OF_RANGE` if the epoch is later than any in this log, or if the offset is outside this log.
+    /// However, if a leader is given an epoch, it reports an offset beyond its end as a divergence.
     pub(crate) fn check_fetch_position(
         &self,
         last_epoch: Option<LeaderEpoch>,

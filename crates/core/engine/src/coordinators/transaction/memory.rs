@@ -78,7 +78,7 @@ impl TransactionCoordinator {
 
 impl Transactions<'_> {
     /// Updates the memory charge of an id, and whether it is disposable. Must be called when its committed state has
-    /// changed, and when a write of it was discarded.
+    /// changed, and when a write of it was discarded, because `reclaim` releases the charge before its write commits.
     pub(super) fn charge(&mut self, id: &Arc<str>) {
         let entry = self.state.entries.get_mut(id).expect("the caller has looked the id up");
 
@@ -91,14 +91,16 @@ impl Transactions<'_> {
         }
         self.shared.memory.charge(self.log, &mut entry.charged_bytes, bytes);
 
-        if let Some(updated_at) = entry.disposable_since.take() {
-            self.shared.disposable.remove(id, updated_at);
+        if let Some(since) = entry.disposable_since.take() {
+            self.shared.disposable.remove(id, since);
         }
         if entry.is_disposable()
             && let Some(transaction) = &entry.committed
         {
             let disposable = &mut self.shared.disposable;
             let updated_at = transaction.updated_at;
+            // A new change must sort after the earlier ones even if the clock has gone back. A loaded one keeps its
+            // time.
             let since = if self.state.is_loaded { disposable.time_of_change(updated_at) } else { updated_at };
             entry.disposable_since = Some(since);
             disposable.insert(id, since);

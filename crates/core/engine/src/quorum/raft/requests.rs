@@ -255,6 +255,7 @@ impl Raft {
         self.responses.push((request, messages::build_end_epoch_response(code, &self.leader_and_epoch).into()));
     }
 
+    /// Adopts the epoch of an EndQuorumEpoch request, and prepares to succeed the leader that has resigned.
     fn accept_resignation(
         &mut self,
         now: Now,
@@ -266,6 +267,8 @@ impl Raft {
 
         let leader = reported.leader;
         self.maybe_transition(now, reported, effects);
+
+        // The report may have been ignored. Only the resignation of this member's leader starts an election.
         if self.leader_and_epoch.leader == leader {
             self.schedule_successor_election(now, &candidates);
         }

@@ -85,10 +85,14 @@ impl RaftSetup {
         };
 
         let quorum = &config.quorum;
-        // A controller that is configured as the only voter bootstraps a standalone quorum, with the voter set in its
-        // log.
-        let is_standalone = config.is_controller && quorum.voters.len() == 1;
-        let voters: &[_] = if is_standalone { &[] } else { &quorum.voters };
+
+        // If a controller has only one voter, validation has ensured that it is the controller itself. It gets no
+        // static voters, so that at startup it creates a quorum with the voter set in its log, unless it has bootstrap
+        // servers through which to join one.
+        let lists_only_itself = config.is_controller && quorum.voters.len() == 1;
+        let voters: &[_] = if lists_only_itself { &[] } else { &quorum.voters };
+
+        // A listed voter may be missing from the voter set in the log, for example after its disk was replaced.
         let is_listed = voters.iter().any(|(id, _)| *id == config.node_id);
 
         let voter = |(id, endpoint): &(NodeId, Endpoint)| Voter {
@@ -98,6 +102,7 @@ impl RaftSetup {
 
         let listener = config.controller_listener_name();
         let mut endpoints: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(endpoint).collect();
+        // The first controller listener comes first.
         endpoints.sort_by_key(|endpoint| endpoint.name != listener);
 
         Self {

@@ -261,7 +261,8 @@ impl Copier<'_> {
         self.retired.contains(&part.pack) || (self.is_purging && part.start < log_start)
     }
 
-    /// Moves parts out of retired packs, without their batches below the log start offset.
+    /// Repacks the parts that are in retired packs or have records to purge, without their batches below the log start
+    /// offset. Marks the manifest stale if a part is lost.
     async fn move_parts(&mut self, manifest: &mut LogManifest, log: LogId) -> Outcome<()> {
         let start = manifest.offsets().start;
         for part in &mut manifest.parts {
