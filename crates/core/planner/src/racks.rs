@@ -1,6 +1,7 @@
 //! Spreads each partition evenly over the racks.
 //!
-//! A partition's most crowded replica moves to a rack that has fewer of its replicas, until there is no such rack.
+//! A partition's most crowded replica moves to a rack that has fewer of its replicas, as long as such a rack has a
+//! broker that can take it.
 
 use alloc::vec::Vec;
 
@@ -20,7 +21,7 @@ pub(crate) fn repair(draft: &mut Draft<'_>) {
 }
 
 /// Returns the source and the target of a move that spreads the partition more evenly. `one_per_rack` has one broker
-/// of each rack that accepts replicas. A partition that is being moved, or lacks a replica, is left alone.
+/// of each rack that accepts replicas. A partition that is pinned, being moved or lacks a replica is left alone.
 fn find_move(draft: &Draft<'_>, partition: usize, one_per_rack: &[usize]) -> Option<(usize, usize)> {
     if !draft.may_move_optionally(partition) {
         return None;

@@ -38,7 +38,7 @@ pub struct RaftSetup {
     pub endpoints: Vec<voters_record::Endpoint>,
     /// `controller.quorum.voters`: the static voters, used while the log has no voter set.
     pub voters: Vec<Voter>,
-    /// `controller.quorum.bootstrap.servers`: the endpoints for leader discovery.
+    /// The endpoints for leader discovery: `controller.quorum.bootstrap.servers`, and on a broker also the voters.
     pub bootstrap: Vec<Endpoint>,
     /// The quorum timeouts.
     pub timeouts: Timeouts,
