@@ -20,6 +20,7 @@ use ottla_operations::contents::Contents;
 use ottla_server::config::NodeConfig;
 use ottla_server::faults::Faults;
 use ottla_server::http::AllowedHosts;
+use ottla_server::observe::LogLevels;
 use ottla_server::{Cluster, RunningNode};
 use tokio::sync::{mpsc, oneshot};
 
@@ -117,6 +118,8 @@ pub(crate) async fn run(
 
     // Held requests would delay the shutdown.
     cluster.faults().clear();
+    LogLevels::silence_peers();
+
     tokio::select! {
         stopped = cluster.stop() => {
             stopped?;

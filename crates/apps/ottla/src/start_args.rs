@@ -93,11 +93,12 @@ pub(crate) struct StartArgs {
 
 impl StartArgs {
     /// Returns the log filter. A demo on a terminal is quiet, because the lines about its topics and groups would
-    /// scroll the banner away. It still confirms the commands that stop and start its nodes.
+    /// scroll the banner away. It confirms each command that stops or starts a node with one line, without the other
+    /// nodes' warnings about that peer.
     pub(crate) fn log_levels(&self) -> LogLevels {
         let default = match () {
             () if self.test => "warn",
-            () if self.demo && stderr().is_terminal() => "warn,ottla::nodes=info",
+            () if self.demo && stderr().is_terminal() => "warn,ottla::nodes=info,ottla_server::peers=error",
             () => "info",
         };
         self.log_level.clone().unwrap_or_else(|| default.parse().expect("all defaults are valid"))

@@ -51,3 +51,18 @@ fn filter_without_a_default_level_still_shows_errors() {
     let output = start_command(&["--set", "node.id=x"]).env("OTTLA_LOG", "ottla::event=debug").output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("node.id"), "{output:?}");
 }
+
+#[test]
+fn nodes_in_one_process_do_not_warn_about_each_other_while_they_shut_down() {
+    let data = TempDir::new("shutdown");
+    let cluster = Process::spawn(&mut node_command(&["--nodes", "3", "--data", &data.join("data")]));
+    cluster.lines.expect("nodes are ready");
+
+    assert!(cluster.stop().success());
+    cluster.lines.expect("Cluster shutdown complete");
+
+    let lines = cluster.lines.all();
+    let shutdown = lines.iter().skip_while(|line| !line.to_string().contains("shutting down the cluster"));
+    let warnings = Vec::from_iter(shutdown.filter(|line| line["level"] != "INFO"));
+    assert!(warnings.is_empty(), "{warnings:?}");
+}

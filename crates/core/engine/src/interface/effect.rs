@@ -44,10 +44,25 @@ pub struct Disconnect {
     pub unsent: Option<ResponseBody>,
 }
 
+impl Disconnect {
+    const NODE_STOPPING: &str = "the node is stopping";
+
+    /// Returns whether the connection ends only because the node is stopping, which needs no warning.
+    #[must_use]
+    pub fn is_node_stopping(&self) -> bool {
+        self.reason == Self::NODE_STOPPING
+    }
+}
+
 impl Response {
     /// Returns a [`Self::Close`] without an unsent response.
     pub fn close(reason: impl Into<String>) -> Self {
         Self::Close(Box::new(Disconnect { reason: reason.into(), unsent: None }))
+    }
+
+    /// Closes the connection of a request that a stopping node no longer serves.
+    pub(crate) fn node_stopping() -> Self {
+        Self::close(Disconnect::NODE_STOPPING)
     }
 
     /// Fails a Produce request with `acks=0`. Closing the connection is the only way to notify its producer.

@@ -484,5 +484,5 @@ fn close_late_requests(inputs: &mut dyn Iterator<Item = Input>, effects: &mut Ef
 }
 
 fn stopped_response(request: RequestId) -> Effect {
-    Effect::Respond(request, Response::close("the node has stopped"))
+    Effect::Respond(request, Response::node_stopping())
 }

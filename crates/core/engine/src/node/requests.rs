@@ -89,7 +89,7 @@ impl Node {
                 self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
             }
             (Requester::Client(_), Some(_)) if self.broker.is_stopping() => {
-                self.broker(io).1.complete(request.id, Response::close("the node is stopping"));
+                self.broker(io).1.complete(request.id, Response::node_stopping());
             }
             (Requester::Client(_), Some(route)) => {
                 let (broker, mut cx) = self.broker(io);

@@ -85,7 +85,7 @@ impl Node {
 
         if self.broker.is_stopping() {
             for client in self.remote_controller.take_clients() {
-                self.broker(io).1.complete(client, Response::close("the node is stopping"));
+                self.broker(io).1.complete(client, Response::node_stopping());
             }
         }
 

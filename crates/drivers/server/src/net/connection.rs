@@ -250,6 +250,9 @@ impl Connection {
             has_responses = true;
             match if let Outcome::Response(response) = outcome { head.encode(response) } else { outcome } {
                 Outcome::Frame(frame) => self.writer.push(frame)?,
+                Outcome::Response(Response::Close(disconnect)) if disconnect.is_node_stopping() => {
+                    self.drain(CloseReason::Finished)
+                }
                 Outcome::Response(Response::Close(disconnect)) => self.drain(CloseReason::Rejected(disconnect.reason)),
                 Outcome::Response(Response::Silent | Response::Body(_)) => {}
             }

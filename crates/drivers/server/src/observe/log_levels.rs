@@ -16,6 +16,9 @@ use super::targets::{LOGGERS, REQUEST};
 /// Reports each change. No level applies to it, so that a client cannot silence the audit log unnoticed.
 const CHANGE_TARGET: &str = "ottla::loggers";
 
+/// Reports that another node has stopped or resumed responding.
+const PEERS_TARGET: &str = "ottla_server::peers::channel";
+
 /// The level of each logger, as a layer that filters a `tracing` subscriber. Clones share their levels.
 ///
 /// If the process's subscriber has this layer, clients can read and change the levels through any node in the process.
@@ -45,6 +48,18 @@ impl LogLevels {
     /// Returns the layer of the current subscriber, if it has one.
     pub(super) fn current() -> Option<Self> {
         tracing::dispatcher::get_default(|subscriber| subscriber.downcast_ref().cloned())
+    }
+
+    /// Stops the warnings about unreachable peers, because this process is about to stop all its nodes. Does nothing if
+    /// the subscriber lacks this layer, or if peers are being debugged.
+    pub fn silence_peers() {
+        let Some(levels) = Self::current() else { return };
+        let _changing = levels.0.changing.lock();
+
+        if matches!(levels.level(PEERS_TARGET), LogLevel::Warn | LogLevel::Info) {
+            levels.0.levels.write().insert(PEERS_TARGET.to_owned(), LogLevel::Error);
+            tracing::callsite::rebuild_interest_cache();
+        }
     }
 
     /// Returns the level of the longest configured prefix of `target`.

@@ -149,7 +149,7 @@ impl Broker {
 
                 // Close the connections instead of waiting: these requests need a controller, which may be unavailable.
                 for waiting in self.auto_create.take_waiting().chain(self.coordinators.take_awaiting_producer_id()) {
-                    cx.complete(waiting, Response::close("the node is stopping"));
+                    cx.complete(waiting, Response::node_stopping());
                 }
             }
         }
