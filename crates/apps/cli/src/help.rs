@@ -8,7 +8,8 @@ use clap::builder::{StyledStr, Styles};
 ///
 /// The test in `crates/apps/ottla/tests/client/examples.rs` runs every example. That file also describes the cluster
 /// state that an example may assume.
-pub(crate) fn examples(commands: &[&str]) -> StyledStr {
+#[must_use]
+pub fn examples(commands: &[&str]) -> StyledStr {
     let heading = *Styles::default().get_header();
     let mut text = StyledStr::new();
     let lines: String = commands.iter().flat_map(|command| ["\n  ", command]).collect();

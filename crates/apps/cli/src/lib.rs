@@ -67,6 +67,7 @@ pub use confirm::confirm;
 pub use demo::run as run_demo;
 pub use fault::{Action, ClientAction, Condition, Fetches, NodeAction, TemporaryMembers, remove_records};
 pub use habits::explain_habit;
+pub use help::examples;
 pub use own_cluster::OwnCluster;
 pub use profile::{read as read_profile, save as save_profile};
 pub use profile_store::format_properties;

@@ -14,6 +14,7 @@ mod disk_wait;
 mod explorer;
 mod exposure;
 mod fault_api;
+mod help;
 mod join;
 mod logging;
 mod nodes;
@@ -75,7 +76,7 @@ enum NodeCommand {
 }
 
 fn program() -> clap::Command {
-    Cli::command().mut_subcommands(backup::add_store_commands)
+    help::group_commands(Cli::command().mut_subcommands(backup::add_store_commands))
 }
 
 fn main() -> ExitCode {

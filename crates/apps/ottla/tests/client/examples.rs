@@ -86,6 +86,16 @@ fn readme_examples_run() {
 }
 
 #[test]
+fn top_level_examples_run() {
+    let help = crate::testkit::command(&["--help"]).output().unwrap();
+    let page = HelpPage { command: "ottla".to_owned(), text: String::from_utf8(help.stdout).unwrap() };
+
+    let examples: Vec<&str> = page.section("Examples:").collect();
+    assert!(!examples.is_empty(), "{}", page.text);
+    run_in_order(&examples);
+}
+
+#[test]
 fn getting_started_examples_run() {
     run_document("docs/getting-started.md");
 }
@@ -100,13 +110,17 @@ fn queue_guide_examples_run() {
     run_document("docs/queues.md");
 }
 
-/// Runs every line in the document's `sh` blocks that calls `ottla`. The cluster is initially one empty node. An
-/// `ottla start` line replaces it with a new cluster.
+/// Runs every line in the document's `sh` blocks that calls `ottla`.
 fn run_document(path: &str) {
     let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path)).unwrap();
     let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));
     let examples: Vec<&str> = lines.filter(|line| line.starts_with("ottla ") || line.contains("| ottla ")).collect();
     assert!(!examples.is_empty(), "{path} has no examples");
+    run_in_order(&examples);
+}
+
+/// The cluster is initially one empty node. An `ottla start` line replaces it with a new cluster.
+fn run_in_order(examples: &[&str]) {
     let dir = TempDir::new("examples");
     let mut cluster = Cluster::own(1);
     for example in examples {

@@ -19,8 +19,11 @@ impl HelpPage {
         lines.take_while(|line| !line.is_empty()).map(str::trim)
     }
 
+    /// Returns the names under `Commands:`, or under the headings that group the commands of `ottla` itself.
     pub(crate) fn subcommands(&self) -> impl Iterator<Item = &str> {
-        self.section("Commands:").filter_map(|line| line.split(' ').next()).filter(|name| *name != "help")
+        let headings = self.text.lines().filter(|line| *line == "Commands:" || line.ends_with(" commands:"));
+        let lines = headings.flat_map(|heading| self.section(heading));
+        lines.filter_map(|line| line.split(' ').next()).filter(|name| *name != "help")
     }
 
     fn tree(command: String) -> Vec<Self> {
