@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::causes::{Cause, STALL_MS};
 use crate::index::Index;
-use crate::sentences::{count, sentence, summary};
+use crate::sentences::{sentence, summary};
 
 /// Similar events are folded if no longer pause lies between them.
 const PAUSE_MS: i64 = 60_000;
@@ -258,7 +258,10 @@ fn is_unresolved(index: &Index<'_>, at: usize) -> bool {
 fn rebalance_headline(records: &[&Record]) -> Option<String> {
     let rebalances = records.iter().filter(|it| it.kind == "rebalance.started");
     let group = crate::sentences::name(&rebalances.clone().next()?.on);
-    let mut text = format!("The group {group} started {}", count(rebalances.count(), "rebalance"));
+    let mut text = match rebalances.count() {
+        1 => format!("The group {group} rebalanced"),
+        times => format!("The group {group} rebalanced {times} times"),
+    };
     if let Some(stalled) = records.iter().filter(|it| it.kind == "consumer.stalled").min_by_key(|it| it.is_guess()) {
         let doubt = if stalled.is_guess() { "probably " } else { "" };
         text = format!("{text}, and a member {doubt}exceeded max.poll.interval.ms");

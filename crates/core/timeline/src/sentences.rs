@@ -15,13 +15,13 @@ const COUNTED: [(&[&str], &str); 17] = [
     (&["log.truncated", "log.cut"], "truncation"),
     (&["log.repaired", "meta.repaired"], "repair"),
     (&["broker.started"], "restart"),
-    (&["member.joined"], "join"),
-    (&["member.left"], "departure"),
+    (&["member.joined"], "new member"),
+    (&["member.left"], "departed member"),
     (&["member.expired"], "expired member"),
-    (&["config.changed", "quota.changed"], "further setting"),
-    (&["topic.created", "topic.deleted", "topic.resized"], "further topic"),
-    (&["acl.created", "acl.deleted"], "further ACL"),
-    (&["group.deleted"], "further group"),
+    (&["config.changed", "quota.changed"], "other config change"),
+    (&["topic.created", "topic.deleted", "topic.resized"], "other topic change"),
+    (&["acl.created", "acl.deleted"], "other ACL change"),
+    (&["group.deleted"], "other deleted group"),
 ];
 
 pub(crate) fn sentence(record: &Record) -> String {

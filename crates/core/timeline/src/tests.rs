@@ -183,7 +183,7 @@ fn a_loop_of_rebalances_is_one_incident_that_marks_its_guess() {
     let [incident] = &cluster.incidents()[..] else { panic!() };
     assert_eq!(
         incident.text,
-        "The group billing started 3 rebalances, and a member probably exceeded max.poll.interval.ms"
+        "The group billing rebalanced 3 times, and a member probably exceeded max.poll.interval.ms"
     );
     assert_eq!(why_first(incident, "rebalance.started"), ["member.left", "consumer.stalled?"]);
     assert_eq!(incident.events.last().unwrap().cause, None);

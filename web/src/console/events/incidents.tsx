@@ -62,7 +62,7 @@ function Entry({ incident, ...options }: Options & { incident: Incident }) {
             {isAlarm && <Icon name="bad" />}
             {printable(incident.text)}
           </b>{" "}
-          <small>{[incident.is_ongoing && "Ongoing", incident.summary].filter(Boolean).join(" · ")}</small>
+          <small>{notesOf(incident)}</small>
         </span>
       </summary>
       {isOpen && <Events incident={incident} {...options} />}
@@ -116,4 +116,10 @@ function lineOf({ id, time_ms, cause }: TimelineEvent) {
     hasCause: cause !== null,
     isGuess: cause?.is_guess,
   };
+}
+
+/** Returns what follows an incident's sentence: `(ongoing, 2 leader elections)`. */
+function notesOf({ is_ongoing, summary }: Incident): string {
+  const notes = [is_ongoing && "ongoing", summary].filter(Boolean).join(", ");
+  return notes && `(${notes})`;
 }
