@@ -97,8 +97,9 @@ async fn list(cx: &Context, with_old: bool) -> Result<Report> {
 
     let header =
         ["CLIENT", "USER", "STATE", "CONNECTIONS", "LIBRARY", "WRITE/S", "READ/S", "REQUESTS/S", "TOPICS", "FINDINGS"];
-    let report =
-        Report::new("Client", &listing.items).table(Table::new(header, rows)).text(explain_problems(&listing.problems));
+    let table = Table::new(header, rows).with_optional(&["CONNECTIONS", "REQUESTS/S", "TOPICS", "LIBRARY"]);
+
+    let report = Report::new("Client", &listing.items).table(table).text(explain_problems(&listing.problems));
     Ok(report.with_warnings(&listing.warnings).if_empty("No clients."))
 }
 
@@ -125,8 +126,9 @@ async fn list_topic(cx: &Context, topic: &str) -> Result<Report> {
     });
 
     let header = ["CLIENT", "USER", "STATE", "WRITE/S", "LAST-WRITE", "READ/S", "LAST-READ", "GROUPS", "FINDINGS"];
-    let report =
-        Report::new("Client", &listing.items).table(Table::new(header, rows)).text(explain_problems(&listing.problems));
+    let table = Table::new(header, rows).with_optional(&["GROUPS", "READ/S", "WRITE/S"]);
+
+    let report = Report::new("Client", &listing.items).table(table).text(explain_problems(&listing.problems));
     let since = format_time(listing.tracked_since_ms.unwrap_or_else(now_ms));
     Ok(report.with_warnings(&listing.warnings).if_empty(format!("No known client has used {topic} since {since}.")))
 }

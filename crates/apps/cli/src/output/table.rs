@@ -9,21 +9,65 @@ use crate::terminal::HEADING;
 
 const COLUMN_GAP: &str = "  ";
 
+/// A table that is wider than this many characters leaves out its optional columns.
+const MAX_WIDTH: usize = 120;
+
 #[derive(Debug, Clone)]
 pub(crate) struct Table {
     header: Vec<Cell>,
     rows: Vec<Vec<Cell>>,
+    /// The titles of the columns that the text may leave out, least important first.
+    optional: &'static [&'static str],
 }
 
 impl Table {
     pub(crate) fn new<const N: usize>(header: [&str; N], rows: impl IntoIterator<Item = [Cell; N]>) -> Self {
         let header = header.map(|title| Cell { style: HEADING, ..title.into() }).into();
-        Self { header, rows: rows.into_iter().map(Vec::from).collect() }
+        Self { header, rows: rows.into_iter().map(Vec::from).collect(), optional: &[] }
+    }
+
+    /// Lets the text leave out these columns, in this order, while it is too wide. The other formats keep them.
+    pub(crate) fn with_optional(self, optional: &'static [&'static str]) -> Self {
+        Self { optional, ..self }
     }
 
     /// Returns aligned columns, or nothing if there are no rows.
     pub(super) fn to_text(&self) -> String {
-        if self.rows.is_empty() { String::new() } else { align(&self.lines().collect::<Vec<_>>()) }
+        if self.rows.is_empty() {
+            return String::new();
+        }
+
+        let mut table = self.clone();
+        let mut omitted = Vec::new();
+        for title in self.optional {
+            if table.width() > MAX_WIDTH {
+                table.remove_column(title);
+                omitted.push(*title);
+            }
+        }
+
+        let text = align(&table.lines().collect::<Vec<_>>());
+        if omitted.is_empty() {
+            return text;
+        }
+        format!("{text}Left out to fit the width: {}. Add -o tsv for all columns.\n", omitted.join(", "))
+    }
+
+    /// Returns the width of the aligned columns, in characters.
+    fn width(&self) -> usize {
+        let mut width = COLUMN_GAP.len() * self.header.len().saturating_sub(1);
+        for index in 0..self.header.len() {
+            width += self.lines().map(|row| row[index].text.width()).max().unwrap_or(0);
+        }
+        width
+    }
+
+    fn remove_column(&mut self, title: &str) {
+        let index = self.header.iter().position(|cell| cell.raw == title).expect("an optional column is in the header");
+        self.header.remove(index);
+        for row in &mut self.rows {
+            row.remove(index);
+        }
     }
 
     pub(super) fn to_tsv(&self) -> String {

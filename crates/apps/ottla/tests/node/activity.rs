@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_isr, wait_for_voters};
 use crate::testkit::{
-    Client, Node, PRODUCE_VERSION, TempDir, batch, eventually, exit, free_port, poll_until, produce_request, run_json,
-    wait_until,
+    Client, Node, PRODUCE_VERSION, TempDir, batch, command, eventually, exit, free_port, poll_until, produce_request,
+    run_json, wait_until,
 };
 
 fn run(node: &Node, command: &str) -> (i32, Value) {
@@ -48,6 +48,22 @@ fn clients_are_merged_across_brokers_with_their_rejections_even_without_acks() {
     assert_eq!(client["findings"][0]["sentence"], rejection);
     let line = second.lines.expect("rejected a producer's records");
     assert_eq!([&line["client_id"], &line["topic"], &line["error"]], ["test", "refunds", "MESSAGE_TOO_LARGE"]);
+}
+
+#[test]
+fn the_list_of_clients_leaves_out_minor_columns_to_fit_long_ids() {
+    let dir = TempDir::new("long-ids");
+    let node = start_first_node(&dir);
+    let bootstrap = node.kafka.to_string();
+    let text =
+        |args: &[&str]| String::from_utf8(command(args).args(["-b", &bootstrap]).output().unwrap().stdout).unwrap();
+
+    let id = "commerce-order-service-7d9f8b6c5d-x2k9p-producer-1";
+    text(&["produce", "commerce.order-fulfilment.events.v2", "a", "--create", "-X", &format!("client.id={id}")]);
+
+    let table = text(&["client", "list"]);
+    assert!(table.contains(id) && table.lines().all(|line| line.len() <= 120), "{table}");
+    assert!(text(&["client", "list", "-o", "tsv"]).contains("commerce.order-fulfilment.events.v2"));
 }
 
 #[test]
