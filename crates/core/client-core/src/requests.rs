@@ -11,7 +11,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::extension::tags::{INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
-use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use ottla_protocol::messages::describe_producers_request::TopicRequest;
 use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -77,6 +77,18 @@ pub fn listed_offsets(response: ListOffsetsResponse) -> BTreeMap<TopicPartition,
     let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
     flatten(topics, |partition| {
         (partition.partition_index, check(partition.error_code).map(|()| Offset::from_wire(partition.offset)))
+    })
+}
+
+/// Like [`listed_offsets`], with the timestamp of each record. Only a lookup by timestamp returns one.
+#[must_use]
+pub fn listed_records(
+    response: ListOffsetsResponse,
+) -> BTreeMap<TopicPartition, Result<Option<(Offset, Timestamp)>, ErrorCode>> {
+    let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
+    flatten(topics, |partition| {
+        let record = Offset::from_wire(partition.offset).map(|offset| (offset, Timestamp::new(partition.timestamp)));
+        (partition.partition_index, check(partition.error_code).map(|()| record))
     })
 }
 

@@ -11,6 +11,8 @@ pub const DEBUGGING_REPLICA_ID: i32 = -2;
 pub const LATEST_TIMESTAMP: i64 = -1;
 /// The ListOffsets timestamp of [`OffsetSpec::Earliest`].
 pub const EARLIEST_TIMESTAMP: i64 = -2;
+/// The ListOffsets timestamp of [`OffsetSpec::MaxTimestamp`].
+pub const MAX_TIMESTAMP: i64 = -3;
 /// The ListOffsets timestamp of [`OffsetSpec::EarliestLocal`].
 pub const EARLIEST_LOCAL_TIMESTAMP: i64 = -4;
 /// The ListOffsets timestamp of [`OffsetSpec::LatestTiered`].
@@ -36,6 +38,8 @@ pub enum OffsetSpec {
     Latest,
     /// The first record whose timestamp is at or after this one.
     Timestamp(Timestamp),
+    /// The record with the largest timestamp (KIP-734). Needs Apache Kafka 3.0.
+    MaxTimestamp,
     /// The first offset on the leader's disk (KIP-405). Needs Apache Kafka 3.5.
     EarliestLocal,
     /// The highest offset in remote storage, if any (KIP-1005). Needs Apache Kafka 3.9.
@@ -49,6 +53,7 @@ impl OffsetSpec {
         match self {
             Self::Earliest => EARLIEST_TIMESTAMP,
             Self::Latest => LATEST_TIMESTAMP,
+            Self::MaxTimestamp => MAX_TIMESTAMP,
             Self::EarliestLocal => EARLIEST_LOCAL_TIMESTAMP,
             Self::LatestTiered => LATEST_TIERED_TIMESTAMP,
             // Clamp to 0, because the negative timestamps have special meanings.

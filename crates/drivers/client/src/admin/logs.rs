@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ottla_client_core::requests::{self, flatten, nest};
 use ottla_client_core::{IsolationLevel, TopicPartition};
 use ottla_protocol::fetch::OffsetSpec;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::{DeleteRecordsRequest, ListOffsetsRequest};
 
@@ -20,13 +20,29 @@ impl Admin {
         partitions: impl IntoIterator<Item = (TopicPartition, OffsetSpec)>,
         isolation_level: IsolationLevel,
     ) -> Results<TopicPartition, Option<Offset>> {
+        let records = self.look_up_records(partitions, isolation_level).await;
+
+        let mut offsets = Results::new();
+        for (partition, record) in records {
+            offsets.insert(partition, record.map(|record| record.map(|(offset, _)| offset)));
+        }
+        offsets
+    }
+
+    /// Like [`Self::list_offsets`], with the timestamp of each record. That is -1 unless the record is looked up by
+    /// [`OffsetSpec::Timestamp`] or [`OffsetSpec::MaxTimestamp`].
+    pub async fn look_up_records(
+        &self,
+        partitions: impl IntoIterator<Item = (TopicPartition, OffsetSpec)>,
+        isolation_level: IsolationLevel,
+    ) -> Results<TopicPartition, Option<(Offset, Timestamp)>> {
         let operation = self.operation("listing offsets");
         let specs = &BTreeMap::from_iter(partitions);
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let request = requests::list_offsets(partitions.iter().map(|it| (it, None, specs[it])), isolation_level);
             let request = ListOffsetsRequest { timeout_ms: operation.timeout_ms(), ..request };
-            let listed = requests::listed_offsets(operation.call(target, request).await?);
-            Ok(listed.into_iter().map(|(partition, offset)| (partition, offset.map_err(Error::from))).collect())
+            let listed = requests::listed_records(operation.call(target, request).await?);
+            Ok(listed.into_iter().map(|(partition, record)| (partition, record.map_err(Error::from))).collect())
         };
         operation.on_leaders(Vec::from_iter(specs.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
     }

@@ -16,7 +16,7 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{
     CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, EARLIEST_LOCAL_TIMESTAMP, EARLIEST_TIMESTAMP, LATEST_TIERED_TIMESTAMP,
-    LATEST_TIMESTAMP,
+    LATEST_TIMESTAMP, MAX_TIMESTAMP,
 };
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{LogId, OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
@@ -32,8 +32,7 @@ use crate::interface::input::Request;
 use crate::metadata::{TopicRef, Viewer, locate_for};
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
-// The other special timestamps in the table above.
-const MAX_TIMESTAMP: i64 = -3;
+/// The special timestamp in the table above that no client of this project sends.
 const EARLIEST_PENDING_UPLOAD_TIMESTAMP: i64 = -6;
 
 /// A timestamp lookup in flight.

@@ -255,7 +255,8 @@ impl Raft {
         self.responses.push((request, messages::build_end_epoch_response(code, &self.leader_and_epoch).into()));
     }
 
-    /// Adopts the epoch of an EndQuorumEpoch request, and prepares a follower to succeed its leader, which has resigned.
+    /// Adopts the epoch of an EndQuorumEpoch request, and prepares a follower to succeed its leader, which has
+    /// resigned.
     fn accept_resignation(
         &mut self,
         now: Now,
