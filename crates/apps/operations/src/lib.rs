@@ -7,11 +7,11 @@
 //!
 //! # Modules
 //!
-//! - Reports: `topics`, `groups`, `transactions`, `brokers`, `quorum`, `skew` and `throughput`. `responsive` leaves
-//!   silent brokers out of them.
+//! - Reports: `topics`, `topic_usage`, `retention`, `groups`, `transactions`, `brokers`, `quorum`, `skew` and
+//!   `throughput`. `responsive` leaves silent brokers out of them.
 //! - Health: `health`, `group_health` and `problems` collect the facts that `ottla-health` judges. `diagnostics` and
 //!   `activity` read what the brokers have recorded.
-//! - Consumers and records: `lag`, `seek`, `records`, `record_status` and `dead_letters`.
+//! - Consumers and records: `lag`, `seek`, `records`, `record_status` and `dead_letters`. `sample` generates traffic.
 //! - Replicas and nodes: `reassign`, `healing`, `maintenance`, `removal`, `elections`, `log_dirs` and `voters`.
 //! - Settings: `configs`, `quotas`, `acls` and `access`. `contents` plans, applies and exports the file of `ottla
 //!   apply`.
@@ -79,6 +79,9 @@ pub use ottla_text::{self as text, shell};
 
 /// How long a report waits for optional details, so that one failed broker does not stall the report.
 pub const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How far a producer's clock may be ahead before its timestamps count as being in the future.
+const MAX_CLOCK_SKEW_MS: i64 = 60_000;
 
 /// Items that were collected from several brokers.
 #[derive(Debug, Clone)]

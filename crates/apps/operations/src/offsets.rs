@@ -151,3 +151,13 @@ pub(crate) async fn list(
     let specs: Vec<_> = partitions.iter().map(|partition| (partition.clone(), spec)).collect();
     admin.list_offsets(specs, isolation_level).await
 }
+
+/// Looks up a record by its timestamp in each partition, and returns its offset and its timestamp.
+pub(crate) async fn look_up(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    spec: OffsetSpec,
+) -> Results<TopicPartition, Option<(Offset, Timestamp)>> {
+    let specs: Vec<_> = partitions.iter().map(|partition| (partition.clone(), spec)).collect();
+    admin.look_up_records(specs, IsolationLevel::ReadUncommitted).await
+}

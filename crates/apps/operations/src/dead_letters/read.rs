@@ -10,7 +10,7 @@ use ottla_protocol::ids::TopicId;
 use super::letter::{DeadLetter, Source, Status};
 use crate::failure::{Error, Failure, Rejection};
 use crate::groups;
-use crate::records::{Filter, Formats, Lookup, Match, Order, Origin, Query, ReadError, Scan, Step};
+use crate::records::{Filter, Formats, Lookup, Match, Order, Origin, Query, ReadError, Scan, Step, Versions};
 use crate::registry::Decoder;
 
 const TOPIC_CONFIG: &str = "errors.deadletterqueue.topic.name";
@@ -230,6 +230,8 @@ async fn start_scan(admin: &Admin, topic: &str, start: impl Fn(i32) -> Option<i6
         isolation: IsolationLevel::ReadCommitted,
         filter: Filter::default(),
         formats: Formats::default(),
+        until_ms: None,
+        versions: Versions::All,
     };
     Ok(Scan::start(admin.clone(), Decoder::without_registry(), query).await?)
 }

@@ -25,6 +25,7 @@ pub(super) struct Chunk {
 pub(super) struct Batch {
     pub(super) offsets: Range<i64>,
     pub(super) bytes: Bytes,
+    pub(super) max_timestamp_ms: i64,
     pub(super) transaction: Option<TransactionOutcome>,
 }
 
@@ -71,7 +72,8 @@ impl Chunk {
                 IsolationLevel::ReadCommitted if aborting.contains(&producer) => TransactionOutcome::Aborted,
                 IsolationLevel::ReadCommitted => TransactionOutcome::Committed,
             });
-            chunk.batches.push(Batch { offsets, bytes: bytes.slice_ref(batch.bytes()), transaction });
+            let max_timestamp_ms = header.max_timestamp.get();
+            chunk.batches.push(Batch { offsets, bytes: bytes.slice_ref(batch.bytes()), max_timestamp_ms, transaction });
         }
 
         Ok(chunk)

@@ -8,7 +8,9 @@ use ottla_client::{Admin, ConsumerRecord, ErrorCode, Header, IsolationLevel, Par
 use ottla_lag::LogBounds;
 use ottla_protocol::records::{BatchHeader, BatchView, Record, RecordIter};
 
+use super::arrival::Arrival;
 use super::chunk::Batch;
+use super::latest::{KEY_BYTES_MAX, LatestOffsets};
 use super::matcher::Matcher;
 use super::reader::Reader;
 use super::{Match, Order, ReadError, TransactionOutcome};
@@ -51,11 +53,18 @@ pub(super) struct Cursor {
     unstable_offsets: u64,
     /// The offsets that have not been examined.
     unread: Range<i64>,
-    /// The timestamp of the last examined record, or of the first released match; `None` before the first record.
-    timestamp_ms: Option<i64>,
-    /// The matches that have not been returned, in scan order.
-    matches: VecDeque<Match>,
+    /// The [`Arrival`] of the last examined record, or of the first released match; `None` before the first record.
+    arrival_ms: Option<i64>,
+    /// The offset and the timestamp of the record with the largest timestamp, if known. It dates a long run of replayed
+    /// records at the end of the partition.
+    pub(super) newest: Option<(i64, i64)>,
+    /// The matches that have not been returned, in scan order, each with its time of arrival.
+    matches: VecDeque<(Match, i64)>,
     matches_bytes: usize,
+    /// Set if only the latest record of each key is wanted.
+    pub(super) latest: Option<LatestOffsets>,
+    /// The memory that `latest` may use, given that of the other cursors.
+    pub(super) max_key_bytes: usize,
 }
 
 impl Cursor {
@@ -68,9 +77,12 @@ impl Cursor {
             range: None,
             unstable_offsets: 0,
             unread: 0..0,
-            timestamp_ms: None,
+            arrival_ms: None,
+            newest: None,
             matches: VecDeque::new(),
             matches_bytes: 0,
+            latest: None,
+            max_key_bytes: KEY_BYTES_MAX,
         }
     }
 
@@ -90,29 +102,34 @@ impl Cursor {
         self.unstable_offsets = wanted.end.min(bounds.high_watermark.get()).abs_diff(end);
         self.reader.last_stable_offset = bounds.last_stable_offset.get();
         self.range = Some(self.unread.clone());
-        self.timestamp_ms = None;
+        self.arrival_ms = None;
         self.error = None;
     }
 
     /// Returns the cursor's merge priority (highest first), or `None` if the cursor has finished.
     pub(super) fn priority(&self) -> Option<i64> {
-        let timestamp_ms = match self.matches.front() {
-            Some(next) => Some(next.record.timestamp.get()),
+        let arrival_ms = match self.matches.front() {
+            Some((_, arrival_ms)) => Some(*arrival_ms),
             None if self.unread.is_empty() || self.error.is_some() => return None,
-            None => self.timestamp_ms,
+            None => self.arrival_ms,
         };
-        Some(
-            timestamp_ms.map_or(i64::MAX, |ms| if self.order == Order::NewestFirst { ms } else { ms.saturating_neg() }),
-        )
+
+        Some(match (arrival_ms, self.order) {
+            (None, _) => i64::MAX,
+            (Some(ms), Order::NewestFirst) => ms,
+            (Some(ms), Order::OldestFirst) => ms.saturating_neg(),
+        })
     }
 
     pub(super) fn pop(&mut self) -> Option<Match> {
-        self.matches.pop_front().inspect(|it| self.matches_bytes -= it.size_bytes())
+        let (found, _) = self.matches.pop_front()?;
+        self.matches_bytes -= found.size_bytes();
+        Some(found)
     }
 
     /// Gives up the offsets before `offset`, and returns the first one that is left. The order must be oldest first.
     pub(super) fn skip_to(&mut self, offset: i64) -> i64 {
-        while self.matches.front().is_some_and(|it| it.record.offset.get() < offset) {
+        while self.matches.front().is_some_and(|(next, _)| next.record.offset.get() < offset) {
             self.pop();
         }
         self.pass(0..offset);
@@ -123,10 +140,16 @@ impl Cursor {
         self.matches_bytes
     }
 
+    pub(super) fn key_bytes(&self) -> usize {
+        self.latest.as_ref().map_or(0, LatestOffsets::size_bytes)
+    }
+
     /// Frees the buffered matches. The cursor keeps its priority, and fetches the records again when its turn comes.
     pub(super) fn release(&mut self) {
         self.unread = self.remaining();
-        self.timestamp_ms = self.matches.front().map(|it| it.record.timestamp.get()).or(self.timestamp_ms);
+        if let Some((_, arrival_ms)) = self.matches.front() {
+            self.arrival_ms = Some(*arrival_ms);
+        }
         self.matches = VecDeque::new();
         self.matches_bytes = 0;
     }
@@ -150,7 +173,7 @@ impl Cursor {
             Order::OldestFirst => self.reader.read_at(admin, self.unread.start).await,
         };
 
-        let mut chunk = match read {
+        let chunk = match read {
             Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                 // Skip to the current log start offset, in case retention has deleted records since the scan started.
                 let start = self.reader.log_start_offset(admin).await.filter(|it| it.get() > self.unread.start);
@@ -161,16 +184,9 @@ impl Cursor {
         };
         matcher.pacer.count_read(chunk.size_bytes);
 
-        if self.order == Order::NewestFirst {
-            chunk.batches.reverse();
-        }
-        if self.isolation == IsolationLevel::ReadCommitted {
-            chunk.batches.retain(|it| it.transaction != Some(TransactionOutcome::Aborted));
-        }
-
-        for batch in &chunk.batches {
+        for (batch, arrival) in self.in_scan_order(&chunk.batches) {
             while let Some(slice) = self.next_slice(batch) {
-                self.examine(batch, slice, matcher).await?;
+                self.examine(batch, slice, arrival, matcher).await?;
                 if self.matches_bytes >= MATCHES_BYTES_MAX {
                     return Ok(());
                 }
@@ -179,6 +195,50 @@ impl Cursor {
 
         self.pass(chunk.offsets);
         Ok(())
+    }
+
+    /// Returns the batches to examine, each with the arrival of the records before it.
+    fn in_scan_order<'a>(&self, batches: &'a [Batch]) -> Vec<(&'a Batch, Arrival)> {
+        let skips_aborted = self.isolation == IsolationLevel::ReadCommitted;
+        let mut arrival = Arrival::new();
+        let mut ordered = Vec::new();
+        for batch in batches {
+            if !(skips_aborted && batch.transaction == Some(TransactionOutcome::Aborted)) {
+                ordered.push((batch, arrival));
+            }
+            arrival.observe(batch.max_timestamp_ms);
+        }
+
+        if self.order == Order::NewestFirst {
+            ordered.reverse();
+        }
+        ordered
+    }
+
+    /// Moves `arrival` past `record`, and returns the time by which the record is merged.
+    fn arrival_of(&self, record: &Record<'_>, arrival: &mut Arrival) -> i64 {
+        if let Some((offset, timestamp_ms)) = self.newest
+            && offset < record.offset.get()
+        {
+            arrival.observe(timestamp_ms);
+        }
+
+        let timestamp_ms = record.timestamp.get();
+        let arrival_ms = arrival.observe(timestamp_ms);
+        match self.order {
+            // A time in the future holds nothing back here, and it orders the records of producers with a fast clock.
+            Order::NewestFirst => arrival_ms.max(timestamp_ms),
+            Order::OldestFirst => arrival_ms,
+        }
+    }
+
+    /// Returns whether the filter should see `record`, which must be the next one in scan order.
+    fn is_candidate(&mut self, record: &Record<'_>) -> Result<bool, ReadError> {
+        let Some(latest) = &mut self.latest else { return Ok(true) };
+        if latest.size_bytes() > self.max_key_bytes {
+            return Err(ReadError::TooManyKeys);
+        }
+        Ok(latest.is_latest(record))
     }
 
     fn next_slice(&self, batch: &Batch) -> Option<Range<i64>> {
@@ -190,7 +250,13 @@ impl Cursor {
         })
     }
 
-    async fn examine(&mut self, batch: &Batch, slice: Range<i64>, matcher: &mut Matcher) -> Result<(), ReadError> {
+    async fn examine(
+        &mut self,
+        batch: &Batch,
+        slice: Range<i64>,
+        mut arrival: Arrival,
+        matcher: &mut Matcher,
+    ) -> Result<(), ReadError> {
         matcher.pacer.yield_if_due();
 
         let view = BatchView::parse(&batch.bytes).and_then(|view| view.check_crc().map(|()| view));
@@ -200,11 +266,14 @@ impl Cursor {
         let mut records = Vec::new();
         for record in RecordIter::new(view.header(), &body) {
             matcher.pacer.count_record();
-            match record {
-                Ok(record) if record.offset.get() < slice.start => {}
-                Ok(record) if record.offset.get() < slice.end => records.push(record),
-                Ok(_) => break,
-                Err(error) => return Err(ReadError::batch(slice.start, error)),
+            let record = record.map_err(|error| ReadError::batch(slice.start, error))?;
+            if record.offset.get() >= slice.end {
+                break;
+            }
+
+            let arrival_ms = self.arrival_of(&record, &mut arrival);
+            if record.offset.get() >= slice.start {
+                records.push((record, arrival_ms));
             }
         }
 
@@ -212,17 +281,19 @@ impl Cursor {
             records.reverse();
         }
 
-        for record in &records {
+        for (record, arrival_ms) in &records {
             matcher.pacer.count_record();
-            if matcher.matches(record).await {
-                self.keep(record, view.header(), batch.transaction)?;
+            if self.is_candidate(record)? && matcher.matches(record).await {
+                self.keep(record, *arrival_ms, view.header(), batch.transaction)?;
                 if self.matches_bytes >= MATCHES_BYTES_MAX {
                     return Ok(());
                 }
             }
         }
 
-        self.timestamp_ms = records.last().map(|it| it.timestamp.get()).or(self.timestamp_ms);
+        if let Some((_, arrival_ms)) = records.last() {
+            self.arrival_ms = Some(*arrival_ms);
+        }
         self.pass(slice);
         matcher.share_thread().await;
         Ok(())
@@ -232,6 +303,7 @@ impl Cursor {
     fn keep(
         &mut self,
         record: &Record<'_>,
+        arrival_ms: i64,
         header: &BatchHeader,
         transaction: Option<TransactionOutcome>,
     ) -> Result<(), ReadError> {
@@ -251,12 +323,12 @@ impl Cursor {
             broker: self.reader.leader.ok_or(ReadError::Offline)?,
         };
 
-        self.timestamp_ms = Some(record.timestamp.get());
+        self.arrival_ms = Some(arrival_ms);
         self.pass(record.offset.get()..record.offset.next().get());
 
         let found = Match { record, transaction };
         self.matches_bytes += found.size_bytes();
-        self.matches.push_back(found);
+        self.matches.push_back((found, arrival_ms));
         Ok(())
     }
 
@@ -272,8 +344,8 @@ impl Cursor {
     fn remaining(&self) -> Range<i64> {
         match (self.matches.front(), self.order) {
             (None, _) => self.unread.clone(),
-            (Some(next), Order::NewestFirst) => self.unread.start..next.record.offset.next().get(),
-            (Some(next), Order::OldestFirst) => next.record.offset.get()..self.unread.end,
+            (Some((next, _)), Order::NewestFirst) => self.unread.start..next.record.offset.next().get(),
+            (Some((next, _)), Order::OldestFirst) => next.record.offset.get()..self.unread.end,
         }
     }
 }

@@ -1,10 +1,11 @@
 //! Searches the records of a topic, without joining a group or committing offsets.
 //!
 //! A [`Scan`] reads a fixed range of offsets in each partition, forwards or backwards, and merges the records that pass
-//! a [`Filter`] by timestamp. It can stop at any point, and always knows which offsets it has not covered, so that
-//! another scan can continue without gaps or duplicates.
+//! a [`Filter`] by their time of arrival. It can stop at any point, and always knows which offsets it has not covered,
+//! so that another scan can continue without gaps or duplicates.
 
 pub mod analysis;
+mod arrival;
 mod chunk;
 mod cursor;
 mod decoder;
@@ -12,6 +13,7 @@ mod filter;
 mod format;
 mod internal;
 pub mod json;
+mod latest;
 mod lookup;
 mod matcher;
 mod pacer;
@@ -43,6 +45,16 @@ pub enum Order {
     NewestFirst,
     /// From low offsets to high offsets.
     OldestFirst,
+}
+
+/// Which records of a key a scan considers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Versions {
+    /// Every record.
+    All,
+    /// Only the latest record of each key in each partition, which is what compaction would leave. The filter sees no
+    /// others. The scan must be newest first, and another scan cannot continue it.
+    Latest,
 }
 
 /// A record that has passed the filter.
@@ -87,6 +99,12 @@ pub enum ReadError {
     /// The partition has no leader.
     #[error("it has no leader")]
     Offline,
+    /// A scan for [`Versions::Latest`] cannot remember any more keys.
+    #[error(
+        "the topic has too many keys to find the latest record of each; choose one partition, or filter all \
+         records by key"
+    )]
+    TooManyKeys,
     /// A batch is corrupt or too large, or the leader does not return it.
     #[error("cannot read the batch at offset {offset}: {reason}")]
     Batch {

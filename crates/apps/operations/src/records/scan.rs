@@ -1,17 +1,20 @@
-//! Merges the matches of a topic's partitions by timestamp.
+//! Merges the matches of a topic's partitions by their time of [arrival](super::arrival).
 
 use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_client::admin::Probe;
+use futures_util::future::join;
+use ottla_client::admin::{OffsetSpec, Probe, Results};
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, Offset, PartitionId, Result, TopicPartition};
 
+use super::Versions;
 use super::cursor::{BUFFERED_BYTES_MAX, Cursor};
+use super::latest::{KEY_BYTES_MAX, LatestOffsets};
 use super::matcher::Matcher;
 use super::reader::Reader;
 use super::{Coverage, Decoded, Doubts, Filter, Formats, Match, Order, ReadError, RecordDecoder};
-use crate::offsets::{Located, Position, locate};
+use crate::offsets::{Located, Position, locate, look_up};
 use crate::registry::{Decoder, Field};
 use crate::{DETAIL_TIMEOUT, responsive};
 
@@ -30,6 +33,10 @@ pub struct Query {
     pub filter: Filter,
     /// How the filter and [`Scan::decode`] read the records.
     pub formats: Formats,
+    /// Ends each partition before its first record at or after this time, in milliseconds since the Unix epoch.
+    pub until_ms: Option<i64>,
+    /// Which records of a key the filter sees.
+    pub versions: Versions,
 }
 
 /// Where a scan starts.
@@ -78,7 +85,11 @@ impl Scan {
     /// # Errors
     /// Fails if the topic cannot be described, or lacks a requested partition.
     pub async fn start(admin: Admin, decoder: Decoder, query: Query) -> Result<Self> {
-        let Query { topic, origin, order, isolation, filter, formats } = query;
+        let Query { topic, origin, order, isolation, filter, formats, until_ms, versions } = query;
+        assert!(
+            versions == Versions::All || order == Order::NewestFirst,
+            "a key's latest record is found from the end"
+        );
         let topic = admin.describe_topic(&topic).await?;
         let (position, ids): (_, Vec<_>) = match &origin {
             Origin::Position { position, partition: None } => {
@@ -92,7 +103,11 @@ impl Scan {
         for partition in ids {
             let leader = topic.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?.leader;
             let reader = Reader::new(TopicPartition { topic: Arc::clone(&topic.name), partition }, leader);
-            cursors.push(Cursor::new(reader, order, isolation));
+            let mut cursor = Cursor::new(reader, order, isolation);
+            if versions == Versions::Latest {
+                cursor.latest = Some(LatestOffsets::default());
+            }
+            cursors.push(cursor);
         }
 
         let matcher = Matcher::new(Arc::clone(&topic.name), filter, RecordDecoder::new(formats, decoder));
@@ -105,6 +120,13 @@ impl Scan {
         let mut scan =
             Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, skipped_offsets: None };
 
+        let online = scan.online_partitions();
+        let limited = probed.limited_to(DETAIL_TIMEOUT);
+        let mut ends = Results::new();
+        if let Some(until_ms) = until_ms {
+            ends = Box::pin(locate(&limited, &online, Position::Time(until_ms))).await;
+        }
+
         let wanted = |before: Coverage, located: Located| {
             let offset = located.offset(Some(located.bounds.high_watermark)).map_or(0, Offset::get);
             match (&origin, order) {
@@ -113,7 +135,18 @@ impl Scan {
                 (Origin::Position { .. }, Order::OldestFirst) => offset..i64::MAX,
             }
         };
-        scan.select(probed, position, wanted).await;
+
+        // Only a merge from the end needs the newest records. It can do without them, so their errors are ignored.
+        let merged: &[_] = if order == Order::NewestFirst && online.len() > 1 { &online } else { &[] };
+        let newest = Box::pin(look_up(&limited, merged, OffsetSpec::MaxTimestamp));
+        let ((), newest) = join(scan.select(probed, position, ends, wanted), newest).await;
+
+        for cursor in &mut scan.cursors {
+            if let Some(Ok(Some((offset, timestamp)))) = newest.get(&cursor.reader.partition) {
+                cursor.newest = Some((offset.get(), timestamp.get()));
+            }
+        }
+
         Ok(scan)
     }
 
@@ -130,6 +163,10 @@ impl Scan {
             if self.cursors.iter().map(Cursor::matches_bytes).sum::<usize>() > BUFFERED_BYTES_MAX {
                 self.cursors.iter_mut().for_each(Cursor::release);
             }
+
+            let other_key_bytes =
+                self.cursors.iter().map(Cursor::key_bytes).sum::<usize>() - self.cursors[index].key_bytes();
+            self.cursors[index].max_key_bytes = KEY_BYTES_MAX.saturating_sub(other_key_bytes);
 
             match Box::pin(self.cursors[index].advance(&self.admin, &mut self.matcher)).await {
                 Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
@@ -170,7 +207,7 @@ impl Scan {
         };
 
         let probed = self.admin.avoiding(&responsive::probe(&self.admin).await);
-        self.select(&probed, Position::Latest, wanted).await;
+        self.select(&probed, Position::Latest, Results::new(), wanted).await;
 
         // The first call skips only records that predate the scan, so do not report them as omissions.
         self.skipped_offsets = Some(self.skipped_offsets.map_or(0, |before| before + skipped));
@@ -212,29 +249,39 @@ impl Scan {
         self.skipped_offsets.unwrap_or(0)
     }
 
-    /// Locates `position` in each partition that has a leader, and sets its cursor to the `wanted` offsets.
+    /// Returns the scanned partitions that have a leader.
+    fn online_partitions(&self) -> Vec<TopicPartition> {
+        let readers = self.cursors.iter().map(|cursor| &cursor.reader);
+        readers.filter(|reader| reader.leader.is_some()).map(|reader| reader.partition.clone()).collect()
+    }
+
+    /// Locates `position` in each partition that has a leader, and sets its cursor to the `wanted` offsets. A partition
+    /// that is in `ends` is not scanned beyond that position.
     async fn select(
         &mut self,
         admin: &Admin,
         position: Position,
+        mut ends: Results<TopicPartition, Located>,
         mut wanted: impl FnMut(Coverage, Located) -> Range<i64>,
     ) {
-        let online: Vec<_> = self
-            .cursors
-            .iter()
-            .filter_map(|cursor| cursor.reader.leader.map(|_| cursor.reader.partition.clone()))
-            .collect();
+        let online = self.online_partitions();
         let mut located = Box::pin(locate(&admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
-        self.queue.clear();
 
+        self.queue.clear();
         for (index, cursor) in self.cursors.iter_mut().enumerate() {
-            match located.remove(&cursor.reader.partition) {
-                Some(Ok(located)) => {
-                    cursor.select(wanted(cursor.coverage(), located), located.bounds);
+            let partition = &cursor.reader.partition;
+            match (located.remove(partition), ends.remove(partition).transpose()) {
+                (Some(Ok(located)), Ok(end)) => {
+                    let mut offsets = wanted(cursor.coverage(), located);
+                    if let Some(end) = end.and_then(|end| end.offset(None)) {
+                        offsets.end = offsets.end.min(end.get());
+                    }
+
+                    cursor.select(offsets, located.bounds);
                     self.queue.extend(cursor.priority().map(|priority| (priority, index)));
                 }
-                Some(Err(error)) => cursor.error = Some(error.into()),
-                None => cursor.error = Some(ReadError::Offline),
+                (Some(Err(error)), _) | (_, Err(error)) => cursor.error = Some(error.into()),
+                (None, Ok(_)) => cursor.error = Some(ReadError::Offline),
             }
         }
     }

@@ -4,7 +4,7 @@ use ottla_client::admin::NewTopic;
 use ottla_client::{Admin, IsolationLevel, Offset, Producer, Record, TopicPartition};
 use ottla_operations::offsets::Position;
 use ottla_operations::records::Order::{self, NewestFirst, OldestFirst};
-use ottla_operations::records::{Filter, Formats, Match, Origin, Query, Scan, Step, TransactionOutcome};
+use ottla_operations::records::{Filter, Formats, Match, Origin, Query, Scan, Step, TransactionOutcome, Versions};
 use ottla_operations::registry::{Decoder, unexpected_response};
 
 use crate::consumer::write;
@@ -21,6 +21,8 @@ fn query(topic: &str, order: Order) -> Query {
         isolation: IsolationLevel::ReadCommitted,
         filter: Filter::default(),
         formats: Formats::default(),
+        until_ms: None,
+        versions: Versions::All,
     }
 }
 
@@ -89,6 +91,96 @@ async fn scan_from_a_timestamp_returns_later_or_earlier_records_depending_on_the
     for (order, expected) in [(OldestFirst, [3, 4, 5]), (NewestFirst, [2, 1, 0])] {
         let query = Query { origin: Origin::Position { position, partition: None }, ..query(&topic, order) };
         assert_eq!(numbers(&finish(&mut start(&cluster, query).await).await), expected);
+    }
+}
+
+/// Writes records with these numbers as their values, each with its partition, key and timestamp.
+async fn write_dated(cluster: &Cluster, topic: &str, records: impl IntoIterator<Item = (i32, i32, String, i64)>) {
+    let producer = Producer::builder(cluster.bootstrap()).build().unwrap();
+    let mut deliveries = Vec::new();
+    for (number, partition, key, timestamp_ms) in records {
+        let value = number.to_string();
+        let record = Record::new(topic).key(&key).value(&value).partition(partition).timestamp(timestamp_ms);
+        deliveries.push(producer.send(record).await.unwrap());
+    }
+
+    for delivery in deliveries {
+        delivery.await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_wrong_timestamp_neither_hides_its_partition_nor_the_others() {
+    const DAY_MS: i64 = 86_400_000;
+    let cluster = Cluster::start();
+    let start_ms = ottla_operations::now_ms() - 900_000;
+
+    // Each case changes the timestamps of some records in partition 0, which has every third number.
+    for (order, misdated, error_ms) in [
+        (NewestFirst, 897..900, -DAY_MS),
+        (NewestFirst, 870..873, -DAY_MS),
+        (NewestFirst, 810..813, 1_800_000),
+        (OldestFirst, 9..12, 1_800_000),
+    ] {
+        let topic = cluster.create_topic(3);
+        let records = (0..900).map(|number| {
+            let is_misdated = number % 3 == 0 && misdated.contains(&number);
+            let timestamp_ms = start_ms + i64::from(number) * 1000 + if is_misdated { error_ms } else { 0 };
+            (number, number % 3, String::new(), timestamp_ms)
+        });
+        write_dated(&cluster, &topic, records).await;
+
+        let mut page = numbers(&take(&mut start(&cluster, query(&topic, order)).await, 99).await);
+        page.sort_unstable();
+        let expected = if order == NewestFirst { 801..900 } else { 0..99 };
+        assert_eq!(page, Vec::from_iter(expected), "{order:?}, {misdated:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_long_replay_at_the_end_of_a_partition_counts_as_new() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(2);
+    let now_ms = ottla_operations::now_ms();
+    let live = [(0, 1, String::new(), now_ms - 2000), (1, 0, String::new(), now_ms - 1000)];
+    write_dated(&cluster, &topic, live).await;
+
+    // Each record is a batch of its own, so that the first read from the end sees only replayed ones.
+    for number in 2..100 {
+        write_dated(&cluster, &topic, [(number, 0, String::new(), now_ms - 86_400_000)]).await;
+    }
+
+    let found = finish(&mut start(&cluster, query(&topic, NewestFirst)).await).await;
+    assert_eq!(numbers(&found), Vec::from_iter((0..100).rev()));
+}
+
+#[tokio::test]
+async fn a_period_ends_before_its_end_time_in_both_orders() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(2);
+    let start_ms = write(&cluster, &topic, 2, 0..8).await;
+
+    let origin = Origin::Position { position: Position::Time(start_ms + 2), partition: None };
+    let period = Query { origin, until_ms: Some(start_ms + 5), ..query(&topic, OldestFirst) };
+    assert_eq!(numbers(&finish(&mut start(&cluster, period).await).await), [2, 3, 4]);
+
+    let newest = Query { until_ms: Some(start_ms + 3), ..query(&topic, NewestFirst) };
+    assert_eq!(numbers(&finish(&mut start(&cluster, newest).await).await), [2, 1, 0]);
+}
+
+#[tokio::test]
+async fn a_filter_sees_only_the_latest_record_of_each_key() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(2);
+    let start_ms = ottla_operations::now_ms();
+    let records =
+        (0..1000).map(|number| (number, number % 2, format!("k{}", number % 4), start_ms + i64::from(number)));
+    write_dated(&cluster, &topic, records).await;
+
+    for (filter, expected) in [("", vec![999, 998, 997, 996]), ("value = 997", vec![997]), ("value = 995", vec![])] {
+        let latest =
+            Query { versions: Versions::Latest, filter: filter.parse().unwrap(), ..query(&topic, NewestFirst) };
+        assert_eq!(numbers(&finish(&mut start(&cluster, latest).await).await), expected, "{filter}");
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use ottla_client::IsolationLevel;
-use ottla_operations::records::{Filter, Formats, Match, Order, Origin, Query, Scan, Step};
+use ottla_operations::records::{Filter, Formats, Match, Order, Origin, Query, Scan, Step, Versions};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
@@ -50,6 +50,8 @@ impl RecordQuery {
             isolation: IsolationLevel::ReadUncommitted,
             filter: Filter::default(),
             formats: self.formats,
+            until_ms: None,
+            versions: Versions::All,
         }
     }
 }

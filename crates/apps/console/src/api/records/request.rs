@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use ottla_client::IsolationLevel;
 use ottla_operations::offsets::Position;
-use ottla_operations::records::{Case, Column, Coverage, Filter, Formats, Order, Origin, Query};
+use ottla_operations::records::{Case, Column, Coverage, Filter, Formats, Order, Origin, Query, Versions};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,12 @@ pub(super) struct ScanRequest {
     time_ms: Option<i64>,
     /// Scans exactly these offsets. Pass the `remaining` ranges of an earlier scan to continue it.
     ranges: Option<Vec<OffsetRange>>,
+    /// Ends each partition before its first record at or after this Unix time.
+    until_ms: Option<i64>,
+    /// Considers only the latest record of each key in each partition. The scan must be newest first, and cannot be
+    /// continued with `ranges`.
+    #[serde(default)]
+    latest_per_key: bool,
     #[serde(flatten)]
     selection: Selection,
     #[serde(flatten)]
@@ -110,6 +116,13 @@ impl ScanRequest {
     }
 
     pub(super) fn into_query(self) -> Result<Query> {
+        if self.mode == ScanMode::Tail && (self.until_ms.is_some() || self.latest_per_key) {
+            return Err(ApiError::invalid("a live tail takes neither until_ms nor latest_per_key"));
+        }
+        if self.latest_per_key && (self.order != Order::NewestFirst || self.ranges.is_some()) {
+            return Err(ApiError::invalid("latest_per_key needs the order newest_first, and takes no ranges"));
+        }
+
         let at = |position| Origin::Position { position, partition: self.partition };
         let origin = match (self.offset, self.time_ms, self.ranges) {
             (None, None, None) if self.order == Order::NewestFirst => at(Position::Latest),
@@ -122,7 +135,9 @@ impl ScanRequest {
             }
             _ => return Err(ApiError::invalid("set at most one of offset, time_ms and ranges")),
         };
-        self.selection.query(self.topic, origin, self.order, self.formats)
+        let query = self.selection.query(self.topic, origin, self.order, self.formats)?;
+        let versions = if self.latest_per_key { Versions::Latest } else { Versions::All };
+        Ok(Query { until_ms: self.until_ms, versions, ..query })
     }
 }
 
@@ -133,6 +148,6 @@ impl Selection {
             Filter::parse(&self.filter, case).map_err(|why| ApiError::invalid(format!("invalid filter: {why}")))?;
         let isolation =
             if self.read_uncommitted { IsolationLevel::ReadUncommitted } else { IsolationLevel::ReadCommitted };
-        Ok(Query { topic, origin, order, isolation, filter, formats })
+        Ok(Query { topic, origin, order, isolation, filter, formats, until_ms: None, versions: Versions::All })
     }
 }
