@@ -303,6 +303,12 @@ pub async fn sizes(admin: &Admin) -> Listing<(TopicPartition, u64)> {
     Listing { items: partition_sizes(&log_dirs).into_iter().collect(), warnings }
 }
 
+/// Adds up the [`sizes`] of a topic's partitions. Returns `None` if one is unknown.
+#[must_use]
+pub fn total_size(topic: &TopicDescription, sizes: &BTreeMap<TopicPartition, u64>) -> Option<u64> {
+    crate::total(topic.topic_partitions().map(|partition| sizes.get(&partition).copied()))
+}
+
 /// Returns the size of each partition's largest replica, among the brokers that responded.
 pub(crate) fn partition_sizes(log_dirs: &Result<Results<NodeId, Vec<LogDir>>>) -> BTreeMap<TopicPartition, u64> {
     let mut sizes = BTreeMap::new();

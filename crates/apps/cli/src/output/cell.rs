@@ -8,7 +8,7 @@ use std::time::Duration;
 use anstyle::Style;
 
 use crate::terminal::{BAD, GOOD, WARNING, printable};
-use crate::units::{format_bytes, format_count, format_duration};
+use crate::units::{format_bytes, format_count, format_duration, now_ms};
 
 /// A value in two forms: formatted for people, and raw for scripts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,6 +46,12 @@ impl Cell {
     /// A duration in milliseconds.
     pub(crate) fn millis(ms: u64) -> Self {
         Self::duration(Duration::from_millis(ms))
+    }
+
+    /// The time since `time_ms`, which is also the raw value, in milliseconds since the Unix epoch.
+    pub(crate) fn ago(time_ms: i64) -> Self {
+        let age_seconds = u64::try_from(now_ms().saturating_sub(time_ms) / 1000).unwrap_or(0);
+        Self::number(format!("{} ago", format_duration(Duration::from_secs(age_seconds))), time_ms)
     }
 
     /// A comma-separated list.

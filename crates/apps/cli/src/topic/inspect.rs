@@ -1,29 +1,23 @@
-//! `ottla topic list`, `describe` and `which-partition`.
+//! `ottla topic describe` and `which-partition`.
 
 use std::ffi::OsString;
 use std::num::NonZeroU32;
 
 use clap::Args;
+use futures_util::future::join;
 use ottla_operations::partitioning::partitions_of;
+use ottla_operations::retention::{self, Retention};
 use ottla_operations::skew::Skew;
-use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
+use ottla_operations::topics::{self, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
+use serde::Serialize;
 
 use crate::config::readable;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table, explain_problem};
+use crate::units::{format_time, now_ms};
 use crate::watch::Watch;
-
-#[derive(Debug, Args)]
-#[command(after_help = examples(&["ottla topic list", "ottla topic list --internal -o json"]))]
-pub(super) struct ListArgs {
-    /// Include internal topics, such as __consumer_offsets.
-    #[arg(short, long)]
-    internal: bool,
-    #[command(flatten)]
-    watch: Watch,
-}
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla topic describe orders", "ottla topic describe orders --watch"]))]
@@ -50,35 +44,19 @@ pub(super) struct WhichPartitionArgs {
     partitions: Option<NonZeroU32>,
 }
 
-pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
-    let query = async || {
-        let (admin, forwarder) = cx.responsive_admins().await?;
-        let mut metadata = admin.metadata().await?;
-        metadata.topics.retain(|topic| args.internal || !topic.is_internal);
-
-        let conditions = Conditions::read(&admin, Some(&forwarder), &metadata).await;
-        let topics: Vec<_> = metadata.topics.iter().map(|topic| conditions.summarize(topic)).collect();
-        let rows = topics
-            .iter()
-            .map(|it| [(*it.name).into(), it.partition_count.into(), it.replication_factor.into(), status(it)]);
-        let table = Table::new(["TOPIC", "PARTITIONS", "REPLICAS", "STATUS"], rows);
-        let report = Report::new("Topic", &topics).table(table).with_warnings(conditions.warnings);
-        Ok(report.if_empty("No topics. Create one with `ottla topic create NAME`."))
-    };
-    args.watch.run(cx, query).await
-}
-
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
     let query = async || {
         let (admin, forwarder) = cx.responsive_admins().await?;
         let topic = super::find_with(cx, &admin, &args.topic).await?;
-        let mut topic = topics::describe(&admin, Some(&forwarder), topic).await;
+        let (mut topic, retention) =
+            Box::pin(join(topics::describe(&admin, Some(&forwarder), topic.clone()), retention::read(&admin, &topic)))
+                .await;
 
         let flags = cx.cluster_flags()?;
         for problem in topic.partitions.iter_mut().flat_map(|partition| &mut partition.problems) {
             problem.select_cluster(&flags);
         }
-        Ok(details(&topic))
+        Ok(details(&topic, &retention))
     };
     args.watch.run(cx, query).await
 }
@@ -103,7 +81,7 @@ pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> R
     )
 }
 
-fn status(topic: &TopicSummary) -> Cell {
+pub(super) fn status(topic: &TopicSummary) -> Cell {
     let TopicSummary { offline_partitions, impaired_partitions, unresponsive_partitions, .. } = *topic;
     match (offline_partitions, impaired_partitions, unresponsive_partitions, topic.under_replicated_partitions) {
         (0, 0, 0, 0) => Cell::from("ok").good(),
@@ -114,13 +92,24 @@ fn status(topic: &TopicSummary) -> Cell {
     }
 }
 
-fn details(topic: &TopicDetails) -> Report {
+/// The JSON item of `topic describe`.
+#[derive(Serialize)]
+struct Described<'a> {
+    #[serde(flatten)]
+    topic: &'a TopicDetails,
+    retention: &'a Retention,
+}
+
+fn details(topic: &TopicDetails, retention: &Retention) -> Report {
     let fields = [
         ("Topic", (*topic.summary.name).into()),
         ("Id", topic.summary.id.as_ref().into()),
         ("Status", status(&topic.summary)),
         ("Offsets", topic.offsets.map(Cell::count).into()),
         ("Size", topic.size_bytes.map(Cell::bytes).into()),
+        ("Oldest record", retention.oldest_record_ms.map(format_time).into()),
+        ("Last write", retention.last_write_ms.map(format_time).into()),
+        ("Next deletion", next_deletion(retention).into()),
     ];
 
     let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "OFFSETS", "SIZE"];
@@ -141,14 +130,26 @@ fn details(topic: &TopicDetails) -> Report {
         ]
     });
 
-    Report::new("TopicDetails", [topic])
+    Report::new("TopicDetails", [Described { topic, retention }])
         .fields(fields)
+        .text(&retention.explanation)
         .table(Table::new(header, topic.partitions.iter().map(partition_row)))
         .table(Table::new(["PARTITION", "REMOTE", "REMOTE-SIZE", "LOCAL"], tiers))
         .table(Table::new(["CONFIG", "VALUE"], configs))
         .text(Vec::from_iter(problems).join("\n"))
         .text(skew_hint(topic))
         .with_warnings(&topic.warnings)
+}
+
+fn next_deletion(retention: &Retention) -> Option<String> {
+    let from_ms = retention.next_deletion_ms?;
+    let from = if from_ms < now_ms() { "now".to_owned() } else { format_time(from_ms) };
+
+    Some(match retention.next_deletion_by_ms {
+        Some(by_ms) if by_ms < now_ms() => "due".to_owned(),
+        Some(by_ms) => format!("between {from} and {}", format_time(by_ms)),
+        None => format!("from {from}"),
+    })
 }
 
 /// Returns an empty text unless a partition is hot.

@@ -3,6 +3,7 @@
 mod analyze;
 mod change;
 mod inspect;
+mod list;
 mod trace;
 mod trim;
 
@@ -25,12 +26,12 @@ pub(crate) struct TopicArgs {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// List the topics.
+    /// List the topics, with their sizes and last writes.
     #[command(alias = "ls")]
-    List(inspect::ListArgs),
+    List(list::ListArgs),
     /// Create a topic.
     Create(change::CreateArgs),
-    /// Show a topic's partitions, replicas, offsets and configs.
+    /// Show a topic's retention, partitions, replicas, offsets and configs.
     Describe(inspect::DescribeArgs),
     /// Sample a topic, and show its most frequent keys and its record sizes.
     Analyze(analyze::AnalyzeArgs),
@@ -48,7 +49,7 @@ enum Command {
 
 pub(crate) async fn run(args: TopicArgs, cx: &Context) -> Result<()> {
     match args.command {
-        Command::List(args) => inspect::list(args, cx).await,
+        Command::List(args) => list::run(args, cx).await,
         Command::Create(args) => change::create(args, cx).await,
         Command::Describe(args) => inspect::describe(args, cx).await,
         Command::Analyze(args) => analyze::run(args, cx).await,

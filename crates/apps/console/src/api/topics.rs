@@ -1,6 +1,7 @@
 //! Topics and their partitions.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use futures_util::future::join;
 use ottla_access::acl::Operation;
@@ -9,7 +10,9 @@ use ottla_client::{Admin, TopicPartition};
 use ottla_health::Problem;
 use ottla_operations::Listing;
 use ottla_operations::impact::Impact;
+use ottla_operations::retention::{self, Retention};
 use ottla_operations::skew::Skew;
+use ottla_operations::topic_usage::{self, LastWrites};
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,7 +23,9 @@ use super::{ApiError, Change, Code, Command, Int64, List, Mode, Named, Needs as 
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("topics", "Lists the topics", list);
+    routes.report("topics/last-writes", "Lists when each topic was last written", last_writes);
     routes.report("topic", "Describes a topic", describe);
+    routes.report("topic/retention", "Explains how long a topic's records stay", explain_retention);
     routes.change::<CreateTopic>("topics/create", "Creates a topic");
     routes.change::<DeleteTopic>("topics/delete", "Deletes a topic and all its records");
     routes.change::<AddPartitions>("topics/add-partitions", "Adds partitions to a topic");
@@ -85,11 +90,40 @@ async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
     let by_partition = BTreeMap::from_iter(sizes.items);
     let row = |topic: &TopicDescription| TopicRow {
         summary: conditions.summarize(topic),
-        size_bytes: topic.topic_partitions().try_fold(0_u64, |total, it| total.checked_add(*by_partition.get(&it)?)),
+        size_bytes: topics::total_size(topic, &by_partition),
     };
 
     let items = metadata.topics.iter().map(row).collect();
     Ok(List { items, warnings: [sizes.warnings, conditions.warnings].concat() })
+}
+
+#[derive(Serialize, JsonSchema)]
+struct LastWrite {
+    name: Arc<str>,
+    /// A Unix time. Null if the topic has no records, and no broker has seen a write.
+    last_write_ms: Option<i64>,
+}
+
+/// This reads from every partition, so it is separate from the list, which is polled more often. It leaves out the
+/// topics whose last write is unknown.
+async fn last_writes(user: User, _: NoQuery) -> Result<List<LastWrite>> {
+    let metadata = user.admin().metadata().await?;
+    let writes = LastWrites::read(user.admin(), &metadata.topics).await;
+
+    let mut items = Vec::new();
+    for topic in &metadata.topics {
+        let last_write = writes.of(topic);
+        if last_write != topic_usage::LastWrite::Unknown {
+            items.push(LastWrite { name: Arc::clone(&topic.name), last_write_ms: last_write.time_ms() });
+        }
+    }
+
+    Ok(List { items, warnings: Vec::from_iter(writes.warning()) })
+}
+
+async fn explain_retention(user: User, Named { name }: Named) -> Result<Retention> {
+    let topic = find(&user, &name).await.needs(&format!("DESCRIBE on topic {name}"))?;
+    Ok(retention::read(user.admin(), &topic).await)
 }
 
 /// Returns the partition sizes. Skips the request if it would be denied, because polling would fill the audit log.
@@ -206,8 +240,13 @@ impl Change for CreateTopic {
             return Err(ApiError::invalid("a topic needs at least one partition and one replica"));
         }
 
-        let mut topic = self.partitions.into_iter().fold(NewTopic::new(self.name), NewTopic::partitions);
-        topic = self.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
+        let mut topic = NewTopic::new(self.name);
+        if let Some(partitions) = self.partitions {
+            topic = topic.partitions(partitions);
+        }
+        if let Some(replication_factor) = self.replication_factor {
+            topic = topic.replication_factor(replication_factor);
+        }
 
         for (key, value) in &self.configs {
             topic = topic.config(key, parse_value(key, value)?);
