@@ -8,7 +8,7 @@ use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
-use crate::groups::Offsets;
+use crate::groups::{self, Offsets};
 use crate::offsets::Located;
 
 /// The change of one committed offset, or of a share group's start offset. Execute it with [`commit`].
@@ -61,6 +61,24 @@ impl Seek {
 pub async fn default_partitions(admin: &Admin, offsets: &Offsets) -> ottla_client::Result<Vec<TopicPartition>> {
     let metadata = admin.metadata().await?;
     Ok(offsets.partitions().filter(|it| metadata.partition(it).is_some()).cloned().collect())
+}
+
+/// Returns the offsets of the group `source`, for a seek that copies them. It may be active.
+///
+/// # Errors
+/// Fails if the group is unknown, or its offsets cannot be read.
+pub async fn offsets_to_copy(admin: &Admin, source: &str) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+    let group = groups::describe(admin, source).await?;
+    let offsets = groups::offsets(admin, source, group.group_type).await?;
+
+    let mut copied = BTreeMap::new();
+    for partition in default_partitions(admin, &offsets).await? {
+        if let Some(offset) = offsets.get(&partition) {
+            copied.insert(partition, offset);
+        }
+    }
+
+    Ok(copied)
 }
 
 /// Commits the changes of a plan. Also returns the [formatted](format_offsets) previous offsets of the partitions that

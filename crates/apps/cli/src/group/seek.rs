@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::{ArgGroup, Args};
 use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{ErrorCode, Offset, TopicPartition};
+use ottla_operations::failure;
 use ottla_operations::groups::{self, Offsets, describe_each};
 use ottla_operations::offsets::Located;
-use ottla_operations::seek::{Seek, commit, default_partitions, plan_seek};
+use ottla_operations::seek::{Seek, commit, default_partitions, offsets_to_copy, plan_seek};
 
 use super::{explain_error, require_empty};
 use crate::confirm::Confirm;
@@ -25,6 +26,7 @@ use crate::units::{Position, parse_position, plural};
     "ottla group seek billing --to @earliest --yes",
     "ottla group seek billing --to +1 --topic orders --partition 0 --yes",
     "ottla group seek audit --create --to @latest --topic orders --yes",
+    "ottla group seek billing-v2 --create --to-group billing --yes",
     "ottla group seek workers --create --share --to @earliest --topic orders --yes",
 ]))]
 pub(super) struct SeekArgs {
@@ -34,6 +36,9 @@ pub(super) struct SeekArgs {
     /// offset.
     #[arg(long, group = "target", value_name = "POSITION", allow_hyphen_values = true, value_parser = parse_position)]
     to: Option<Position>,
+    /// Copy the offsets of this other group, which may be active.
+    #[arg(long, group = "target", value_name = "GROUP")]
+    to_group: Option<String>,
     /// Set the offset of each of these partitions, as in orders-0=42,orders-1=17.
     #[arg(long, group = "target", value_name = "PARTITION=OFFSET,...")]
     #[arg(value_delimiter = ',', value_parser = parse_offset)]
@@ -109,6 +114,9 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
 }
 
 async fn targets(args: &SeekArgs, offsets: &Offsets, cx: &Context) -> Result<BTreeMap<TopicPartition, Located>> {
+    if let Some(source) = &args.to_group {
+        return exact_targets(&copied_offsets(source, args, cx).await?, cx).await;
+    }
     let Some(position) = args.to else { return exact_targets(&args.offsets.iter().cloned().collect(), cx).await };
     let mut partitions = Vec::new();
     for name in BTreeSet::from_iter(&args.topics) {
@@ -125,6 +133,29 @@ async fn targets(args: &SeekArgs, offsets: &Offsets, cx: &Context) -> Result<BTr
     }
 
     topic::locate(cx, &partitions, position).await
+}
+
+/// Returns the offsets of the group `source` in the selected topics and partitions.
+async fn copied_offsets(source: &str, args: &SeekArgs, cx: &Context) -> Result<BTreeMap<TopicPartition, i64>> {
+    let mut offsets = match offsets_to_copy(&cx.admin().await?, source).await {
+        Ok(offsets) => offsets,
+        Err(failure::Error::Client(error)) => return Err(explain_error(cx, source, error).await),
+        Err(error) => return Err(error.into()),
+    };
+
+    if !args.topics.is_empty() {
+        let mut selected = BTreeSet::new();
+        for name in &args.topics {
+            selected.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
+        }
+        offsets.retain(|partition, _| selected.contains(partition));
+    }
+
+    if offsets.is_empty() {
+        let error = Error::new(Exit::NotFound, format!("group \"{source}\" has no such offsets to copy"));
+        return Err(error.hint("`ottla group describe` shows its offsets"));
+    }
+    Ok(offsets.into_iter().map(|(partition, offset)| (partition, offset.get())).collect())
 }
 
 async fn exact_targets(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_client::{Offset, TopicPartition};
 use ottla_operations::groups::{self, Offsets, describe, require_empty};
 use ottla_operations::offsets::{Located, Position, locate_all};
-use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, plan_seek};
+use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, offsets_to_copy, plan_seek};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -38,6 +38,8 @@ enum ResetTarget {
     Shift(Int64),
     /// An offset for each of these partitions.
     Offsets(Vec<CommittedOffset>),
+    /// The offsets of the group with this id.
+    Group(String),
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -75,6 +77,7 @@ impl Change for ResetOffsets {
     fn examples() -> Vec<Value> {
         vec![
             json!({"group": "billing", "to": "earliest"}),
+            json!({"group": "billing", "to": {"group": "audit"}, "topic": "orders"}),
             json!({"group": "billing", "to": {"time_ms": 1_796_040_000_000_i64}}),
             json!({"group": "billing", "to": {"shift": "-1"}, "topic": "orders", "partition": 0}),
             json!({"group": "billing", "to": {"offsets": [{"topic": "orders", "partition": 0, "offset": "42"}]}}),
@@ -89,6 +92,7 @@ impl Change for ResetOffsets {
             ResetTarget::Offset(offset) => ("--to", offset.0.to_string()),
             ResetTarget::Shift(count) => ("--to", format!("{:+}", count.0)),
             ResetTarget::Offsets(offsets) => ("--offsets", format_offsets(by_partition(offsets))),
+            ResetTarget::Group(source) => ("--to-group", source.clone()),
         };
 
         Command::new("group seek")
@@ -147,11 +151,11 @@ impl ResetOffsets {
     async fn targets(&self, user: &User, offsets: &Offsets) -> Result<BTreeMap<TopicPartition, Located>> {
         let admin = user.admin();
         let position = self.to.position()?;
-        let exact = if let ResetTarget::Offsets(offsets) = &self.to { Some(by_partition(offsets)) } else { None };
+        let exact = self.exact_offsets(user).await?;
+
         let partitions: Vec<_> = match (&exact, &self.topic, self.partition) {
-            (Some(exact), None, None) => exact.keys().cloned().collect(),
-            (Some(_), ..) => return Err(ApiError::invalid("offsets cannot be combined with a topic or a partition")),
-            (None, None, Some(_)) => return Err(ApiError::invalid("a partition needs a topic")),
+            (Some(exact), _, None) | (Some(exact), Some(_), Some(_)) => exact.keys().cloned().collect(),
+            (_, None, Some(_)) => return Err(ApiError::invalid("a partition needs a topic")),
             (None, Some(topic), Some(partition)) => vec![TopicPartition::new(topic.as_str(), partition)],
             (None, Some(topic), None) => topics::find(user, topic).await?.topic_partitions().collect(),
             (None, None, None) => default_partitions(admin, offsets).await?,
@@ -168,6 +172,33 @@ impl ResetOffsets {
 
         Ok(targets)
     }
+
+    /// Returns the offsets to commit, if the target gives one for each partition instead of a position.
+    async fn exact_offsets(&self, user: &User) -> Result<Option<BTreeMap<TopicPartition, Offset>>> {
+        if let ResetTarget::Offsets(offsets) = &self.to {
+            if self.topic.is_some() || self.partition.is_some() {
+                return Err(ApiError::invalid("offsets cannot be combined with a topic or a partition"));
+            }
+            return Ok(Some(by_partition(offsets)));
+        }
+
+        let ResetTarget::Group(source) = &self.to else { return Ok(None) };
+        let mut offsets = match offsets_to_copy(user.admin(), source).await.map_err(ApiError::from) {
+            Err(error) if error.code == Code::NotFound => {
+                return Err(ApiError::new(Code::NotFound, format!("group \"{source}\" does not exist")));
+            }
+            result => result?,
+        };
+        offsets.retain(|name, _| {
+            self.topic.as_deref().is_none_or(|topic| *topic == *name.topic)
+                && self.partition.is_none_or(|index| index == name.partition.get())
+        });
+
+        if offsets.is_empty() {
+            return Err(ApiError::invalid(format!("group \"{source}\" has no such offsets to copy")));
+        }
+        Ok(Some(offsets))
+    }
 }
 
 impl ResetTarget {
@@ -176,7 +207,7 @@ impl ResetTarget {
             Self::TimeMs(..0) | Self::Offset(Int64(..0)) => Err(ApiError::invalid("the position must not be negative")),
             Self::Shift(Int64(0)) => Err(ApiError::invalid("a shift by 0 records changes nothing")),
             Self::Earliest => Ok(Position::Earliest),
-            Self::Latest | Self::Offsets(_) => Ok(Position::Latest),
+            Self::Latest | Self::Offsets(_) | Self::Group(_) => Ok(Position::Latest),
             Self::TimeMs(time_ms) => Ok(Position::Time(time_ms)),
             Self::Offset(Int64(offset)) => Ok(Position::Offset(offset)),
             Self::Shift(Int64(count)) => Ok(Position::Shift(count)),

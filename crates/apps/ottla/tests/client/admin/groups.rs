@@ -126,3 +126,22 @@ async fn watched_lag_follows_new_records() {
     cluster.append(&topic, 0, [1000, 2000, 3000]).await;
     wait_for_lag(3);
 }
+
+#[tokio::test]
+async fn seek_copies_the_offsets_of_another_group() {
+    let cluster = Cluster::with_three_brokers();
+    let topic = cluster.topic_with("-p 2 -r 3 -c retention.ms=-1");
+    cluster.append(&topic, 0, [1000, 2000, 3000]).await;
+    cluster.append(&topic, 1, [1000]).await;
+    let source = unique("source");
+    let copy = unique("copy");
+    cluster.run(&format!("group seek {source} --create --offsets {topic}-0=2,{topic}-1=1 --yes")).success();
+
+    let seek = |flags: &str| format!("group seek {copy} --create --to-group {source} {flags}");
+    assert_eq!(column(&cluster.items(&seek(&format!("-t {topic} -p 1 --yes"))), "new_offset"), json!([1]));
+    assert_eq!(column(&cluster.items(&seek("--yes")), "committed_offset"), json!([null, 1]));
+    assert_eq!(column(&cluster.items(&seek("--dry-run")), "committed_offset"), json!([2, 1]));
+
+    let error = cluster.run(&format!("group seek {copy} --to-group {source}x --yes")).failure(exit::NOT_FOUND);
+    assert!(error.contains(&format!("{source}x")), "{error}");
+}
