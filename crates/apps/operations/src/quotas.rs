@@ -26,9 +26,13 @@ pub fn parse_key(text: &str) -> Result<QuotaKey, String> {
 }
 
 /// Parses the name and the value of a quota.
-pub(crate) fn parse_limit(name: &str, value: &str) -> Result<(QuotaKey, f64), String> {
+///
+/// # Errors
+/// Describes the expected input.
+pub fn parse_limit(name: &str, value: &str) -> Result<(QuotaKey, f64), String> {
     let names = Vec::from_iter(QuotaKey::ALL.iter().map(|key| key.name())).join(", ");
     let key = parse_key(name).map_err(|_| format!("\"{name}\" is not one of {names}"))?;
+
     let value = if key.name().ends_with("_byte_rate") { parse_byte_rate(value) } else { parse_number(value) };
     Ok((key, value.map_err(|why| format!("{name} is invalid: {why}"))?))
 }

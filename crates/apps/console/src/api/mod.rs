@@ -13,7 +13,6 @@ mod openapi;
 mod policy;
 mod routes;
 mod runtime;
-mod sampler;
 mod session;
 mod session_info;
 mod user;
@@ -27,6 +26,7 @@ mod delays;
 mod groups;
 mod overview;
 mod partitions;
+mod quotas;
 mod records;
 mod schema_changes;
 mod schemas;
@@ -115,6 +115,7 @@ fn routes() -> Routes {
     schema_changes::routes(&mut routes);
     users::routes(&mut routes);
     acls::routes(&mut routes);
+    quotas::routes(&mut routes);
     connect::routes(&mut routes);
     routes
 }

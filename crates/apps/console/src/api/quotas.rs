@@ -1,0 +1,158 @@
+//! Client quotas (KIP-546), as in `ottla quota`.
+
+use std::collections::BTreeMap;
+
+use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey};
+use ottla_operations::quotas::{flag, parse_key, parse_limit};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
+
+const PERMISSION: &str = "ALTER_CONFIGS on the cluster";
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.report("quotas", "Lists the quotas", list);
+    routes.change::<SetQuota>("quotas/set", "Limits a rate of a user, a client id or an IP address");
+    routes.change::<DeleteQuota>("quotas/delete", "Removes a quota");
+}
+
+/// The names of whom a quota limits, by type: `user`, `client-id` or both, or `ip`. Null stands for the default.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "QuotaEntity")]
+struct Entity(BTreeMap<String, Option<String>>);
+
+#[derive(Serialize, JsonSchema)]
+struct Quota {
+    entity: Entity,
+    /// The name in Kafka, such as `producer_byte_rate`.
+    key: String,
+    value: f64,
+}
+
+async fn list(user: User, _: NoQuery) -> Result<List<Quota>> {
+    let quotas = user.admin().describe_quotas().await.needs("DESCRIBE_CONFIGS on the cluster")?;
+
+    let mut items = Vec::new();
+    for (entity, values) in quotas.iter() {
+        for (key, value) in values {
+            let names = entity.parts().map(|(kind, name)| (kind.to_owned(), name.to_wire()));
+            items.push(Quota { entity: Entity(names.collect()), key: key.clone(), value: *value });
+        }
+    }
+
+    Ok(List { items, warnings: Vec::new() })
+}
+
+impl Entity {
+    fn parse(&self) -> Result<QuotaEntity> {
+        let parts = self.0.iter().map(|(kind, name)| (kind.as_str(), name.clone()));
+        match QuotaEntity::from_parts(parts) {
+            Some(entity) if !self.0.is_empty() => Ok(entity),
+            Some(_) | None => Err(ApiError::invalid("a quota needs a user, a client-id or both, or an ip")),
+        }
+    }
+
+    /// Returns `ottla quota VERB` with the flags that select this entity.
+    fn command(&self, verb: &str) -> Command {
+        let mut command = Command::new(&format!("quota {verb}"));
+        for (kind, name) in self.parse().unwrap_or_default().parts() {
+            command = match name {
+                EntityName::Named(name) => command.option(&format!("--{kind}"), name),
+                EntityName::Default => command.flag(&format!("--default-{kind}")),
+            };
+        }
+
+        command
+    }
+
+    /// Sets or removes one quota, and returns its previous value.
+    async fn change(&self, user: &User, mode: Mode, key: QuotaKey, value: Option<f64>) -> Result<Option<f64>> {
+        let quotas = user.admin().describe_quotas().await?;
+        let entity = quotas.as_stored(self.parse()?);
+        let previous = quotas.get(&entity, key.name());
+        if value.is_none() && previous.is_none() {
+            return Err(ApiError::new(Code::NotFound, format!("{entity} has no such quota")));
+        }
+
+        match mode {
+            Mode::DryRun => user.admin().validate_quotas(&entity, &[(key, value)]).await?,
+            Mode::Apply => user.admin().alter_quotas(&entity, &[(key, value)]).await?,
+        }
+        Ok(previous)
+    }
+}
+
+/// Returns the short name of a quota for a command, or `key` itself if there is no such quota.
+fn short_name(key: &str) -> &str {
+    parse_key(key).map_or(key, |key| flag(key))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SetQuota {
+    entity: Entity,
+    key: String,
+    /// A rate per second. A rate of bytes accepts units, such as `1MiB`.
+    value: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct QuotaChange {
+    old_value: Option<f64>,
+    new_value: f64,
+}
+
+impl Change for SetQuota {
+    type Output = QuotaChange;
+
+    fn examples() -> Vec<Value> {
+        vec![
+            json!({ "entity": { "user": "alice", "client-id": null }, "key": "producer_byte_rate", "value": "1MiB" }),
+            json!({ "entity": { "ip": "192.0.2.7" }, "key": "connection_creation_rate", "value": "5" }),
+        ]
+    }
+
+    fn command(&self) -> Command {
+        self.entity.command("set").option(&format!("--{}", short_name(&self.key)), &self.value)
+    }
+
+    fn permission(&self) -> String {
+        PERMISSION.to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<QuotaChange> {
+        let (key, new_value) = parse_limit(&self.key, &self.value).map_err(ApiError::invalid)?;
+        let old_value = self.entity.change(user, mode, key, Some(new_value)).await?;
+        Ok(QuotaChange { old_value, new_value })
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct DeleteQuota {
+    entity: Entity,
+    key: String,
+}
+
+impl Change for DeleteQuota {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "entity": { "user": null }, "key": "consumer_byte_rate" })]
+    }
+
+    fn command(&self) -> Command {
+        self.entity.command("delete").arg(short_name(&self.key))
+    }
+
+    fn permission(&self) -> String {
+        PERMISSION.to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        let key = parse_key(&self.key).map_err(ApiError::invalid)?;
+        self.entity.change(user, mode, key, None).await.map(drop)
+    }
+}
