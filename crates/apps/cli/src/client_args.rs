@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use indicatif::MultiProgress;
-use ottla_client::{AdminBuilder, Builder, ProducerBuilder};
+use ottla_client::{AdminBuilder, Builder, ConsumerBuilder, ProducerBuilder};
 
 use crate::connection::{ClientKind, ConnectionArgs, connector};
 use crate::error::Result;
@@ -27,6 +27,8 @@ pub struct Clients {
     pub admin: AdminBuilder,
     /// Builds producers.
     pub producer: ProducerBuilder,
+    /// Builds consumers.
+    pub consumer: ConsumerBuilder,
     /// `bootstrap.servers`.
     pub bootstrap: String,
     /// The URLs of the schema registry, if configured.
@@ -64,7 +66,8 @@ impl ClientArgs {
         let properties = |client| connection.properties_for(client, self.connection.timeout);
         let clients = Clients {
             admin: Builder::new("").set_all(properties(ClientKind::Admin)).connector(connector.clone()),
-            producer: Builder::new("").set_all(properties(ClientKind::Producer)).connector(connector),
+            producer: Builder::new("").set_all(properties(ClientKind::Producer)).connector(connector.clone()),
+            consumer: Builder::new("").set_all(properties(ClientKind::Consumer)).connector(connector),
             bootstrap: connection.bootstrap().to_owned(),
             registry: connection.registry().map(str::to_owned),
             properties: connection.effective(),

@@ -60,6 +60,7 @@ pub mod responsive;
 pub mod rest;
 pub mod restores;
 pub mod retention;
+pub mod sample;
 pub mod seek;
 pub mod skew;
 pub mod suggestion;

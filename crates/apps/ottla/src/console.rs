@@ -65,8 +65,8 @@ fn try_run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
         Err(code) => return Ok(code),
     };
 
-    let ottla_cli::Clients { admin, producer, bootstrap, registry, properties, flags } = found;
-    let remote = Remote { clients: Clients { admin, producer, bootstrap, flags }, registry, properties };
+    let ottla_cli::Clients { admin, producer, consumer, bootstrap, registry, properties, flags } = found;
+    let remote = Remote { clients: Clients { admin, producer, consumer, bootstrap, flags }, registry, properties };
     runtime.block_on(serve(args, remote)).map(|()| ExitCode::SUCCESS)
 }
 

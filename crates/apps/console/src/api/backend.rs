@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_client::{AdminBuilder, ProducerBuilder};
+use ottla_client::{AdminBuilder, ConsumerBuilder, ProducerBuilder};
 use ottla_engine::config::NodeConfig;
 use ottla_operations::connect::Worker;
 use ottla_server::http::NodeView;
@@ -35,6 +35,8 @@ pub struct Clients {
     pub admin: AdminBuilder,
     /// Builds producers.
     pub producer: ProducerBuilder,
+    /// Builds consumers.
+    pub consumer: ConsumerBuilder,
     /// `bootstrap.servers`.
     pub bootstrap: String,
     /// The flags that select the cluster in an `ottla` command, quoted for a shell. They contain no secrets.

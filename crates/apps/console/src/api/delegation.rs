@@ -69,7 +69,8 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
     let is_secured = listener.protocol.uses_tls() || listener.protocol.uses_sasl();
     Ok(Clients {
         admin: Builder::new(&bootstrap).connector(connector.clone()),
-        producer: Builder::new(&bootstrap).connector(connector),
+        producer: Builder::new(&bootstrap).connector(connector.clone()),
+        consumer: Builder::new(&bootstrap).connector(connector),
         flags: format!("-b {}{}", shell_word(&bootstrap), if is_secured { " --profile PROFILE" } else { "" }),
         bootstrap,
     })

@@ -13,6 +13,7 @@ mod openapi;
 mod policy;
 mod routes;
 mod runtime;
+mod sampler;
 mod session;
 mod session_info;
 mod user;
@@ -28,6 +29,7 @@ mod overview;
 mod partitions;
 mod quotas;
 mod records;
+mod sample;
 mod schema_changes;
 mod schemas;
 mod throughput;
@@ -64,6 +66,7 @@ pub(crate) struct Api {
     large_bodies: FairSemaphore,
     groups: Arc<groups::GroupMonitor>,
     scans: records::ScanPool,
+    sample: sample::Traffic,
 }
 
 impl Api {
@@ -72,6 +75,7 @@ impl Api {
         Arc::new(Self {
             groups: groups::GroupMonitor::start(backend.node()),
             scans: records::ScanPool::default(),
+            sample: sample::Traffic::default(),
             runtime: runtime::HandlerRuntime::default(),
             backend,
             settings,
@@ -103,6 +107,7 @@ fn routes() -> Routes {
     topics::routes(&mut routes);
     configs::routes(&mut routes);
     records::routes(&mut routes);
+    sample::routes(&mut routes);
 
     groups::routes(&mut routes);
     brokers::routes(&mut routes);

@@ -87,7 +87,7 @@ impl GroupMonitor {
     }
 
     /// Discards the cached measurement, so that the next request sees a change to a group.
-    pub(super) async fn invalidate(&self, user: &User) {
+    pub(in crate::api) async fn invalidate(&self, user: &User) {
         if let Some(node) = user.node() {
             node.lag.invalidate().await;
         } else if let Some(client) = &mut *self.client.lock().await {

@@ -84,6 +84,47 @@ fn acls_apply_to_passwords_and_tokens() {
 }
 
 #[test]
+fn sample_traffic_and_quotas_need_their_acls_and_polling_causes_no_denial() {
+    let cluster = Secured::start(&[]);
+    cluster.create_user("alice");
+    cluster.create_topic("orders", &[1]);
+    cluster.allow("alice", Operation::Read, "orders");
+    let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
+
+    assert_eq!(admin.post("sample/start", &json!({})).0, 200);
+    wait_until(|| admin.get("sample").1["is_running"] == true);
+    assert_eq!(alice.get("sample").1["exists"], false);
+    assert_eq!(alice.get("topics/last-writes").1["items"], json!([{ "name": "orders", "last_write_ms": null }]));
+    assert_eq!(admin.get("denials").1["items"], json!([]));
+
+    let quota = json!({ "entity": { "user": "alice" }, "key": "producer_byte_rate", "value": "1GiB" });
+    for (path, body) in [("sample/start", json!({})), ("sample/stop", json!({})), ("quotas/set", quota)] {
+        assert_eq!(alice.post(path, &body).0, 403, "{path}");
+    }
+    assert_eq!(alice.get("quotas").0, 403);
+    assert_eq!(admin.get("sample").1["is_running"], true);
+
+    let (status, response) = admin.post("sample/stop", &json!({}));
+    assert_eq!(status, 200, "{response}");
+    wait_until(|| admin.get("sample").1["exists"] == false);
+}
+
+#[test]
+fn sample_traffic_ends_when_its_credentials_are_revoked() {
+    let cluster = Secured::start(&["--set=allow.everyone.if.no.acl.found=true"]);
+    cluster.create_user("alice");
+    let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
+    assert_eq!(alice.post("sample/start", &json!({})).0, 200);
+    wait_until(|| admin.get("sample").1["is_running"] == true);
+
+    assert_eq!(admin.post("users/delete?confirm=alice", &json!({ "name": "alice" })).0, 200);
+    wait_until(|| admin.get("sample").1["error"].is_string());
+
+    let (status, response) = admin.post("sample/stop", &json!({}));
+    assert_eq!(status, 200, "{response}");
+}
+
+#[test]
 fn user_is_rejected_if_the_console_could_bypass_their_host_acls() {
     let cluster = Secured::start(&[]);
     cluster.create_user("alice");

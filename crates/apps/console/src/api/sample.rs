@@ -1,0 +1,318 @@
+//! Sample traffic, which lets a newcomer watch their own cluster work.
+//!
+//! The clients run in the console's process, with the identity of the user who has started them. Their topic and groups
+//! have fixed names, so that they can still be found and removed after this process has restarted.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use ottla_access::acl::{Operation, ResourceType};
+use ottla_client::{Admin, AdminBuilder, ErrorCode};
+use ottla_operations::groups;
+use ottla_operations::sample::{self, Client, Workload};
+use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+use super::{ApiError, Change, Code, Command, Mode, NoQuery, Result, Routes, User, all_succeeded};
+
+/// Starts the name of everything that the traffic creates.
+const PREFIX: &str = "ottla-sample-";
+
+/// Traffic that has been forgotten stops after this long. Its topic and groups stay until someone removes them.
+const MAX_DURATION: Duration = Duration::from_secs(3600);
+
+/// How often the traffic checks that its user's credentials are still valid.
+const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long the removal waits for the groups to become empty. A group that its members have left while it was forming
+/// stays active until that rebalance times out.
+const EMPTY_GROUP_TIMEOUT: Duration = Duration::from_secs(15);
+const EMPTY_GROUP_INTERVAL: Duration = Duration::from_millis(250);
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.report("sample", "Describes the sample traffic", status);
+    routes.change::<StartSample>("sample/start", "Creates a sample topic, and starts clients that use it");
+    routes.change::<StopSample>("sample/stop", "Stops the sample traffic, and deletes its topic and groups");
+}
+
+/// The sample traffic of this console. Dropping it stops the clients.
+#[derive(Default)]
+pub(super) struct Traffic {
+    run: Mutex<Option<Run>>,
+    /// Held while the traffic starts or stops, so that two such requests cannot interleave.
+    changing: tokio::sync::Mutex<()>,
+}
+
+struct Run {
+    state: watch::Sender<State>,
+    /// Ends when all clients have.
+    clients: JoinHandle<()>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum State {
+    Running,
+    Stopped,
+    /// A client has failed, which stops the others too.
+    Failed(String),
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SampleStatus {
+    topic: String,
+    /// Whether the topic exists, and the user may see it.
+    exists: bool,
+    /// Whether this console runs the clients.
+    is_running: bool,
+    /// Why they have stopped, if one has failed.
+    error: Option<String>,
+}
+
+async fn status(user: User, _: NoQuery) -> Result<SampleStatus> {
+    let topic = sample::topic(PREFIX);
+
+    // Do not ask if that would be denied, because polling would fill the audit log.
+    let mut exists = false;
+    if user.may(Operation::Describe, ResourceType::Topic, &topic) {
+        exists = user.admin().metadata().await?.topic(&topic).is_some();
+    }
+
+    let state = user.api.sample.run.lock().as_ref().map(|run| run.state.borrow().clone());
+    let (is_running, error) = match state {
+        Some(State::Running) if exists => (true, None),
+        Some(State::Failed(error)) if exists => (false, Some(error)),
+        Some(_) | None => (false, None),
+    };
+    Ok(SampleStatus { topic, exists, is_running, error })
+}
+
+impl Run {
+    fn start(workload: Workload, user: &User) -> Self {
+        // The task must not own the API, which owns the task.
+        let admin = user.session.clients.admin.clone();
+        let sessions = Arc::downgrade(&user.api.sessions);
+        let principal = user.principal().cloned();
+        let state = watch::Sender::new(State::Running);
+        let shared = state.clone();
+        let clients = tokio::spawn(async move {
+            let clients = workload.clients();
+            let all = join_all(clients.iter().map(|client| Box::pin(run_client(&workload, client, &shared))));
+
+            tokio::select! {
+            _ = all => {}
+            error = failed_login(&admin) => {
+            // Clients retry a rejected login forever, which would lock their user out.
+            shared.send_replace(State::Failed(format!("the sample's clients can no longer log in: {error}")));
+            if let Some((sessions, principal)) = sessions.upgrade().zip(principal) {
+            sessions.close(&principal);
+            }
+            }
+            }
+        });
+
+        Self { state, clients }
+    }
+
+    /// Waits until the consumers have left their groups.
+    async fn stop(mut self) {
+        self.state.send_replace(State::Stopped);
+        let _ = (&mut self.clients).await;
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        self.clients.abort();
+    }
+}
+
+/// Logs in repeatedly, and returns the first error. An open connection would not notice that a password has changed.
+async fn failed_login(admin: &AdminBuilder) -> ottla_client::Error {
+    loop {
+        tokio::time::sleep(LOGIN_CHECK_INTERVAL).await;
+        if let Err(error) = admin.clone().connect().await {
+            return error;
+        }
+    }
+}
+
+async fn run_client(workload: &Workload, client: &Client, state: &watch::Sender<State>) {
+    let mut changes = state.subscribe();
+    let stop = async move {
+        let _ = tokio::time::timeout(MAX_DURATION, changes.wait_for(|state| *state != State::Running)).await;
+    };
+
+    let end = match workload.run(client, stop).await {
+        Ok(()) => State::Stopped,
+        Err(error) => State::Failed(format!("the client {} has failed: {error}", client.id)),
+    };
+
+    // The first client to end determines the state.
+    state.send_if_modified(|state| {
+        let is_first = *state == State::Running;
+        if is_first {
+            *state = end;
+        }
+        is_first
+    });
+}
+
+/// Fails unless the user may do `operations` to the sample's topic, and `group_operations` to its groups.
+fn require(user: &User, operations: &[Operation], group_operations: &[Operation]) -> Result<()> {
+    let topic = sample::topic(PREFIX);
+    for operation in operations {
+        if !user.may(*operation, ResourceType::Topic, &topic) {
+            return Err(ApiError::missing_permission(format_args!("{operation} on topic {topic}")));
+        }
+    }
+
+    for group in sample::groups(PREFIX) {
+        for operation in group_operations {
+            if !user.may(*operation, ResourceType::Group, &group) {
+                return Err(ApiError::missing_permission(format_args!("{operation} on group {group}")));
+            }
+        }
+    }
+
+    Ok(())
+}
+
+/// Deletes the sample's groups. Returns `false` if one is still active.
+async fn delete_groups(admin: &Admin) -> Result<bool> {
+    let deleted = groups::delete(admin, sample::groups(PREFIX)).await;
+    let mut errors = deleted.values().filter_map(|result| result.as_ref().err());
+    if errors.any(|error| error.code() == Some(ErrorCode::NonEmptyGroup)) {
+        return Ok(false);
+    }
+
+    all_succeeded(deleted)?;
+    Ok(true)
+}
+
+/// Like [`delete_groups`], for groups whose clients have just been stopped. A consumer cannot leave while it is
+/// joining, or without a login, so this removes the remaining members.
+async fn delete_stopped_groups(admin: &Admin) -> Result<bool> {
+    let deadline = Instant::now() + EMPTY_GROUP_TIMEOUT;
+    while Instant::now() < deadline {
+        for (id, group) in groups::describe_each(admin, sample::groups(PREFIX)).await? {
+            // The deletion reports whatever remains.
+            let Ok(group) = group else { continue };
+            for member in &group.members {
+                let _ = admin.remove_group_member(&id, &group, &member.id).await;
+            }
+        }
+
+        if delete_groups(admin).await? {
+            return Ok(true);
+        }
+        tokio::time::sleep(EMPTY_GROUP_INTERVAL).await;
+    }
+
+    Ok(false)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct StartSample {}
+
+impl Change for StartSample {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        vec![json!({})]
+    }
+
+    /// No command runs the clients, so this names only what they leave in the cluster.
+    fn command(&self) -> Command {
+        Command::new("topic create").arg(sample::topic(PREFIX))
+    }
+
+    fn permission(&self) -> String {
+        format!("CREATE on topic {}", sample::topic(PREFIX))
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        // Do not create what this user could not use, or could not remove again.
+        require(user, &[Operation::Write, Operation::Read, Operation::Delete], &[Operation::Read, Operation::Delete])?;
+
+        let traffic = &user.api.sample;
+        let _changing = traffic.changing.lock().await;
+        let clients = &user.session.clients;
+        let workload = Workload {
+            prefix: PREFIX,
+            producer: clients.producer.clone(),
+            consumer: clients.consumer.clone(),
+            schema: None,
+        };
+
+        let topic = workload.new_topic(user.admin().describe_cluster().await?.brokers.len());
+        if mode == Mode::DryRun {
+            user.admin().validate_topic(topic).await?;
+            return Ok(());
+        }
+
+        user.admin().create_topic(topic).await?;
+        *traffic.run.lock() = Some(Run::start(workload, user));
+        Ok(())
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct StopSample {}
+
+impl Change for StopSample {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        vec![json!({})]
+    }
+
+    fn command(&self) -> Command {
+        let mut delete_groups = Command::new("group delete");
+        for group in sample::groups(PREFIX) {
+            delete_groups = delete_groups.arg(group);
+        }
+        delete_groups.then(Command::new("topic delete").arg(sample::topic(PREFIX)))
+    }
+
+    fn permission(&self) -> String {
+        format!("DELETE on the topics and groups that start with {PREFIX}")
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        require(user, &[Operation::Delete], &[Operation::Read, Operation::Delete])?;
+        if mode == Mode::DryRun {
+            return Ok(());
+        }
+
+        let traffic = &user.api.sample;
+        let _changing = traffic.changing.lock().await;
+        let admin = user.admin();
+        let run = traffic.run.lock().take();
+        // The groups go first. If they still have members, the topic is in use.
+        let are_groups_deleted = match run {
+            Some(run) => {
+                run.stop().await;
+                delete_stopped_groups(admin).await?
+            }
+            None => delete_groups(admin).await?,
+        };
+        if !are_groups_deleted {
+            return Err(ApiError::new(Code::Conflict, "the sample's groups still have members").hint(
+                "stop the traffic in the console that has started it. If that has ended, try again in a minute",
+            ));
+        }
+        user.api.groups.invalidate(user).await;
+
+        match admin.delete_topic(&sample::topic(PREFIX)).await {
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(()),
+            result => Ok(result?),
+        }
+    }
+}
