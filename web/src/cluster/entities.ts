@@ -221,3 +221,12 @@ export const groupType = ({ is_share }: Group) => (is_share ? "Share group" : "C
 /** Returns the ids of the consumers that a partition is assigned to. Only a share group can have several. */
 export const assigneesOf = ({ is_share, members }: Group, { id, owner }: GroupOffset): string[] =>
   is_share ? members.filter(({ assigned }) => assigned.includes(id)).map(({ id }) => id) : owner ? [owner] : [];
+
+/** A topic of which a drawing may have only some partitions. `partition_count` is then the number of all. */
+export type PartialTopic = Topic & { partition_count?: number };
+
+/** Counts a topic's partitions: `3 partitions`, or `6 of 12 partitions` if only some are drawn. */
+export function countPartitions({ partitions, partition_count = partitions.length }: PartialTopic): string {
+  const all = count(partition_count, "partition");
+  return partitions.length === partition_count ? all : `${partitions.length} of ${all}`;
+}

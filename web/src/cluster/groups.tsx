@@ -2,7 +2,7 @@ import type { Group, Member } from "../contract";
 import { useCommands } from "../controls/commands";
 import { Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
-import { fit, fitName, textWidth } from "../marks/measure";
+import { fit, fitDistinctName, fitName, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
 import { count, list, number } from "../text/format";
 import { GROUP_TITLE_HEIGHT, HEADING_HEIGHT, LINE_HEIGHT, type GroupLayout, type MemberLayout } from "./client-layout";
@@ -133,7 +133,7 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
 
 function Consumer({ group, place, ...layer }: Layer & { group: Group; place: MemberLayout }) {
   const { member, x, y, width, height } = place;
-  const name = fitMemberId(member.id, group.state === NO_GROUP ? width - 26 : Math.max(28, width / 2 - 4));
+  const name = fitMemberId(group, member.id, group.state === NO_GROUP ? width - 26 : Math.max(28, width / 2 - 4));
   const indent = 20 + Math.max(22, textWidth(name, "label") + 6);
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
   return (
@@ -173,7 +173,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
         box={{ x: -6, y, width: layout.headWidth, height: 42 }}
       >
         <text class={withHighlight("label strong", layer.highlight === `group:${group.id}`)} x={0} y={y + 19}>
-          {fit(group.id, layout.headWidth - 8, "strong")}
+          {fitName(group.id, layout.headWidth - 8, "strong")}
         </text>
         <text x={0} y={y + 35}>
           {fit(lagCaptions(layer, group), layout.headWidth - 8)}
@@ -195,7 +195,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
               {fit(group.is_share ? ["shared"] : ["unassigned", "none"], layout.columnWidth - 4)}
             </text>
           );
-        const name = fitMemberId(member.id, layout.columnWidth - 12);
+        const name = fitMemberId(group, member.id, layout.columnWidth - 12);
         return (
           <Selectable
             key={partition}
@@ -225,7 +225,8 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
 }
 
 /** Shortens a member id, first to its client id. */
-function fitMemberId(id: string, width: number): string {
-  const client = id.replace(/-[0-9a-f]{8}-[0-9a-f-]{27}$/, "");
-  return fit([id, fitName(client, width, "label")], width, "label");
+function fitMemberId({ members }: Group, id: string, width: number): string {
+  const clientOf = (member: string) => member.replace(/-[0-9a-f]{8}-[0-9a-f-]{27}$/, "");
+  const clients = members.map((member) => clientOf(member.id));
+  return fit([id, fitDistinctName(clientOf(id), clients, width, "label")], width, "label");
 }

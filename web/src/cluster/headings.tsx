@@ -1,14 +1,14 @@
 // The headings above the brokers: topics, partitions, and a few facts about each partition.
 
-import type { Topic } from "../contract";
 import { LostCell, RecordCell } from "../marks/cell";
 import { Selectable } from "../marks/drawing";
 import type { Point } from "../marks/geometry";
 import type { Kind } from "../marks/kind";
-import { fit, textWidth } from "../marks/measure";
+import { fit, fitName, textWidth } from "../marks/measure";
 import { count, number } from "../text/format";
 import type { GlossaryTerm } from "../text/glossary";
 import { LINE_HEIGHT } from "./client-layout";
+import { countPartitions, type PartialTopic } from "./entities";
 import { withHighlight, type Layer } from "./layer";
 import type { Column, Fact } from "./layout";
 
@@ -108,12 +108,12 @@ export function Headings(layer: Layer) {
   );
 }
 
-function TopicHeading({ layout, highlight, topic }: Layer & { topic: Topic }) {
+function TopicHeading({ layout, highlight, topic }: Layer & { topic: PartialTopic }) {
   const x = layout.columns.find((column) => column.topic === topic)?.x;
   if (x === undefined) return null;
   const [id, y] = [`topic:${topic.id}`, layout.headingsY + TOPIC_Y];
   const width = topic.partitions.length * layout.columnWidth - 6;
-  const [name, partitions] = [fit(topic.id, width + 6, "strong"), count(topic.partitions.length, "partition")];
+  const [name, partitions] = [fitName(topic.id, width + 6, "strong"), countPartitions(topic)];
   const prefix = textWidth(`topic ${name}`, "strong") + 36 <= width ? "topic " : "";
   const details = [`${partitions}, replication factor ${topic.rf}`, `${partitions}, RF ${topic.rf}`, `RF ${topic.rf}`];
   return (

@@ -2,7 +2,7 @@ import type { Producer } from "../contract";
 import { useCommands } from "../controls/commands";
 import { Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
-import { fit, fitName, textWidth } from "../marks/measure";
+import { fit, fitDistinctName, textWidth } from "../marks/measure";
 import { lastOf } from "../simulation/view";
 import { duration, number, SECOND } from "../text/format";
 import { faultCaption, partName } from "../text/names";
@@ -96,7 +96,12 @@ function ProducerLabel({ place, ...layer }: Layer & { place: ProducerLayout }) {
         x={x}
         y={y + 5}
       >
-        {fitName(producer.id, isStacked ? batchX - x : width, font)}
+        {fitDistinctName(
+          producer.id,
+          layer.state.producers.map(({ id }) => id),
+          isStacked ? batchX - x : width,
+          font,
+        )}
       </text>
       {batch.map((rec, index) => (
         <rect

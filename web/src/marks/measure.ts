@@ -13,7 +13,7 @@ export type Font = keyof typeof FONTS;
 
 const MAX_CACHED_WIDTHS = 2000;
 const widths = new Map<string, number>();
-const canvas = document.createElement("canvas").getContext("2d");
+const canvas = typeof document === "undefined" ? null : document.createElement("canvas").getContext("2d");
 let family = "";
 
 export function textWidth(text: string, font: Font = "caption"): number {
@@ -53,8 +53,36 @@ export function fit(alternatives: string | string[], availableWidth: number, fon
   return letters.length > 0 ? `${letters.join("")}…` : "";
 }
 
-/** Shortens a name, but keeps a number at its end, which is often all that distinguishes it. */
+/** A name of up to this many characters is easier to recognize by its start. */
+const SHORT_NAME_LENGTH = 14;
+
+/** Shortens a name, but keeps what usually distinguishes it: the end of a long one, and the number of a short one. */
 export function fitName(name: string, availableWidth: number, font: Font): string {
-  const [, stem = name, suffix = ""] = /^(.+-)(\d{1,3})$/.exec(name) ?? [];
+  let suffix = /(?<=.-)\d{1,3}$/.exec(name)?.[0] ?? "";
+  if (name.length > SHORT_NAME_LENGTH) {
+    const letters = [...name].slice(-SHORT_NAME_LENGTH);
+    while (letters.length > 0 && textWidth(letters.join(""), font) > 0.6 * availableWidth) letters.shift();
+    suffix = letters.join("");
+  }
+
+  const stem = name.slice(0, name.length - suffix.length);
   return fit([name, fit(stem, availableWidth - textWidth(suffix, font), font) + suffix], availableWidth, font);
+}
+
+/**
+ * Like `fitName`, for one of several `names`. If it would then look like another, as the pods of one application do,
+ * it is shown from the word in which they differ.
+ */
+export function fitDistinctName(name: string, names: string[], availableWidth: number, font: Font): string {
+  const shortened = fitName(name, availableWidth, font);
+  const twins = names.filter((other) => other !== name && fitName(other, availableWidth, font) === shortened);
+  if (twins.length === 0) return shortened;
+
+  const words = name.split(/(?<=[-._])/);
+  let common = "";
+  for (const word of words.slice(0, -1)) {
+    if (!twins.every((twin) => twin.startsWith(common + word))) break;
+    common += word;
+  }
+  return fit(common ? `…${name.slice(common.length)}` : name, availableWidth, font);
 }

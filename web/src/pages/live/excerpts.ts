@@ -1,4 +1,4 @@
-import { lookUp } from "../../cluster/entities";
+import { lookUp, type PartialTopic } from "../../cluster/entities";
 import { isInternal } from "../../console/events/model";
 import type { Id, State, Topic } from "../../contract";
 import { range } from "../../marks/geometry";
@@ -20,7 +20,8 @@ export function excerptsOf(state: State): Excerpt[] {
     range(0, Math.ceil(topic.partitions.length / COLUMNS)).map((index) => {
       const partitions = topic.partitions.slice(index * COLUMNS, (index + 1) * COLUMNS);
       const isWhole = partitions.length === topic.partitions.length;
-      return { name: isWhole ? topic.id : `${topic.id} from P${index * COLUMNS}`, topic: { ...topic, partitions } };
+      const shown: PartialTopic = { ...topic, partitions, partition_count: topic.partitions.length };
+      return { name: isWhole ? topic.id : `${topic.id} from P${index * COLUMNS}`, topic: shown };
     }),
   );
   const packs: { name: string; topic: Topic }[][] = [];
