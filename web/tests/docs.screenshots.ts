@@ -17,7 +17,7 @@ test("the explorer after a failover", async ({ page, node }) => {
 
 test("the console's overview of the demo", async ({ page }) => {
   const sampleCount = async () => {
-    const response = await page.request.get("api/v1/console/traffic");
+    const response = await page.request.get("api/v1/console/throughput");
     return ((await response.json()) as { samples: unknown[] }).samples.length;
   };
   await expect.poll(sampleCount, { timeout: 120_000 }).toBeGreaterThan(12);

@@ -6,6 +6,7 @@ import { sentence } from "./api/client";
 import type { SessionInfo } from "./api/schema";
 import { SessionContext } from "./api/session";
 import { useApi } from "./api/use-api";
+import { JumpButton } from "./jump";
 import { segments, startRouter } from "./router";
 import { Sidebar, type SectionName } from "./sidebar";
 import { DialogOutlet } from "./ui/dialog";
@@ -50,7 +51,7 @@ export default function Console() {
     <SessionContext.Provider value={session.data ?? null}>
       <div class="console">
         <Bar />
-        <Sidebar current={section} hasTopology={session.data?.node_id != null}>
+        <Sidebar current={section} hasTopology={session.data?.node_id != null} header={session.data && <JumpButton />}>
           {session.data && <Footer session={session.data} />}
         </Sidebar>
         <main ref={main} tabindex={-1}>

@@ -6,37 +6,54 @@ import "./styles/frame.css";
 /** The first path segment of a page in the sidebar. The overview has none. */
 export type SectionName = ConsoleSection | "overview" | "topology";
 
-const NAMES: Record<SectionName, string> = {
-  overview: "Overview",
-  topics: "Topics",
-  groups: "Consumer groups",
-  clients: "Clients",
-  brokers: "Brokers",
-  events: "Events",
-  transactions: "Transactions",
-  schemas: "Schemas",
-  security: "Users and ACLs",
-  connect: "Connect",
-  topology: "Topology",
+/** The name of each section, and the heading under which it is listed. The order is that of the sidebar. */
+export const SECTION_TITLES: Record<SectionName, { name: string; group: string }> = {
+  overview: { name: "Overview", group: "" },
+  topology: { name: "Topology", group: "" },
+  topics: { name: "Topics", group: "Data" },
+  schemas: { name: "Schemas", group: "Data" },
+  groups: { name: "Consumer groups", group: "Applications" },
+  clients: { name: "Clients", group: "Applications" },
+  transactions: { name: "Transactions", group: "Applications" },
+  connect: { name: "Connect", group: "Applications" },
+  brokers: { name: "Brokers", group: "Cluster" },
+  events: { name: "Events", group: "Cluster" },
+  security: { name: "Access and quotas", group: "Cluster" },
 };
+
+/** Returns the sections in order. Only a node has the Topology page. */
+export const sectionsOf = (hasTopology: boolean) =>
+  (Object.keys(SECTION_TITLES) as SectionName[]).filter((section) => hasTopology || section !== "topology");
+
+export const sectionHref = (section: SectionName) => (section === "overview" ? "./" : section);
 
 interface SidebarProps {
   current: SectionName;
-  /** Only a node has the Topology page. */
   hasTopology: boolean;
+  /** Shown above the links. */
+  header?: ComponentChildren;
   children?: ComponentChildren;
 }
 
 /** The links to the console's sections. */
-export function Sidebar({ current, hasTopology, children }: SidebarProps) {
-  const sections = (Object.keys(NAMES) as SectionName[]).filter((section) => hasTopology || section !== "topology");
+export function Sidebar({ current, hasTopology, header, children }: SidebarProps) {
+  const sections = sectionsOf(hasTopology);
+  const groups = new Set(sections.map((section) => SECTION_TITLES[section].group));
+  const link = (section: SectionName) => (
+    <a href={sectionHref(section)} aria-current={section === current ? "page" : undefined}>
+      <Icon name={section} />
+      <span>{SECTION_TITLES[section].name}</span>
+    </a>
+  );
+
   return (
     <nav class="sidebar" aria-label="Console">
-      {sections.map((section) => (
-        <a href={section === "overview" ? "./" : section} aria-current={section === current ? "page" : undefined}>
-          <Icon name={section} />
-          <span>{NAMES[section]}</span>
-        </a>
+      {header}
+      {[...groups].map((group) => (
+        <>
+          {group && <small>{group}</small>}
+          {sections.filter((section) => SECTION_TITLES[section].group === group).map(link)}
+        </>
       ))}
       {children}
     </nav>

@@ -99,7 +99,16 @@ test("the pages are accessible, and work under a proxy prefix", async ({ page, c
 test("the pages fit a phone", async ({ page }) => {
   await page.setViewportSize({ width: 390, height: 844 });
   await page.goto("./");
-  for (const name of ["Overview", ...TOUR, "Clients", "Events", "Transactions", "Users and ACLs", "ACLs", "Connect"]) {
+  for (const name of [
+    "Overview",
+    ...TOUR,
+    "Clients",
+    "Events",
+    "Transactions",
+    "Access and quotas",
+    "ACLs",
+    "Connect",
+  ]) {
     await follow(page, name);
     await expectLoaded(page);
   }
@@ -127,7 +136,9 @@ test("an empty cluster offers the first steps", async ({ page, node }) => {
 test("a remote visitor of an open cluster gets a read-only console, with the reason", async ({ page }) => {
   await page.setExtraHTTPHeaders({ "X-Forwarded-For": "203.0.113.7" });
   await page.goto("topics/orders/partitions");
-  await expect(page.getByRole("button", { name: "Delete topic" })).toBeDisabled();
+  await page.getByRole("button", { name: "Manage" }).click();
+  await expect(page.getByRole("menuitem", { name: "Delete topic" })).toBeDisabled();
+  await page.keyboard.press("Escape");
   await page.getByText("Read-only", { exact: true }).click();
   await expect(page.getByText("ottla.console.anonymous.access")).toBeVisible();
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { applyChange, expect, expectLoaded, follow, rowOf, test } from "../harness/console";
+import { applyChange, expect, expectLoaded, follow, manage, rowOf, test } from "../harness/console";
 import { expectAccessible } from "../harness/layout";
 
 test.use({
@@ -53,7 +53,7 @@ test("a user is denied, and the admin finds out why and allows the request", asy
     await expect(rowOf(alice, "In sync")).toHaveCount(3, { timeout: 5000 });
   }).toPass({ timeout: 60_000 });
 
-  await alice.getByRole("button", { name: "Delete topic" }).click();
+  await manage(alice, "Delete topic");
   await alice.getByLabel("Type orders to confirm").fill("orders");
   await alice.keyboard.press("Enter");
   await expect(alice.getByRole("dialog").getByRole("alert")).toContainText("DELETE on topic orders");

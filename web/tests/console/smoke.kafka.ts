@@ -1,7 +1,7 @@
 // Runs `ottla console` against the Apache Kafka cluster at KAFKA_BOOTSTRAP, which must not require a login.
 
 import { execFileSync } from "node:child_process";
-import { applyChange, expect, expectLoaded, follow, rowOf, test } from "../harness/console";
+import { applyChange, expect, expectLoaded, follow, manage, rowOf, test } from "../harness/console";
 import { OTTLA, startConsole } from "../harness/node";
 
 const BOOTSTRAP = process.env.KAFKA_BOOTSTRAP ?? "localhost:9092";
@@ -39,7 +39,7 @@ test("the console works with an Apache Kafka cluster", async ({ page }) => {
     "Consumers",
     group,
     "Transactions",
-    "Users and ACLs",
+    "Access and quotas",
     "ACLs",
     "Recent denials",
     "Brokers",
@@ -55,6 +55,6 @@ test("the console works with an Apache Kafka cluster", async ({ page }) => {
 
   ottla("group", "delete", group, "--yes");
   await page.goto(`topics/${topic}`);
-  await page.getByRole("button", { name: "Delete topic" }).click();
+  await manage(page, "Delete topic");
   await applyChange(page, "Delete", topic);
 });

@@ -1,4 +1,4 @@
-import { applyChange, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
+import { applyChange, expect, expectAccessibleInBothThemes, follow, manage, rowOf, test } from "../harness/console";
 
 test("a topic is created, extended and deleted, each time with the equivalent command", async ({ page, cluster }) => {
   const dialog = page.getByRole("dialog");
@@ -15,16 +15,15 @@ test("a topic is created, extended and deleted, each time with the equivalent co
   await follow(page, "payments.eu");
   await follow(page, "Partitions");
   await expect(rowOf(page, "In sync")).toHaveCount(4);
-  await page.getByRole("button", { name: "Add partitions" }).click();
+  await manage(page, "Add partitions");
   await expect(dialog).toContainText("ottla topic add-partitions payments.eu --total 5");
   await applyChange(page, "Add partitions", "payments.eu");
   await expect(rowOf(page, "In sync")).toHaveCount(5);
 
-  const remove = page.getByRole("button", { name: "Delete topic" });
-  await remove.click();
+  await manage(page, "Delete topic");
   await dialog.press("Escape");
-  await expect(remove).toBeFocused();
-  await remove.click();
+  await expect(page.getByRole("button", { name: "Manage" })).toBeFocused();
+  await manage(page, "Delete topic");
   await expect(dialog).toContainText("ottla topic delete payments.eu");
   await applyChange(page, "Delete", "payments.eu");
   await expect(page).toHaveURL(/topics$/);
@@ -53,7 +52,7 @@ test("a retention change is shown as a diff, with the records that it deletes", 
   await expect(rowOf(page, /^retention\.ms/)).toContainText("259200000");
   expect(await cluster.ottla(["config", "get", "--topic", "retained", "-o", "json"])).toContain("259200000");
 
-  await page.getByRole("button", { name: "Delete records" }).click();
+  await manage(page, "Delete records");
   await dialog.getByLabel("Records", { exact: true }).selectOption("All");
   await applyChange(page, "Delete records", "retained");
   expect(await cluster.ottla(["consume", "retained", "--from", "@earliest", "--exit-at-end"])).toBe("");

@@ -41,6 +41,12 @@ export const problemOf = (page: Page, text: string | RegExp) =>
 /** Follows a link by its exact name. */
 export const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
 
+/** Chooses an item in a topic's menu of changes. */
+export async function manage(page: Page, item: string) {
+  await page.getByRole("button", { name: "Manage" }).click();
+  await page.getByRole("menuitem", { name: item }).click();
+}
+
 /** Applies the change in the open dialog. With `confirm`, checks that the change first requires typing that name. */
 export async function applyChange(page: Page, action: string, confirm?: string) {
   const dialog = page.getByRole("dialog");

@@ -2,12 +2,12 @@ import { count, number } from "../../text/format";
 import type { Client, ClientListing } from "../api/schema";
 import { ago, byteRate, compact } from "../format";
 import { queryParam } from "../router";
-import { numberColumn } from "../ui/columns";
+import { numberColumn, secondary } from "../ui/columns";
 import { QueryCheckbox, Search, searched } from "../ui/fields";
 import { Name } from "../ui/name";
 import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
-import { CLIENT_COLUMNS } from "./columns";
+import { CLIENT_COLUMNS, withoutCommonUser } from "./columns";
 import { coverage, Listing } from "./listing";
 import { clientHref, clientName, failureOf, isThrottled, libraryNames, topicsOf, totalRate } from "./model";
 
@@ -15,14 +15,17 @@ const MAX_PROBLEMS = 3;
 
 const COLUMNS: Column<{ client: Client }>[] = [
   ...CLIENT_COLUMNS,
-  listColumn("Library", 144, libraryNames),
-  listColumn("Topics", 132, (client) => topicsOf(client).join(", ") || null),
-  numberColumn("Produces", 96, ({ client }) => totalRate(client.produces), byteRate),
-  numberColumn("Fetches", 96, ({ client }) => totalRate(client.consumes), byteRate),
-  numberColumn("Req./s", 72, ({ client }) => client.requests_per_second, compact),
+  ...secondary(
+    listColumn("Library", 136, libraryNames),
+    listColumn("Topics", 132, (client) => topicsOf(client).join(", ") || null),
+  ),
+  numberColumn("Produces", 88, ({ client }) => totalRate(client.produces), byteRate),
+  numberColumn("Fetches", 88, ({ client }) => totalRate(client.consumes), byteRate),
+  { ...numberColumn("Req./s", 66, ({ client }) => client.requests_per_second, compact), isSecondary: true },
   {
     name: "Notes",
-    width: 200,
+    width: 170,
+    isSecondary: true,
     cell: ({ client }) => <Notes client={client} />,
     sortBy: ({ client }) => (failureOf(client) ? -Infinity : -client.findings.length),
   },
@@ -62,7 +65,7 @@ function ClientTable(listing: ClientListing) {
         name="Clients"
         rows={clients.map((client) => ({ client }))}
         rowKey={({ client }) => clientHref(client)}
-        columns={COLUMNS}
+        columns={withoutCommonUser(COLUMNS, items)}
         sortParam="sort"
         empty={items.length > 0 ? "No client matches the filters." : `No clients. ${coverage(listing)}`}
       />

@@ -2,19 +2,29 @@
 
 import type { Client, ClientError, ConsumedTopic, ProducedTopic } from "../api/schema";
 import { ago, byteRate, bytes, compact } from "../format";
-import { numberColumn, textColumn } from "../ui/columns";
+import { numberColumn, secondary, textColumn } from "../ui/columns";
 import { Name } from "../ui/name";
+import { isNarrow } from "../ui/narrow";
 import type { Column } from "../ui/table";
 import { clientHref, clientName, userName } from "./model";
 
 export const CLIENT_COLUMNS: Column<{ client: Client }>[] = [
   {
     name: "Client id",
-    cell: ({ client }) => <Name name={clientName(client)} href={clientHref(client)} suffixLength={6} />,
+    // A pod's name and a counter usually end the id, and tell the instances of an application apart.
+    cell: ({ client }) => (
+      <Name name={clientName(client)} href={clientHref(client)} suffixLength={isNarrow.value ? 16 : 20} />
+    ),
     sortBy: ({ client }) => client.client_id,
   },
-  textColumn("User", 112, ({ client }) => userName(client)),
+  ...secondary<{ client: Client }>(textColumn("User", 112, ({ client }) => userName(client))),
 ];
+
+/** Leaves out the column of users if all clients have the same one, which makes room for long ids. */
+export function withoutCommonUser<Row>(columns: Column<Row>[], clients: Client[]): Column<Row>[] {
+  const users = new Set(clients.map(({ user }) => user));
+  return users.size > 1 ? columns : columns.filter(({ name }) => name !== "User");
+}
 
 export const PRODUCE_COLUMNS: Column<ProducedTopic>[] = [
   numberColumn("Records/s", 92, (it) => it.records_per_second, compact),

@@ -11,7 +11,13 @@ import { GroupVerdict, byUrgency, describeVerdict, totalLag } from "./verdict";
 
 const COLUMNS: Column<GroupRow>[] = [
   { name: "Group", cell: ({ id }) => <Name name={id} href={url`groups/${id}`} />, sortBy: ({ id }) => id },
-  { name: "Type", width: 100, cell: (group) => group.group_type, sortBy: (group) => group.group_type },
+  {
+    name: "Type",
+    width: 100,
+    isSecondary: true,
+    cell: (group) => group.group_type,
+    sortBy: (group) => group.group_type,
+  },
   {
     name: "Lag",
     width: 125,
@@ -23,6 +29,7 @@ const COLUMNS: Column<GroupRow>[] = [
   {
     name: "Time lag",
     width: 95,
+    isSecondary: true,
     isNumeric: true,
     cell: ({ lag_ms }) => timeSpan(lag_ms),
     sortBy: ({ lag_ms }) => lag_ms,
@@ -37,6 +44,7 @@ const COLUMNS: Column<GroupRow>[] = [
   {
     name: "Members",
     width: 100,
+    isSecondary: true,
     isNumeric: true,
     cell: (group) => group.member_count,
     sortBy: (group) => group.member_count,
@@ -44,6 +52,7 @@ const COLUMNS: Column<GroupRow>[] = [
   {
     name: "Topics",
     width: 170,
+    isSecondary: true,
     cell: ({ topics: [first, ...rest] }) =>
       first && rest.length === 0 ? (
         <Name name={first} href={url`topics/${first}`} />

@@ -17,6 +17,7 @@ const KINDS = [
   ["latest", "Latest"],
   ["offset", "Offset"],
   ["shift", "Skip or rewind"],
+  ["group", "Another group's offsets"],
 ] as const;
 type Kind = (typeof KINDS)[number][0];
 
@@ -91,6 +92,7 @@ function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: Reset
       <div class="field-row">
         <SelectField<Kind> label="Reset to" options={KINDS} value={kind} onChange={setKind} />
         {kind === "time" && <TimeField value={text} onChange={setText} />}
+        {kind === "group" && <TextField label="Group" value={text} onChange={setText} />}
         {label && <TextField label={label} type="number" value={text} onChange={setText} />}
         <SelectField<string>
           label="Topic"
@@ -117,6 +119,7 @@ function target(kind: Kind, text: string, now_ms: number): ResetOffsets["to"] | 
   if (kind === "earliest" || kind === "latest") return kind;
   if (text === "") return null;
   if (kind === "offset") return { offset: text };
+  if (kind === "group") return { group: text };
   if (kind === "shift") return { shift: text };
   const time_ms = kind === "ago" ? now_ms - Math.round(Number(text) * 60_000) : parseDateTime(text);
   return time_ms === null ? null : { time_ms };

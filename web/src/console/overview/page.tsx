@@ -1,6 +1,6 @@
 import { count, number } from "../../text/format";
 import type { List } from "../api/client";
-import type { AffectedPartition, GroupRow, Overview } from "../api/schema";
+import type { AffectedPartition, GroupRow, Overview, SampleStatus } from "../api/schema";
 import { useApi, type Resource } from "../api/use-api";
 import { BrokerTable } from "../brokers/broker-table";
 import { bytes } from "../format";
@@ -17,6 +17,7 @@ import { RecentEvents } from "./events";
 import { Backup } from "./backup";
 import { DeletedTopics } from "./deleted-topics";
 import { HealthStatus, remedyButton } from "./health";
+import { Sample } from "./sample";
 import { TrafficCharts } from "./traffic";
 
 const MAX_GROUPS = 5;
@@ -25,13 +26,15 @@ const MAX_GROUPS = 5;
 export default function OverviewPage() {
   const overview = useApi<Overview>("overview");
   const groups = useApi<List<GroupRow>>("groups");
+  const { data: sample } = useApi<SampleStatus>("sample");
   return (
     <Page title="Overview" status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}>
       <Loaded resource={overview}>
         {(data) => (
           <>
             <ProblemList problems={data.health.problems} action={remedyButton} />
-            <Totals {...data} />
+            {sample && (data.topics === 0 || sample.exists) && <Sample status={sample} />}
+            {(data.topics > 0 || data.health.problems.length > 0) && <Totals {...data} />}
             {data.affected.length > 0 && <AffectedPartitions {...data} />}
             {data.topics === 0 ? (
               <NoTopics />

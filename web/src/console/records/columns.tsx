@@ -1,5 +1,6 @@
 import type { Payload, RecordView } from "../api/schema";
 import { bytes, integer } from "../format";
+import { isNarrow } from "../ui/narrow";
 import type { Column } from "../ui/table";
 import { recordLink } from "./link";
 import { InlinePayload, inlineLength } from "./payload";
@@ -9,6 +10,7 @@ const CHARACTER_PX = 7.6;
 const PADDING_PX = 38;
 /** Longer keys take two lines, to leave room for the values. */
 const MAX_KEY_LINE_PX = 320;
+const MAX_NARROW_KEY_PX = 140;
 const MAX_FIELD_PX = 320;
 const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 
@@ -17,11 +19,14 @@ export function columnsOf(topic: string, fields: string[], records: RecordView[]
   const widthOf = (name: string, payload: (record: RecordView) => Payload | null | undefined) =>
     PADDING_PX + Math.ceil(CHARACTER_PX * Math.max(name.length, ...records.map((it) => inlineLength(payload(it)))));
   const key_px = widthOf("Key", (it) => it.key);
+  const wrappedKey_px =
+    key_px > MAX_KEY_LINE_PX ? Math.max(MAX_KEY_LINE_PX, Math.ceil(key_px / 2) + PADDING_PX) : key_px;
   return [
-    timestampColumn(records),
-    { name: "Partition", width: 72, isNumeric: true, cell: ({ partition }) => partition },
+    { ...timestampColumn(records), isSecondary: true },
+    { name: "Partition", width: 72, isNumeric: true, isSecondary: true, cell: ({ partition }) => partition },
     {
       name: "Offset",
+      isSecondary: true,
       width: 24 + 10 * Math.max(4, ...records.map(({ offset }) => offset.length)),
       isNumeric: true,
       cell: ({ partition, offset }) => (
@@ -32,7 +37,7 @@ export function columnsOf(topic: string, fields: string[], records: RecordView[]
     },
     {
       name: "Key",
-      width: key_px > MAX_KEY_LINE_PX ? Math.max(MAX_KEY_LINE_PX, Math.ceil(key_px / 2) + PADDING_PX) : key_px,
+      width: isNarrow.value ? Math.min(key_px, MAX_NARROW_KEY_PX) : wrappedKey_px,
       cell: ({ key }) => (
         <div class="two-lines">
           <InlinePayload payload={key} />
@@ -62,6 +67,7 @@ export function columnsOf(topic: string, fields: string[], records: RecordView[]
       isNumeric: true,
       cell: ({ value }) => bytes(value?.size_bytes),
       hint: "The size of the value",
+      isSecondary: true,
     },
   ];
 }

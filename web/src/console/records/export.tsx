@@ -11,13 +11,15 @@ const LIMIT = 100_000;
 /** Collects all matches of a search, and saves them as a file. */
 export function ExportDialog({ request }: { request: ScanRequest }) {
   // Export the oldest records first, so that producing the file to a topic preserves the order of each key's records.
-  const scan = useScan({ ...request, mode: "export", order: "oldest_first", limit: LIMIT });
+  // With one record per key, the order does not matter, and only a scan from the end can find them.
+  const order = request.latest_per_key ? "newest_first" : "oldest_first";
+  const scan = useScan({ ...request, mode: "export", order, limit: LIMIT });
   const file = new Blob(scan.parts);
   return (
     <Dialog title="Export records">
       <div class="form">
         <p>
-          The file contains the matching records, oldest first, with one JSON object per line.{" "}
+          The file contains the matching records, {order.replace("_", " ")}, with one JSON object per line.{" "}
           <code>ottla produce --json</code> reads this format.
         </p>
         <ScanProgress scan={scan} />

@@ -1,10 +1,9 @@
 import { useState } from "preact/hooks";
 import { sentence } from "../api/client";
-import type { RecordView } from "../api/schema";
 import { useSession } from "../api/session";
 import { queryParam } from "../router";
 import { ChangeButton } from "../ui/change";
-import { Dialog, openDialog } from "../ui/dialog";
+import { openDialog } from "../ui/dialog";
 import { QueryCheckbox } from "../ui/fields";
 import { Empty, NotFound } from "../ui/page";
 import { Table } from "../ui/table";
@@ -46,16 +45,9 @@ function Browser({ topic }: { topic: string }) {
   const [hasOptions, setOptions] = useState(["key_format", "value_format", "columns"].some(queryParam));
   const { filter, ignore_case, read_uncommitted } = request;
   const selection = { topic, ranges: scan.ranges, filter, ignore_case, read_uncommitted, ...formatsFromUrl() };
-  // A partition that has failed may be missing from the ranges.
-  const canResend = !isTail && scan.matches > 0 && scan.progress?.failures.length === 0;
-  const show = ({ partition, offset }: RecordView) =>
-    openDialog(
-      <Dialog title="Record" isWide>
-        <div>
-          <RecordDetails topic={topic} partition={partition} offset={offset} />
-        </div>
-      </Dialog>,
-    );
+  // A partition that has failed may be missing from the ranges. They also include a key's earlier records.
+  const canResend = !isTail && !request.latest_per_key && scan.matches > 0 && scan.progress?.failures.length === 0;
+
   return (
     <>
       <div class="record-controls">
@@ -91,7 +83,7 @@ function Browser({ topic }: { topic: string }) {
         rows={scan.records}
         columns={columnsOf(topic, request.columns ?? [], scan.records)}
         rowKey={({ partition, offset }) => `${partition}/${offset}`}
-        onRowClick={show}
+        details={({ partition, offset }) => <RecordDetails topic={topic} partition={partition} offset={offset} />}
         empty={scan.isRunning ? "Waiting for records…" : scan.error ? "No results." : "No records found."}
       />
     </>

@@ -32,7 +32,7 @@ export function ScanProgress({ scan, isTail = false }: { scan: Scan; isTail?: bo
         {isRunning && !isTail && (
           <progress aria-label="Scan" value={progress ? scanned(progress) : 0} max={progress?.total_offsets || 1} />
         )}
-        {(isRunning || isTail || remaining.length > 0) && (
+        {(isRunning || isTail || (remaining.length > 0 && scan.resume)) && (
           <button
             type="button"
             class="button small"

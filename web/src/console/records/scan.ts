@@ -32,8 +32,8 @@ export interface ScanState {
 export interface Scan extends ScanState {
   stop(): void;
   restart(): void;
-  /** Scans the remaining offsets, and keeps the results so far. */
-  resume(): void;
+  /** Scans the remaining offsets, and keeps the results so far. Absent if another scan could not continue this one. */
+  resume?(): void;
 }
 
 const STARTING: ScanState = { isRunning: true, records: [], parts: [], matches: 0, ranges: [] };
@@ -53,6 +53,8 @@ export function useScan(request: ScanRequest): Scan {
     }
   };
   const restart = () => void start(request, STARTING);
+  const resume = () =>
+    void start({ ...request, offset: null, time_ms: null, until_ms: null, ranges: state.progress?.remaining }, state);
   useEffect(() => {
     restart();
     return () => running.current?.abort();
@@ -60,7 +62,7 @@ export function useScan(request: ScanRequest): Scan {
   return {
     ...state,
     restart,
-    resume: () => void start({ ...request, offset: null, time_ms: null, ranges: state.progress?.remaining }, state),
+    resume: request.latest_per_key ? undefined : resume,
     stop() {
       running.current?.abort();
       setState((last) => ({ ...last, isRunning: false, progress: last.progress && { ...last.progress, end: null } }));

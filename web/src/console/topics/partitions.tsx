@@ -38,12 +38,11 @@ export function Partitions({ topic }: { topic: Topic }) {
         items={[
           { name: "Partitions", value: number(topic.partition_count) },
           { name: "Replication factor", value: number(topic.replication_factor) },
-          { name: "Offsets", value: integer(topic.offsets), note: "≥ records" },
-          { name: "Size", value: bytes(topic.size_bytes) },
+
           {
             name: "Skew",
             value: skew === null ? "—" : `${skew.toFixed(2)}×`,
-            note: "largest ÷ mean",
+            note: "the mean, in the largest partition",
             isBad: isSkewed,
           },
         ]}

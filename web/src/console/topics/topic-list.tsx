@@ -1,11 +1,11 @@
 import { count, number } from "../../text/format";
 import type { List } from "../api/client";
-import type { Throughput, TopicRow } from "../api/schema";
+import type { LastWrite, Throughput, TopicRow } from "../api/schema";
 import { useApi } from "../api/use-api";
-import { bytes, compact } from "../format";
+import { ago, bytes, compact } from "../format";
 import { queryParam, url } from "../router";
 import { ChangeButton } from "../ui/change";
-import { nameColumn, numberColumn } from "../ui/columns";
+import { nameColumn, numberColumn, secondary } from "../ui/columns";
 import { QueryCheckbox, Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
@@ -16,6 +16,8 @@ import { NoTopics } from "./no-topics";
 import { TopicStatus, severity } from "./replication";
 
 const POLL_MS = 5000;
+/** Finding the last writes reads from every partition. */
+const LAST_WRITE_POLL_MS = 60_000;
 
 /** All topics that the user may describe. */
 export function TopicList() {
@@ -36,6 +38,7 @@ export function TopicList() {
 
 function TopicTable({ topics }: { topics: TopicRow[] }) {
   const rateOf = useRates();
+  const lastWriteOf = useLastWrites(rateOf);
   const [showsInternal, hidesHealthy] = [queryParam("internal"), queryParam("unhealthy")];
   const listed = topics.filter((topic) => showsInternal || !topic.is_internal);
   const rows = searched(listed, ({ name }) => name).filter((topic) => !hidesHealthy || severity(topic) > 0);
@@ -65,17 +68,26 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
           ),
           {
             name: "Status",
-            width: 190,
+            width: 160,
             cell: (topic) => <TopicStatus {...topic} />,
             sortBy: (topic) => -severity(topic),
           },
-          numberColumn("Partitions", 104, (topic) => topic.partition_count),
-          numberColumn("Replicas", 96, (topic) => topic.replication_factor),
-          numberColumn("Records/s", 104, ({ name, is_internal }) => (is_internal ? null : rateOf(name)), compact),
-          numberColumn("Size", 110, (topic) => topic.size_bytes, bytes),
+          ...secondary<TopicRow>(
+            numberColumn("Partitions", 96, (topic) => topic.partition_count),
+            numberColumn("Replicas", 84, (topic) => topic.replication_factor),
+            numberColumn("Records/s", 92, ({ name, is_internal }) => (is_internal ? null : rateOf(name)), compact),
+            numberColumn("Size", 88, (topic) => topic.size_bytes, bytes),
+            numberColumn(
+              "Last write",
+              96,
+              ({ name }) => lastWriteOf(name),
+              (time_ms) => (time_ms === NO_WRITE ? "no records" : ago(time_ms)),
+            ),
+          ),
           {
             name: "Open",
-            width: 136,
+            width: 132,
+            isSecondary: true,
             cell: ({ name }) => (
               <>
                 <Name name="Clients" href={url`topics/${name}/clients`} /> ·{" "}
@@ -87,6 +99,19 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
       />
     </>
   );
+}
+
+/** Stands for the last write of a topic that has no known write, and sorts before all times. */
+const NO_WRITE = -1;
+
+/** Returns a lookup for the Unix time of each topic's last write, which is undefined if it is unknown. */
+function useLastWrites(rateOf: (topic: string) => number | null): (topic: string) => number | undefined {
+  const { data } = useApi<List<LastWrite>>("topics/last-writes", LAST_WRITE_POLL_MS);
+  const times = new Map(data?.items.map(({ name, last_write_ms }) => [name, last_write_ms ?? NO_WRITE]));
+
+  // The rates are more recent.
+  const now_ms = Date.now();
+  return (topic) => (rateOf(topic) ? now_ms : times.get(topic));
 }
 
 /**

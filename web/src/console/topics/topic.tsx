@@ -5,13 +5,14 @@ import { ConfigTable } from "../configs/config-table";
 import { EventSearch } from "../events/search";
 import { LagTable } from "../groups/lag-table";
 import { url } from "../router";
-import { ChangeButton } from "../ui/change";
+import { ChangeMenu } from "../ui/change";
 import { lazy } from "../ui/lazy";
 import { Loaded } from "../ui/loaded";
 import { NotFound, Page, Tabs } from "../ui/page";
 import { AddPartitions, DeleteTopic } from "./dialogs";
 import { Partitions } from "./partitions";
 import { TopicStatus } from "./replication";
+import { TopicSummary } from "./summary";
 import { TrimTopic } from "./trim";
 
 const TABS = {
@@ -31,15 +32,15 @@ export function TopicPage({ name, tab, path }: { name: string; tab: string; path
   const topic = useApi<Topic>(url`topic?name=${name}`);
   const { data, error } = topic;
   const actions = data && (
-    <>
-      <ChangeButton dialog={<AddPartitions name={name} current={data.partition_count} />}>Add partitions</ChangeButton>
-      <ChangeButton appearance="danger" dialog={<TrimTopic name={name} />}>
-        Delete records
-      </ChangeButton>
-      <ChangeButton appearance="danger" dialog={<DeleteTopic name={name} />}>
-        Delete topic
-      </ChangeButton>
-    </>
+    <ChangeMenu
+      dialogs={{
+        "Add partitions": <AddPartitions name={name} current={data.partition_count} />,
+        "Delete records": <TrimTopic name={name} />,
+        "Delete topic": <DeleteTopic name={name} />,
+      }}
+    >
+      Manage
+    </ChangeMenu>
   );
   return (
     <Page
@@ -52,6 +53,7 @@ export function TopicPage({ name, tab, path }: { name: string; tab: string; path
         <Loaded resource={topic} />
       ) : (
         <>
+          {data && <TopicSummary topic={data} />}
           <Tabs base={url`topics/${name}`} tabs={TABS} current={tab} />
           {tab === "records" && <Records topic={name} path={path} />}
           {tab === "keys" && <Keys topic={name} />}

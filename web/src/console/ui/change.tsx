@@ -7,6 +7,7 @@ import { useSession } from "../api/session";
 import { refresh } from "../api/use-api";
 import { withQuery } from "../router";
 import { Command } from "../../controls/command";
+import { Menu } from "../../controls/menu";
 import { Dialog, closeDialog, openDialog } from "./dialog";
 import { TextField } from "./fields";
 import { ErrorMessage, Problem } from "./status";
@@ -153,6 +154,22 @@ export function ChangeButton({ dialog, appearance = "", label, isDisabled, child
     >
       {children}
     </button>
+  );
+}
+
+/** Like `ChangeButton`, for changes that are too rare or too destructive to deserve a button each. */
+export function ChangeMenu({ dialogs, children }: { dialogs: Record<string, ComponentChildren>; children: string }) {
+  const { can_change, restriction } = useSession();
+  const items = Object.entries(dialogs).map(([label, dialog]) => ({
+    label,
+    disabled: can_change ? undefined : sentence(restriction ?? "The console is read-only"),
+    run: () => openDialog(dialog),
+  }));
+
+  return (
+    <Menu appearance="button dropdown" items={items}>
+      {children}
+    </Menu>
   );
 }
 

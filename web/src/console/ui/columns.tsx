@@ -31,3 +31,7 @@ export function nameColumn<Row>(
 ): Column<Row> {
   return { name, sortBy: nameOf, cell: (row) => <Name name={nameOf(row)} href={hrefOf?.(nameOf(row))} /> };
 }
+
+/** Marks columns as secondary, which hides them on a phone. */
+export const secondary = <Row,>(...columns: Column<Row>[]): Column<Row>[] =>
+  columns.map((column) => ({ ...column, isSecondary: true }));

@@ -1,14 +1,18 @@
+/** A name of up to this many characters fits in any column. */
+const SHORT_NAME_LENGTH = 12;
+
 interface NameProps {
   name: string;
   href?: string;
-  /** How many characters at the end stay visible. */
+  /** How many characters at the end stay visible, up to half of the name. */
   suffixLength?: number;
 }
 
 /** A name on one line. A long name is shortened in the middle, because related names usually differ at the end. */
 export function Name({ name, href, suffixLength = 14 }: NameProps) {
   const characters = [...name];
-  const suffix = characters.length > 2 * suffixLength ? characters.splice(-suffixLength).join("") : "";
+  const kept = Math.min(suffixLength, Math.floor(characters.length / 2));
+  const suffix = characters.length > SHORT_NAME_LENGTH ? characters.splice(-kept).join("") : "";
   const parts = (
     <>
       <span>{characters.join("")}</span>

@@ -24,6 +24,8 @@ export interface Column<Row> {
   isNumeric?: boolean;
   /** Explains the column in a tooltip. */
   hint?: string;
+  /** Hides the column on a phone, so that the others fit without scrolling. */
+  isSecondary?: boolean;
 }
 
 // Replaces TanStack's alphanumeric sort, which splits both names on every comparison and cannot compare big integers.

@@ -1,9 +1,10 @@
 import type { SortingColumn } from "@tanstack/table-core";
-import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { Fragment, type ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
 import { queryParam, setQuery } from "../router";
+import { isNarrow } from "./narrow";
 import { useTableModel, type Column } from "./table-model";
-import { ROW_HEIGHT_PX, useVirtualRows } from "./virtual-rows";
+import { DETAILS_HEIGHT_PX, ROW_HEIGHT_PX, useVirtualRows } from "./virtual-rows";
 
 export type { Column };
 
@@ -27,14 +28,24 @@ interface TableProps<Row> {
   /** Handles a click on a row. For keyboard users, a cell must have a link or button with the same effect. */
   onRowClick?(row: Row): void;
   isSelected?(row: Row): boolean;
+  /**
+   * Lets a click expand a row, and returns what is shown below it. While the table has the focus, the up and down arrow
+   * keys expand the previous and the next row, and Escape collapses it.
+   */
+  details?(row: Row): ComponentChildren;
 }
 
 /** A sortable table that renders only the rows in view. */
 export function Table<Row>(props: TableProps<Row>) {
-  const { name, columns, rowKey, sortParam, onRowClick, isSelected } = props;
+  const { name, rowKey, sortParam, isSelected, details } = props;
+  const columns = useMemo(
+    () => props.columns.filter(({ isSecondary }) => !(isSecondary && isNarrow.value)),
+    [props.columns, isNarrow.value],
+  );
+  const [expandedKey, setExpandedKey] = useState<string | number | null>(null);
   const [localSort, setLocalSort] = useState("");
   const sort = (sortParam ? queryParam(sortParam) : localSort) || (props.sort ?? "");
-  const { scroller, start, end } = useVirtualRows(props.rows.length);
+
   const setSort = (next: string) => {
     if (sortParam) setQuery({ [sortParam]: next });
     else setLocalSort(next);
@@ -42,10 +53,47 @@ export function Table<Row>(props: TableProps<Row>) {
   };
   const model = useTableModel(props.rows, columns, sort, setSort);
   const { rows } = model.getRowModel();
+  const expanded = expandedKey === null ? -1 : rows.findIndex(({ original }) => rowKey(original) === expandedKey);
+  const { scroller, start, end } = useVirtualRows(rows.length, expanded);
+
+  /** Expands the row at `index`, and scrolls just enough to show it with its details. */
+  const expand = (index: number) => {
+    const [row, element] = [rows[index], scroller.current];
+    if (!row || !element) return;
+    setExpandedKey(rowKey(row.original));
+    element.focus({ preventScroll: true });
+
+    // The heading covers the first row's height of the view.
+    const top_px = index * ROW_HEIGHT_PX;
+    const lowest_px = top_px + 2 * ROW_HEIGHT_PX + DETAILS_HEIGHT_PX;
+    requestAnimationFrame(() => {
+      element.scrollTop = Math.min(top_px, Math.max(element.scrollTop, lowest_px - element.clientHeight));
+      element.scrollIntoView({ block: "nearest" });
+    });
+  };
+  const onRowClick = (row: Row, index: number) => {
+    if (!details) props.onRowClick?.(row);
+    else if (index === expanded) setExpandedKey(null);
+    else expand(index);
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.key === "Escape" && expanded >= 0) {
+      setExpandedKey(null);
+      scroller.current?.focus({ preventScroll: true });
+    }
+
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (!step || event.target !== event.currentTarget) return;
+    event.preventDefault();
+    expand(expanded >= 0 ? expanded + step : Math.round((scroller.current?.scrollTop ?? 0) / ROW_HEIGHT_PX));
+  };
+  const heightOf = (from: number, to: number) =>
+    (to - from) * ROW_HEIGHT_PX + (expanded >= from && expanded < to ? DETAILS_HEIGHT_PX : 0);
   const minWidth = `${columns.reduce((sum, { width }) => sum + (width ?? MIN_FLEXIBLE_WIDTH_PX), 0)}px`;
-  const minHeight = `${(Math.min(rows.length || 2, MIN_VISIBLE_ROWS) + 1) * ROW_HEIGHT_PX + 2}px`;
+  const visible_px = (Math.min(rows.length || 2, MIN_VISIBLE_ROWS) + 1) * ROW_HEIGHT_PX;
+  const minHeight = `${Math.max(visible_px, expanded >= 0 ? 2 * ROW_HEIGHT_PX + DETAILS_HEIGHT_PX : 0) + 2}px`;
   return (
-    <div class="data-table" ref={scroller} tabindex={0} style={{ minHeight }}>
+    <div class="data-table" ref={scroller} tabindex={0} style={{ minHeight }} onKeyDown={details && onKeyDown}>
       <table aria-label={name} aria-rowcount={rows.length + 1} style={{ minWidth }}>
         <thead>
           <tr aria-rowindex={1}>
@@ -54,21 +102,31 @@ export function Table<Row>(props: TableProps<Row>) {
             ))}
           </tr>
         </thead>
-        <tbody class={onRowClick && "clickable"}>
-          <Spacer rows={start} />
+        <tbody class={(details ?? props.onRowClick) && "clickable"}>
+          <Spacer height_px={heightOf(0, start)} />
           {rows.slice(start, end).map(({ original: row }, index) => (
-            <tr
-              key={rowKey(row)}
-              aria-rowindex={start + index + 2}
-              aria-current={isSelected?.(row) || undefined}
-              onClick={({ target }) => (target as Element).closest("a, button, input") || onRowClick?.(row)}
-            >
-              {columns.map((column) => (
-                <Cell content={column.cell(row)} isNumeric={column.isNumeric} />
-              ))}
-            </tr>
+            <Fragment key={rowKey(row)}>
+              <tr
+                aria-rowindex={start + index + 2}
+                aria-current={start + index === expanded || isSelected?.(row) || undefined}
+                onClick={({ target }) =>
+                  (target as Element).closest("a, button, input") || onRowClick(row, start + index)
+                }
+              >
+                {columns.map((column) => (
+                  <Cell content={column.cell(row)} isNumeric={column.isNumeric} />
+                ))}
+              </tr>
+              {start + index === expanded && (
+                <tr class="details">
+                  <td colspan={columns.length}>
+                    <div style={{ height: `${DETAILS_HEIGHT_PX}px` }}>{details?.(row)}</div>
+                  </td>
+                </tr>
+              )}
+            </Fragment>
           ))}
-          <Spacer rows={rows.length - end} />
+          <Spacer height_px={heightOf(end, rows.length)} />
         </tbody>
       </table>
       {rows.length === 0 && <div class="no-rows">{props.empty ?? "None."}</div>}
@@ -105,6 +163,6 @@ function Cell({ content, isNumeric }: { content: ComponentChildren; isNumeric?: 
   );
 }
 
-function Spacer({ rows }: { rows: number }) {
-  return rows > 0 ? <tr aria-hidden="true" style={{ height: `${rows * ROW_HEIGHT_PX}px` }} /> : null;
+function Spacer({ height_px }: { height_px: number }) {
+  return height_px > 0 ? <tr aria-hidden="true" style={{ height: `${height_px}px` }} /> : null;
 }

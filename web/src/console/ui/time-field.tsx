@@ -7,10 +7,12 @@ import { TextField } from "./fields";
  */
 export function TimeField({
   label = "Time",
+  isOptional,
   value,
   onChange,
 }: {
   label?: string;
+  isOptional?: boolean;
   value: string;
   onChange(text: string): void;
 }) {
@@ -18,7 +20,11 @@ export function TimeField({
   const hint = value !== "" && parseDateTime(value) === null && `Write it as ${example}`;
   return (
     <div class="time-field">
-      <TextField required placeholder={example} {...{ label, value, hint, onChange }} />
+      <TextField
+        required={!isOptional}
+        placeholder={isOptional ? "No end" : example}
+        {...{ label, value, hint, onChange }}
+      />
     </div>
   );
 }

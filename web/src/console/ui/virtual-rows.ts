@@ -3,17 +3,23 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 /** The height of every table row. It must match `table.css`. */
 export const ROW_HEIGHT_PX = 36;
+/** The height of the details below an expanded row. */
+export const DETAILS_HEIGHT_PX = 340;
+
 /** Smaller tables are rendered in full, so that the browser's search and screen readers see every row. */
 const MAX_UNVIRTUALIZED_ROWS = 100;
 
-/** Returns the half-open range of rows to render, and the ref for the element that scrolls them. */
-export function useVirtualRows(count: number) {
+/**
+ * Returns the half-open range of rows to render, and the ref for the element that scrolls them. `expanded` is the
+ * index of the row that shows its details, or -1.
+ */
+export function useVirtualRows(count: number, expanded: number) {
   const scroller = useRef<HTMLDivElement>(null);
   const [, rerender] = useState({});
   const options = {
     count,
     overscan: 12,
-    estimateSize: () => ROW_HEIGHT_PX,
+    estimateSize: (index: number) => ROW_HEIGHT_PX + (index === expanded ? DETAILS_HEIGHT_PX : 0),
     getScrollElement: () => scroller.current,
     onChange: () => rerender({}),
     scrollToFn: elementScroll,
@@ -25,6 +31,7 @@ export function useVirtualRows(count: number) {
   // TanStack Virtual has no Preact adapter. Its other adapters call these two methods in the same way.
   useLayoutEffect(() => virtualizer._didMount(), []);
   useLayoutEffect(() => virtualizer._willUpdate());
+  useLayoutEffect(() => virtualizer.measure(), [expanded]);
   if (count <= MAX_UNVIRTUALIZED_ROWS) return { scroller, start: 0, end: count };
   const items = virtualizer.getVirtualItems();
   return { scroller, start: items[0]?.index ?? 0, end: (items.at(-1)?.index ?? 0) + 1 };

@@ -105,7 +105,8 @@ function narratePast({ at_ms, incident }: Past): NarrationText {
   return [when, `${age_ms >= 1000 ? `${timeSpan(age_ms)} earlier: ` : ""}${printable(incident.text)}.`];
 }
 
-function LiveStage({
+/** Draws the cluster as it is now, with its clients' traffic. */
+export function LiveStage({
   view,
   t_us,
   loss,

@@ -23,9 +23,9 @@ export class Feed {
   topics: string[] = [];
   private seen_ms = Date.now();
 
-  /** Polls for the lifetime of the page. Requests never overlap. */
-  async run() {
-    for (;;) {
+  /** Polls until `signal` aborts, or else for the lifetime of the page. Requests never overlap. */
+  async run(signal?: AbortSignal) {
+    while (!signal?.aborted) {
       await this.poll();
       await new Promise((resume) => setTimeout(resume, POLL_MS));
       while (document.hidden)

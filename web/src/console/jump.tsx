@@ -1,0 +1,142 @@
+// Jumps to a section, topic, group or client by its name.
+import { useEffect, useState } from "preact/hooks";
+import { useKeys } from "../controls/keys";
+import type { List } from "./api/client";
+import type { ClientListing, GroupRow, TopicRow } from "./api/schema";
+import { useSession } from "./api/session";
+import { useApi } from "./api/use-api";
+import { clientHref, clientName } from "./clients/model";
+import { url } from "./router";
+import { SECTION_TITLES, sectionHref, sectionsOf } from "./sidebar";
+import { Dialog, closeDialog, openDialog } from "./ui/dialog";
+import { Icon } from "./ui/icon";
+import { Missing } from "./ui/loaded";
+import { Name } from "./ui/name";
+
+const MAX_RESULTS = 12;
+
+interface Destination {
+  name: string;
+  kind: string;
+  href: string;
+}
+
+const open = () => openDialog(<JumpDialog />);
+
+/** Opens the search, as do `/` and Ctrl-K. */
+export function JumpButton() {
+  useKeys({ "/": open });
+
+  // Unlike a plain key, the chord also works in a field.
+  useEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => {
+      if (event.key !== "k" || !(event.ctrlKey || event.metaKey) || document.querySelector("dialog[open]")) return;
+      event.preventDefault();
+      open();
+    };
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
+  }, []);
+
+  return (
+    <button type="button" class="jump-button" aria-keyshortcuts="/ Control+K Meta+K" onClick={open}>
+      <Icon name="search" />
+      Go to…
+      <kbd aria-hidden="true">/</kbd>
+    </button>
+  );
+}
+
+function JumpDialog() {
+  const [text, setText] = useState("");
+  const [chosen, setChosen] = useState(0);
+  const { destinations, isLoading, failures } = useDestinations();
+  const results = bestMatches(destinations, text);
+  const current = Math.min(chosen, results.length - 1);
+
+  const onKeyDown = (event: KeyboardEvent) => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (step) setChosen((current + step + results.length) % results.length);
+    else if (event.key === "Enter") document.getElementById(`jump-${current}`)?.click();
+    else return;
+    event.preventDefault();
+  };
+
+  return (
+    <Dialog title="Go to">
+      <div class="jump" aria-busy={isLoading}>
+        <input
+          class="field"
+          role="combobox"
+          aria-label="Name"
+          aria-controls="jump-results"
+          aria-expanded={results.length > 0}
+          aria-activedescendant={results.length > 0 ? `jump-${current}` : undefined}
+          placeholder="A topic, group or client"
+          autocomplete="off"
+          spellcheck={false}
+          value={text}
+          onInput={(event) => {
+            setText(event.currentTarget.value);
+            setChosen(0);
+          }}
+          onKeyDown={onKeyDown}
+        />
+        <div id="jump-results" role="listbox" aria-label="Results" hidden={results.length === 0}>
+          {results.map(({ name, kind, href }, index) => (
+            <a
+              id={`jump-${index}`}
+              role="option"
+              aria-selected={index === current}
+              tabindex={-1}
+              href={href}
+              onClick={closeDialog}
+            >
+              <Name name={name} />
+              <small>{kind}</small>
+            </a>
+          ))}
+        </div>
+        {results.length === 0 && <p class="muted">{isLoading ? "Loading…" : "Nothing has that name."}</p>}
+        <Missing reasons={failures} />
+      </div>
+    </Dialog>
+  );
+}
+
+function useDestinations() {
+  const { node_id } = useSession();
+  const topics = useApi<List<TopicRow>>("topics", null);
+  const groups = useApi<List<GroupRow>>("groups", null);
+  const clients = useApi<ClientListing>("clients", null);
+
+  const destinations: Destination[] = [];
+  for (const section of sectionsOf(node_id !== null))
+    destinations.push({ name: SECTION_TITLES[section].name, kind: "Page", href: sectionHref(section) });
+  for (const { name } of topics.data?.items ?? [])
+    destinations.push({ name, kind: "Topic", href: url`topics/${name}` });
+  for (const { id } of groups.data?.items ?? [])
+    destinations.push({ name: id, kind: "Group", href: url`groups/${id}` });
+  for (const client of clients.data?.items ?? [])
+    destinations.push({ name: clientName(client), kind: "Client", href: clientHref(client) });
+
+  const lists = Object.entries({ topics, groups, clients });
+  return {
+    destinations,
+    isLoading: lists.some(([, { data, error }]) => !data && !error),
+    failures: lists.flatMap(([name, { error }]) => (error ? `Cannot list the ${name}: ${error.message}` : [])),
+  };
+}
+
+/** Returns the destinations that contain every word of `text`: an equal name first, then those that start so. */
+function bestMatches(destinations: Destination[], text: string): Destination[] {
+  const wanted = text.trim().toLowerCase();
+  const words = wanted.split(/\s+/);
+  const matches = destinations.filter(({ name }) => words.every((word) => name.toLowerCase().includes(word)));
+
+  const rank = ({ name }: Destination) => {
+    if (name.toLowerCase() === wanted) return 0;
+    return name.toLowerCase().startsWith(wanted) ? 1 : 2;
+  };
+  return matches.sort((first, second) => rank(first) - rank(second)).slice(0, MAX_RESULTS);
+}
