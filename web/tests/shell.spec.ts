@@ -59,12 +59,24 @@ test("every page works under a proxy prefix and makes no requests outside it", a
 test("the first page load is small and includes no simulation code", async ({ page }) => {
   const scripts: Promise<string>[] = [];
   page.on("response", (response) => response.url().endsWith(".js") && scripts.push(response.text()));
+  const transferred = async () => {
+    const sizes = await page.evaluate(() =>
+      performance.getEntries().map((entry) => (entry as PerformanceResourceTiming).transferSize ?? 0),
+    );
+    return sizes.reduce((sum, size) => sum + size);
+  };
+
+  // The drawing of an empty cluster loads after this response. The page must be usable without it.
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await page.route("**/console/sample", (route) => released.then(() => route.continue()), { times: 1 });
   await page.goto("./");
   await expect(page.getByRole("main")).toContainText(/broker/i);
-  const sizes = await page.evaluate(() =>
-    performance.getEntries().map((entry) => (entry as PerformanceResourceTiming).transferSize ?? 0),
-  );
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(120_000);
+  expect(await transferred()).toBeLessThan(120_000);
+
+  release();
+  await expect(page.getByRole("region", { name: "Sample traffic" })).toContainText("KRaft controller");
+  expect(await transferred()).toBeLessThan(150_000);
   expect((await Promise.all(scripts)).some((script) => script.includes("api/v1/sim"))).toBe(false);
 });
 

@@ -16,7 +16,7 @@ import { Metrics } from "../../panel/metrics";
 import { SelectionDetails } from "../../panel/selection";
 import { isTextMode } from "../../shell/preferences";
 import { duration, list, type NarrationText } from "../../text/format";
-import { ClientTable, describeClient } from "./client-details";
+import { describeClient } from "./client-details";
 import type { Excerpt } from "./excerpts";
 import { ExploreCopy } from "./explore-copy";
 import type { Feed, FeedError } from "./feed";
@@ -25,9 +25,9 @@ import type { HealthSummary } from "./health";
 import type { Past } from "./history";
 import { FeedLost } from "./node";
 import { NOT_RECORDED } from "./rewind";
+import { LiveStage } from "./stage";
 import { Groups, PastGroups, Problems, Summary } from "./summary";
 import { LiveEvents, LiveTimeline } from "./timeline";
-import { Traffic } from "./traffic";
 import { useLiveView, type LiveView } from "./view";
 
 const UNREACHABLE: NarrationText = ["Your cluster is unreachable.", "This is its last known state."];
@@ -103,36 +103,6 @@ function narratePast({ at_ms, incident }: Past): NarrationText {
   if (!incident) return [when, ""];
   const age_ms = at_ms - incident.started_at_ms;
   return [when, `${age_ms >= 1000 ? `${timeSpan(age_ms)} earlier: ` : ""}${printable(incident.text)}.`];
-}
-
-/** Draws the cluster as it is now, with its clients' traffic. */
-export function LiveStage({
-  view,
-  t_us,
-  loss,
-  highlight,
-}: {
-  view: LiveView;
-  t_us: number;
-  loss: FeedError | null;
-  highlight?: Id;
-}) {
-  const { excerpt, clients, picture, flows, listing } = view;
-  if (isTextMode.value)
-    return (
-      <>
-        <ClusterTables state={excerpt.state} />
-        <ClientTable state={excerpt.state} clients={clients} />
-      </>
-    );
-  return (
-    <ClusterStage
-      state={picture.state}
-      t_us={t_us}
-      highlight={loss ? null : highlight}
-      traffic={(layout) => <Traffic layout={layout} flows={flows} isMoving={!loss && !listing.error} />}
-    />
-  );
 }
 
 /** Nothing can be selected in the past, because the details of an entity are not recorded. */

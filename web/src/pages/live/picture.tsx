@@ -1,8 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Live } from "../../contract";
 import { withPrintableNames } from "./clients";
-import { LiveStage } from "./cluster";
 import { Feed } from "./feed";
+import { LiveStage } from "./stage";
 import { useLiveView } from "./view";
 
 /** Topology's drawing without its controls, for another page. It shows `topic`, if that exists. */
