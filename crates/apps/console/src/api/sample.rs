@@ -79,7 +79,11 @@ async fn status(user: User, _: NoQuery) -> Result<SampleStatus> {
     // Do not ask if that would be denied, because polling would fill the audit log.
     let mut exists = false;
     if user.may(Operation::Describe, ResourceType::Topic, &topic) {
-        exists = user.admin().metadata().await?.topic(&topic).is_some();
+        exists = match user.admin().describe_topic(&topic).await {
+            Ok(_) => true,
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => false,
+            Err(error) => return Err(error.into()),
+        };
     }
 
     let state = user.api.sample.run.lock().as_ref().map(|run| run.state.borrow().clone());
@@ -295,6 +299,7 @@ impl Change for StopSample {
         let _changing = traffic.changing.lock().await;
         let admin = user.admin();
         let run = traffic.run.lock().take();
+
         // The groups go first. If they still have members, the topic is in use.
         let are_groups_deleted = match run {
             Some(run) => {
