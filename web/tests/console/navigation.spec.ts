@@ -129,8 +129,14 @@ test("an empty cluster offers the first steps", async ({ page, node }) => {
     await page.goto(node.url + path);
     await expect(page.getByRole("button", { name: "Create topic" })).toBeEnabled();
     await expect(page.getByText("ottla produce orders hi --create")).toBeVisible();
-    await expect(page.getByRole("link", { name: "Start with the guide" })).toBeInViewport();
   }
+
+  await page.goto(node.url);
+  await expect(page.getByRole("link", { name: "Start with the guide" })).toBeInViewport();
+  await page.getByRole("button", { name: "Connect an application" }).click();
+  await page.getByLabel("Language").selectOption("Python");
+  await expect(page.getByLabel("hello.py")).toContainText(`"bootstrap.servers": "${node.bootstrap}"`);
+  await expectAccessible(page);
 });
 
 test("a remote visitor of an open cluster gets a read-only console, with the reason", async ({ page }) => {

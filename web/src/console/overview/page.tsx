@@ -3,6 +3,7 @@ import type { List } from "../api/client";
 import type { AffectedPartition, GroupRow, Overview, SampleStatus } from "../api/schema";
 import { useApi, type Resource } from "../api/use-api";
 import { BrokerTable } from "../brokers/broker-table";
+import { ConnectButton } from "../clients/connect-button";
 import { bytes } from "../format";
 import { GroupTable } from "../groups/lag-table";
 import { url } from "../router";
@@ -27,8 +28,14 @@ export default function OverviewPage() {
   const overview = useApi<Overview>("overview");
   const groups = useApi<List<GroupRow>>("groups");
   const { data: sample } = useApi<SampleStatus>("sample");
+  // The cluster has no topic of its own yet.
+  const isNew = overview.data !== undefined && overview.data.topics <= (sample?.exists ? 1 : 0);
   return (
-    <Page title="Overview" status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}>
+    <Page
+      title="Overview"
+      status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}
+      actions={isNew && <FirstSteps />}
+    >
       <Loaded resource={overview}>
         {(data) => (
           <>
@@ -54,6 +61,17 @@ export default function OverviewPage() {
         )}
       </Loaded>
     </Page>
+  );
+}
+
+function FirstSteps() {
+  return (
+    <>
+      <a class="button" href="learn">
+        Start with the guide
+      </a>
+      <ConnectButton />
+    </>
   );
 }
 

@@ -14,17 +14,6 @@ export function NoTopics() {
       <ChangeButton appearance="primary" dialog={<CreateTopic />}>
         Create topic
       </ChangeButton>
-      <p>
-        New to Kafka?{" "}
-        <a class="link" href="learn">
-          Start with the guide
-        </a>
-        , or{" "}
-        <a class="link" href="explore">
-          break a simulated cluster
-        </a>
-        .
-      </p>
     </Empty>
   );
 }

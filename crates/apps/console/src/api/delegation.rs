@@ -56,8 +56,7 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
         _ => return Err(unusable(listener, "accepts no password or token")),
     }
 
-    let (host, port) = listener.endpoint();
-    let address = Address { host, port: if port == 0 { listener.port } else { port } };
+    let address = address(listener);
     let bootstrap = address.to_string();
 
     // Connect to the bound address, because the advertised one often works only from outside the node's container.
@@ -79,7 +78,7 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
 /// Chooses the listener to connect to. Prefers a SASL listener if the sender has a login, then the listener whose
 /// security settings the HTTP port uses, and then the inter-broker listener, which is certain to be reachable. This
 /// order keeps users from bypassing a secured listener through an open internal one.
-fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
+pub(super) fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     let config = &node.config;
     let preference = |listener: &&Listener| {
         let is_mirrored = config.security.http.mirrored_listener.as_ref() == Some(&listener.name);
@@ -98,17 +97,23 @@ fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     })
 }
 
+/// Returns the address under which clients reach `listener`.
+pub(super) fn address(listener: &Listener) -> Address {
+    let (host, port) = listener.endpoint();
+    Address { host, port: if port == 0 { listener.port } else { port } }
+}
+
 /// Returns a connector that uses the listener's trusted certificates, and presents no credentials of its own.
 fn connector(node: &NodeView, listener: &Listener) -> Result<Connector> {
     if !listener.protocol.uses_tls() {
         return Ok(Connector::default());
     }
 
-    let mut properties = node.listener_properties(listener);
-    if properties.get("ssl.client.auth").is_some_and(|it| it.trim().eq_ignore_ascii_case("required")) {
+    if node.requires_client_certificate(listener) {
         return Err(unusable(listener, "requires a client certificate, whose key only you have"));
     }
 
+    let mut properties = node.listener_properties(listener);
     properties.retain(|key, _| key.starts_with("ssl.truststore.") || key == "ssl.endpoint.identification.algorithm");
     properties.insert("security.protocol".to_owned(), "SSL".to_owned());
     Connector::from_properties(&properties).map_err(|error| ApiError::new(Code::Failed, error.to_string()))

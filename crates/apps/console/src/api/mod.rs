@@ -32,6 +32,7 @@ mod records;
 mod sample;
 mod schema_changes;
 mod schemas;
+mod snippets;
 mod throughput;
 mod topics;
 mod transactions;
@@ -99,6 +100,7 @@ pub fn openapi() -> serde_json::Value {
 fn routes() -> Routes {
     let mut routes = Routes::default();
     session_info::routes(&mut routes);
+    snippets::routes(&mut routes);
     delays::routes(&mut routes);
 
     overview::routes(&mut routes);

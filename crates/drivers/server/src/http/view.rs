@@ -44,6 +44,12 @@ impl NodeView {
         self.security.listener(&listener.name).sasl().map(|sasl| sasl.mechanisms().to_vec()).unwrap_or_default()
     }
 
+    /// Returns whether `listener`, which must be one of this node's, rejects clients without a certificate.
+    #[must_use]
+    pub fn requires_client_certificate(&self, listener: &Listener) -> bool {
+        self.security.listener(&listener.name).requires_certificate()
+    }
+
     /// Returns the current TLS and SASL properties of `listener`, which include its dynamic configs.
     #[must_use]
     pub fn listener_properties(&self, listener: &Listener) -> Properties {

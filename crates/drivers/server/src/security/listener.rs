@@ -106,7 +106,11 @@ impl ListenerSecurity {
     }
 
     pub(super) fn requires_authentication(&self) -> bool {
-        self.spec.protocol.uses_sasl() || self.spec.requires_certificate()
+        self.spec.protocol.uses_sasl() || self.requires_certificate()
+    }
+
+    pub(crate) fn requires_certificate(&self) -> bool {
+        self.spec.requires_certificate()
     }
 }
 
