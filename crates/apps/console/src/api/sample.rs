@@ -8,9 +8,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ottla_access::acl::{Operation, ResourceType};
+use ottla_client::admin::TopicDescription;
 use ottla_client::{Admin, AdminBuilder, ErrorCode};
 use ottla_operations::groups;
 use ottla_operations::sample::{self, Client, Workload};
+use ottla_protocol::ids::TopicId;
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -49,6 +51,8 @@ pub(super) struct Traffic {
 }
 
 struct Run {
+    /// The id of the topic that was created for this run. `None` before Kafka 2.8.
+    topic_id: Option<TopicId>,
     state: watch::Sender<State>,
     /// Ends when all clients have.
     clients: JoinHandle<()>,
@@ -77,26 +81,32 @@ async fn status(user: User, _: NoQuery) -> Result<SampleStatus> {
     let topic = sample::topic(PREFIX);
 
     // Do not ask if that would be denied, because polling would fill the audit log.
-    let mut exists = false;
+    let mut current = None;
     if user.may(Operation::Describe, ResourceType::Topic, &topic) {
-        exists = match user.admin().describe_topic(&topic).await {
-            Ok(_) => true,
-            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => false,
-            Err(error) => return Err(error.into()),
-        };
+        current = find_topic(user.admin()).await?;
     }
 
-    let state = user.api.sample.run.lock().as_ref().map(|run| run.state.borrow().clone());
-    let (is_running, error) = match state {
-        Some(State::Running) if exists => (true, None),
-        Some(State::Failed(error)) if exists => (false, Some(error)),
-        Some(_) | None => (false, None),
+    let run = user.api.sample.run.lock();
+    let run = run.as_ref().filter(|run| current.as_ref().is_some_and(|topic| topic.id == run.topic_id));
+    let (is_running, error) = match run.map(|run| run.state.borrow().clone()) {
+        Some(State::Running) => (true, None),
+        Some(State::Failed(error)) => (false, Some(error)),
+        Some(State::Stopped) | None => (false, None),
     };
-    Ok(SampleStatus { topic, exists, is_running, error })
+    Ok(SampleStatus { topic, exists: current.is_some(), is_running, error })
+}
+
+/// Returns the sample's topic, or `None` if it does not exist.
+async fn find_topic(admin: &Admin) -> Result<Option<TopicDescription>> {
+    match admin.describe_topic(&sample::topic(PREFIX)).await {
+        Ok(topic) => Ok(Some(topic)),
+        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
 }
 
 impl Run {
-    fn start(workload: Workload, user: &User) -> Self {
+    fn start(workload: Workload, topic_id: Option<TopicId>, user: &User) -> Self {
         // The task must not own the API, which owns the task.
         let admin = user.session.clients.admin.clone();
         let sessions = Arc::downgrade(&user.api.sessions);
@@ -119,7 +129,7 @@ impl Run {
             }
         });
 
-        Self { state, clients }
+        Self { topic_id, state, clients }
     }
 
     /// Waits until the consumers have left their groups.
@@ -260,8 +270,8 @@ impl Change for StartSample {
             return Ok(());
         }
 
-        user.admin().create_topic(topic).await?;
-        *traffic.run.lock() = Some(Run::start(workload, user));
+        let created = user.admin().create_topic(topic).await?;
+        *traffic.run.lock() = Some(Run::start(workload, created.id, user));
         Ok(())
     }
 }
@@ -298,15 +308,17 @@ impl Change for StopSample {
         let traffic = &user.api.sample;
         let _changing = traffic.changing.lock().await;
         let admin = user.admin();
+        let current = find_topic(admin).await?;
         let run = traffic.run.lock().take();
 
         // The groups go first. If they still have members, the topic is in use.
         let are_groups_deleted = match run {
-            Some(run) => {
+            Some(run) if current.is_none_or(|topic| topic.id == run.topic_id) => {
                 run.stop().await;
                 delete_stopped_groups(admin).await?
             }
-            None => delete_groups(admin).await?,
+            // Another console has started the current sample, so its members are not this one's to remove.
+            Some(_) | None => delete_groups(admin).await?,
         };
         if !are_groups_deleted {
             return Err(ApiError::new(Code::Conflict, "the sample's groups still have members").hint(
