@@ -11,6 +11,7 @@ use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Result, TopicPartit
 use ottla_protocol::extension::report::TrafficRequest;
 pub use ottla_protocol::extension::traffic::ThroughputSample;
 
+use crate::topics::is_reserved;
 use crate::{DETAIL_TIMEOUT, Listing, diagnostics, topics};
 
 /// A broker whose history starts this much later than another's has restarted or joined in the meantime.
@@ -85,7 +86,7 @@ impl Reading {
     /// Fails if no broker returns the metadata.
     pub async fn take(admin: &Admin, with_sizes: bool) -> Result<Self> {
         let mut metadata = admin.metadata().await?;
-        metadata.topics.retain(|topic| !topic.is_internal);
+        metadata.topics.retain(|topic| !is_reserved(topic));
 
         let online = metadata.partitions().filter(|(_, it)| it.leader.is_some());
         let specs = Vec::from_iter(online.map(|(name, _)| (name, OffsetSpec::Latest)));

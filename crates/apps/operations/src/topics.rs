@@ -18,6 +18,13 @@ use crate::configs::TIERING;
 use crate::offsets::{self, online_bounds};
 use crate::{DETAIL_TIMEOUT, Listing, diagnostics, ids, problems};
 
+/// Returns whether a topic belongs to the brokers, or to a tool such as the schema registry. By convention, the names
+/// of such topics start with `_`. Lists and counts show them as internal, and they are neither exported nor pruned.
+#[must_use]
+pub fn is_reserved(topic: &TopicDescription) -> bool {
+    topic.is_internal || topic.name.starts_with('_')
+}
+
 /// A summary of a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct TopicSummary {
@@ -25,7 +32,7 @@ pub struct TopicSummary {
     pub name: Arc<str>,
     /// The topic id, if the cluster has topic ids.
     pub id: Option<String>,
-    /// Whether this is an internal topic, such as `__consumer_offsets`.
+    /// Whether the topic belongs to the brokers or to a tool, as `__consumer_offsets` and `_schemas` do.
     pub is_internal: bool,
     /// The number of partitions.
     pub partition_count: usize,
@@ -172,7 +179,7 @@ impl Conditions {
         TopicSummary {
             name: Arc::clone(&topic.name),
             id: topic.id.map(|id| id.to_string()),
-            is_internal: topic.is_internal,
+            is_internal: is_reserved(topic),
             partition_count: topic.partitions.len(),
             replication_factor: topic.partitions.iter().map(|it| it.replicas.len()).min().unwrap_or(0),
             offline_partitions: count(PartitionState::Offline),

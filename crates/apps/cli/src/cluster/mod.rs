@@ -13,6 +13,7 @@ use futures_util::future::join3;
 use ottla_client::ErrorCode;
 use ottla_operations::quorum::{QuorumStatus, Role};
 use ottla_operations::responsive::missing_brokers;
+use ottla_operations::topics::is_reserved;
 use serde::Serialize;
 
 use crate::context::Context;
@@ -88,7 +89,7 @@ async fn info(cx: &Context) -> Result<Report> {
         Err(error) => (None, Some(format!("cannot determine the active controller: {error}"))),
     };
 
-    let topics = metadata.topics.iter().filter(|topic| !topic.is_internal);
+    let topics = metadata.topics.iter().filter(|topic| !is_reserved(topic));
     let info = Info {
         controller: controller.map(|id| id.get()),
         brokers: metadata.brokers.iter().map(|broker| broker.id.get()).collect(),

@@ -9,7 +9,7 @@ use ottla_client::admin::Metadata;
 use ottla_client::{Admin, TopicPartition};
 use ottla_operations::Listing;
 use ottla_operations::topic_usage::{LastWrite, LastWrites};
-use ottla_operations::topics::{self, Conditions, TopicSummary};
+use ottla_operations::topics::{self, Conditions, TopicSummary, is_reserved};
 use serde::Serialize;
 
 use super::inspect::status;
@@ -34,7 +34,7 @@ pub(super) struct ListArgs {
     /// The order of the topics.
     #[arg(long, value_enum, value_name = "ORDER", default_value = "name")]
     sort: Sort,
-    /// Include internal topics, such as __consumer_offsets.
+    /// Include internal topics: those that start with an underscore, such as __consumer_offsets and _schemas.
     #[arg(short, long)]
     internal: bool,
     #[command(flatten)]
@@ -69,7 +69,7 @@ pub(super) async fn run(args: ListArgs, cx: &Context) -> Result<()> {
 async fn report(args: &ListArgs, cx: &Context) -> Result<Report> {
     let (admin, forwarder) = cx.responsive_admins().await?;
     let mut metadata = admin.metadata().await?;
-    metadata.topics.retain(|topic| args.internal || !topic.is_internal);
+    metadata.topics.retain(|topic| args.internal || !is_reserved(topic));
     if let Some(pattern) = &args.pattern {
         metadata.topics.retain(|topic| matches_pattern(&topic.name, pattern));
     }

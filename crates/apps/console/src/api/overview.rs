@@ -10,7 +10,7 @@ use ottla_operations::Listing;
 use ottla_operations::backup::{BackupStatus, backup_status};
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::health::{self, Reader};
-use ottla_operations::topics::PartitionState;
+use ottla_operations::topics::{PartitionState, is_reserved};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -71,7 +71,7 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
     let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
     let under_replicated_partitions = affected.len() - offline_partitions;
     affected.truncate(MAX_AFFECTED);
-    let (internal, external): (Vec<_>, Vec<_>) = metadata.topics.iter().partition(|topic| topic.is_internal);
+    let (internal, external): (Vec<_>, Vec<_>) = metadata.topics.iter().partition(|topic| is_reserved(topic));
     let partitions = |topics: &[&TopicDescription]| topics.iter().map(|topic| topic.partitions.len()).sum();
     Ok(Overview {
         health,

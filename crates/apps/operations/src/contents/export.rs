@@ -9,12 +9,13 @@ use super::error::{Error, Result};
 use super::export_schemas::export_schemas;
 use super::file::{ClusterFile, ConfigValue, Configs, DEFAULT_ENTITY, Grant, Quota, Section, Topic, User};
 use super::located::Located;
-use super::topics::{is_reserved, replication_factor};
+use super::topics::replication_factor;
 use crate::acls::{self, spelling};
 use crate::configs::overrides;
 use crate::failure::Failure;
 use crate::reassign::Move;
 use crate::registry::Registry;
+use crate::topics::is_reserved;
 
 /// A file that is read from a cluster, one section at a time. Each `add_` method fails if the cluster or the registry
 /// rejects a request, or does not respond.

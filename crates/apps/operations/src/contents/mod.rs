@@ -35,7 +35,7 @@ use self::located::Located;
 pub use self::plan::{Difference, Plan, Target};
 pub use self::scope::{Scope, Scopes};
 use self::topics::ExistingTopics;
-pub use self::topics::is_reserved;
+
 use crate::access::Caller;
 use crate::failure::{Failure, Rejection};
 use crate::registry::Registry;

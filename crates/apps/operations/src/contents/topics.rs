@@ -14,6 +14,7 @@ use super::records;
 use super::scope::{Kind, Scopes};
 use crate::reassign::Move;
 use crate::text::plural;
+use crate::topics::is_reserved;
 
 /// As a partition count or a replication factor, selects the broker's default.
 const BROKER_DEFAULT: i16 = -1;
@@ -25,13 +26,6 @@ pub(super) enum ExistingTopics {
     Compare,
     /// Accepts any size that a test has given them, and produces their records.
     Fill,
-}
-
-/// Returns whether a topic belongs to the brokers or to a tool such as the schema registry. Such a topic is neither
-/// exported nor pruned.
-#[must_use]
-pub fn is_reserved(topic: &TopicDescription) -> bool {
-    topic.is_internal || topic.name.starts_with('_')
 }
 
 /// Returns the lowest number of replicas that a partition of the topic has once the `moves` have completed.
