@@ -237,3 +237,31 @@ async function expectSameInTextMode(page: Page) {
   await expect(cells("ISR")).toHaveText(["1, 3", "1, 3", "1, 3"]);
   await expect(page.locator("caption", { hasText: "analytics" })).toContainText(lag);
 }
+
+test("no message's name covers the record that the narration is about", async ({ page }) => {
+  await page.goto("explore");
+  await expect(narration(page)).toContainText("sends record");
+
+  // Watches every frame, until the record has been replicated and read.
+  const { named, covered } = await page.evaluate(async () => {
+    const seen = { named: 0, covered: new Set<string>() };
+    const boxesOf = (selector: string) => [...document.querySelectorAll(selector)];
+    for (let frame = 0; frame < 2400 && !/ of \w+ fetches /.test(document.querySelector("h1")!.textContent); frame++) {
+      await new Promise(requestAnimationFrame);
+      const newest = Math.max(...boxesOf(".cell[data-rec]").map((cell) => Number(cell.getAttribute("data-rec"))));
+      for (const name of boxesOf(".named .message-name:not([visibility])")) {
+        seen.named++;
+        const box = name.getBoundingClientRect();
+        for (const cell of boxesOf(`.cell[data-rec="${newest}"], .label.now`)) {
+          const { left, right, top, bottom } = cell.getBoundingClientRect();
+          if (box.left < right && left < box.right && box.top < bottom && top < box.bottom)
+            seen.covered.add(name.textContent);
+        }
+      }
+    }
+    return { named: seen.named, covered: [...seen.covered] };
+  });
+
+  expect(named).toBeGreaterThan(0);
+  expect(covered).toEqual([]);
+});

@@ -74,6 +74,7 @@ export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey,
       class={classes.filter(Boolean).join(" ")}
       data-word={isMarker(txn) ? "Transaction marker" : undefined}
       data-txn={txn}
+      data-rec={rec}
       onClick={select}
     >
       {id && <title>{tooltip}</title>}

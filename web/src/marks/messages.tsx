@@ -1,4 +1,4 @@
-import { useContext } from "preact/hooks";
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import type { Id, Message, Rec } from "../contract";
 import { messageId, messageName } from "../simulation/message-id";
 import { isSlowMotion, type Passed } from "../simulation/view";
@@ -9,7 +9,9 @@ import { textWidth } from "./measure";
 
 /** More messages than this are drawn without their names. */
 const MAX_NAMED = 3;
-const EDGE_WIDTH = 60;
+const NAME_HEIGHT = 18;
+/** The distance that a name keeps from the tracked record. It covers the envelope's movement between two frames. */
+const CLEARANCE = 6;
 export const ENVELOPE = "M-8-5.5h16v11h-16zl8 6.5 8-6.5";
 
 /** Returns the SVG path from the sender of a request to its receiver, or `undefined` if the drawing has none. */
@@ -52,7 +54,7 @@ export function Messages({ view, rec, route }: { view: Passed; rec?: Rec | null;
           >
             <circle r={13} />
             <path class={new Set(message.keys).size === 1 ? keyClass(message.keys?.[0]) : undefined} d={ENVELOPE} />
-            <Name text={messageName(message)} isAtEdge={parseFloat(path.slice(1)) < EDGE_WIDTH} />
+            <Name text={messageName(message)} rec={rec} />
           </g>
         );
       })}
@@ -60,15 +62,50 @@ export function Messages({ view, rec, route }: { view: Passed; rec?: Rec | null;
   );
 }
 
-/** Centers a name above its envelope, or puts it to the right where the drawing's left edge would clip it. */
-function Name({ text, isAtEdge }: { text: string; isAtEdge: boolean }) {
+/** Names an envelope, at the first of several places that is inside the drawing and leaves the record `rec` visible. */
+function Name({ text, rec }: { text: string; rec?: Rec | null }) {
+  const ref = useRef<SVGGElement>(null);
   const width = textWidth(text) + 12;
+
+  // The browser moves the envelope along its path, so only the browser knows where the name would be.
+  useLayoutEffect(() => {
+    const name = ref.current;
+    const drawing = name?.ownerSVGElement;
+    if (!name || !drawing) return;
+
+    const marks = drawing.querySelectorAll(`[data-rec="${rec}"], .highlight-open, .tracked, .label.now`);
+    const taken = [...marks].map((mark) => mark.getBoundingClientRect());
+    const edge = drawing.getBoundingClientRect();
+    const isFree = (box: DOMRect) =>
+      box.left >= edge.left && box.right <= edge.right && !taken.some((mark) => areClose(box, mark));
+
+    for (const [x, y] of placesFor(width)) {
+      name.setAttribute("transform", `translate(${x} ${y})`);
+      if (isFree(name.getBoundingClientRect())) return name.removeAttribute("visibility");
+    }
+    name.setAttribute("visibility", "hidden");
+  });
+
   return (
-    <g class="message-name" transform={isAtEdge ? "translate(12 -9)" : `translate(${-width / 2} -27)`}>
-      <rect width={width} height={18} rx={9} />
+    <g ref={ref} class="message-name">
+      <rect width={width} height={NAME_HEIGHT} rx={NAME_HEIGHT / 2} />
       <text x={6} y={13}>
         {text}
       </text>
     </g>
   );
 }
+
+/** Returns the corners at which a name may start, relative to its envelope: above, right, left and below. */
+const placesFor = (width: number) => [
+  [-width / 2, -9 - NAME_HEIGHT],
+  [18, -NAME_HEIGHT / 2],
+  [-18 - width, -NAME_HEIGHT / 2],
+  [-width / 2, 9],
+];
+
+const areClose = (first: DOMRect, second: DOMRect) =>
+  first.left - CLEARANCE < second.right &&
+  second.left - CLEARANCE < first.right &&
+  first.top - CLEARANCE < second.bottom &&
+  second.top - CLEARANCE < first.bottom;
