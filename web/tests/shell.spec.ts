@@ -17,14 +17,12 @@ test("every page works under a proxy prefix and makes no requests outside it", a
   await page.goto(proxy.url);
   for (const name of [
     "Explorer",
-    "Walkthrough",
     "Cluster",
     "Producing",
     "Groups",
     "Offsets",
     "Replication",
     "Transactions",
-    "One record",
     "Sandbox",
     "Legend",
     "Challenges",
@@ -41,6 +39,12 @@ test("every page works under a proxy prefix and makes no requests outside it", a
       .locator("a[href]")
       .evaluateAll((all) => all.map((link) => new URL(link.getAttribute("href")!, document.baseURI).href));
     expect(links.filter((href) => !href.startsWith(proxy.url) && !href.startsWith("https:"))).toEqual([]);
+  }
+  await open(page, `${proxy.url}explore?t=0`);
+  for (const tour of ["One record", "Walkthrough"]) {
+    await choose(page, "Tours", tour);
+    await expect(page.getByRole("button", { name: "Tours" }).locator("[aria-current]")).toBeVisible();
+    await expect(page.getByRole("button", { name: tour, includeHidden: true })).toBeAttached();
   }
   await open(page, `${proxy.url}explore?t=0`);
   await choose(page, "Scenarios", "Kafka 101");

@@ -6,9 +6,9 @@ import { sentence } from "./api/client";
 import type { SessionInfo } from "./api/schema";
 import { SessionContext } from "./api/session";
 import { useApi } from "./api/use-api";
-import { JumpButton } from "./jump";
 import { segments, startRouter } from "./router";
-import { Sidebar, type SectionName } from "./sidebar";
+import type { SectionName } from "./sections";
+import { Sidebar } from "./sidebar";
 import { DialogOutlet } from "./ui/dialog";
 import { Checkbox } from "./ui/fields";
 import { lazy } from "./ui/lazy";
@@ -51,7 +51,7 @@ export default function Console() {
     <SessionContext.Provider value={session.data ?? null}>
       <div class="console">
         <Bar />
-        <Sidebar current={section} hasTopology={session.data?.node_id != null} header={session.data && <JumpButton />}>
+        <Sidebar current={section} hasTopology={session.data?.node_id != null}>
           {session.data && <Footer session={session.data} />}
         </Sidebar>
         <main ref={main} tabindex={-1}>

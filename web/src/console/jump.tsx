@@ -3,11 +3,10 @@ import { useEffect, useState } from "preact/hooks";
 import { useKeys } from "../controls/keys";
 import type { List } from "./api/client";
 import type { ClientListing, GroupRow, TopicRow } from "./api/schema";
-import { useSession } from "./api/session";
 import { useApi } from "./api/use-api";
 import { clientHref, clientName } from "./clients/model";
 import { url } from "./router";
-import { SECTION_TITLES, sectionHref, sectionsOf } from "./sidebar";
+import { SECTION_TITLES, sectionHref, sectionsOf } from "./sections";
 import { Dialog, closeDialog, openDialog } from "./ui/dialog";
 import { Icon } from "./ui/icon";
 import { Missing } from "./ui/loaded";
@@ -21,10 +20,13 @@ interface Destination {
   href: string;
 }
 
-const open = () => openDialog(<JumpDialog />);
+interface JumpProps {
+  hasTopology: boolean;
+}
 
 /** Opens the search, as do `/` and Ctrl-K. */
-export function JumpButton() {
+export function JumpButton({ hasTopology }: JumpProps) {
+  const open = () => openDialog(<JumpDialog hasTopology={hasTopology} />);
   useKeys({ "/": open });
 
   // Unlike a plain key, the chord also works in a field.
@@ -36,21 +38,21 @@ export function JumpButton() {
     };
     addEventListener("keydown", onKeyDown);
     return () => removeEventListener("keydown", onKeyDown);
-  }, []);
+  }, [hasTopology]);
 
   return (
     <button type="button" class="jump-button" aria-keyshortcuts="/ Control+K Meta+K" onClick={open}>
       <Icon name="search" />
-      Go to…
+      <span>Go to…</span>
       <kbd aria-hidden="true">/</kbd>
     </button>
   );
 }
 
-function JumpDialog() {
+function JumpDialog({ hasTopology }: JumpProps) {
   const [text, setText] = useState("");
   const [chosen, setChosen] = useState(0);
-  const { destinations, isLoading, failures } = useDestinations();
+  const { destinations, isLoading, failures } = useDestinations(hasTopology);
   const results = bestMatches(destinations, text);
   const current = Math.min(chosen, results.length - 1);
 
@@ -104,14 +106,13 @@ function JumpDialog() {
   );
 }
 
-function useDestinations() {
-  const { node_id } = useSession();
+function useDestinations(hasTopology: boolean) {
   const topics = useApi<List<TopicRow>>("topics", null);
   const groups = useApi<List<GroupRow>>("groups", null);
   const clients = useApi<ClientListing>("clients", null);
 
   const destinations: Destination[] = [];
-  for (const section of sectionsOf(node_id !== null))
+  for (const section of sectionsOf(hasTopology))
     destinations.push({ name: SECTION_TITLES[section].name, kind: "Page", href: sectionHref(section) });
   for (const { name } of topics.data?.items ?? [])
     destinations.push({ name, kind: "Topic", href: url`topics/${name}` });

@@ -1,42 +1,17 @@
 import type { ComponentChildren } from "preact";
-import type { ConsoleSection } from "../shell/route";
+import { JumpButton } from "./jump";
+import { SECTION_TITLES, sectionHref, sectionsOf, type SectionName } from "./sections";
 import { Icon } from "./ui/icon";
 import "./styles/frame.css";
-
-/** The first path segment of a page in the sidebar. The overview has none. */
-export type SectionName = ConsoleSection | "overview" | "topology";
-
-/** The name of each section, and the heading under which it is listed. The order is that of the sidebar. */
-export const SECTION_TITLES: Record<SectionName, { name: string; group: string }> = {
-  overview: { name: "Overview", group: "" },
-  topology: { name: "Topology", group: "" },
-  topics: { name: "Topics", group: "Data" },
-  schemas: { name: "Schemas", group: "Data" },
-  groups: { name: "Consumer groups", group: "Applications" },
-  clients: { name: "Clients", group: "Applications" },
-  transactions: { name: "Transactions", group: "Applications" },
-  connect: { name: "Connect", group: "Applications" },
-  brokers: { name: "Brokers", group: "Cluster" },
-  events: { name: "Events", group: "Cluster" },
-  security: { name: "Access and quotas", group: "Cluster" },
-};
-
-/** Returns the sections in order. Only a node has the Topology page. */
-export const sectionsOf = (hasTopology: boolean) =>
-  (Object.keys(SECTION_TITLES) as SectionName[]).filter((section) => hasTopology || section !== "topology");
-
-export const sectionHref = (section: SectionName) => (section === "overview" ? "./" : section);
 
 interface SidebarProps {
   current: SectionName;
   hasTopology: boolean;
-  /** Shown above the links. */
-  header?: ComponentChildren;
   children?: ComponentChildren;
 }
 
-/** The links to the console's sections. */
-export function Sidebar({ current, hasTopology, header, children }: SidebarProps) {
+/** The search, and the links to the console's sections. The page must have a `DialogOutlet`. */
+export function Sidebar({ current, hasTopology, children }: SidebarProps) {
   const sections = sectionsOf(hasTopology);
   const groups = new Set(sections.map((section) => SECTION_TITLES[section].group));
   const link = (section: SectionName) => (
@@ -48,7 +23,7 @@ export function Sidebar({ current, hasTopology, header, children }: SidebarProps
 
   return (
     <nav class="sidebar" aria-label="Console">
-      {header}
+      <JumpButton hasTopology={hasTopology} />
       {[...groups].map((group) => (
         <>
           {group && <small>{group}</small>}

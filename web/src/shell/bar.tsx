@@ -1,28 +1,39 @@
 import type { ComponentChildren } from "preact";
 import { Menu } from "../controls/menu";
 import { isDark } from "./preferences";
-import { IS_EMBEDDED, pagePath, route } from "./route";
+import { IS_EMBEDDED, pagePath, parseRoute, route } from "./route";
 import { IS_SITE } from "./site";
+import { TOURS } from "./tours";
 
-/** The explorer's pages, by their directory in `pages/`. */
-const PAGES = Object.entries({
-  walkthrough: "Walkthrough",
-  cluster: "Cluster",
-  produce: "Producing",
-  groups: "Groups",
-  offsets: "Offsets",
-  replication: "Replication",
-  pipeline: "Transactions",
-  lifecycle: "One record",
-  sandbox: "Sandbox",
-  challenges: "Challenges",
-  legend: "Legend",
-});
+const scene = (page: string, title: string) => ({ href: `explore/${page}`, title });
+
+/** The explorer's pages, apart from the scenarios. */
+const GROUPS = {
+  Tours: TOURS,
+  Scenes: [
+    scene("cluster", "Cluster"),
+    scene("produce", "Producing"),
+    scene("groups", "Groups"),
+    scene("offsets", "Offsets"),
+    scene("replication", "Replication"),
+    scene("pipeline", "Transactions"),
+  ],
+  Experiments: [scene("sandbox", "Sandbox"), scene("challenges", "Challenges")],
+  Reference: [scene("legend", "Legend")],
+};
+
+/** Returns whether `href` leads to the current page, or to the list that it belongs to. */
+function isCurrent({ href }: { href: string }) {
+  const { page, slug } = parseRoute(href);
+  return page === route.page && (slug === undefined || slug === route.slug);
+}
+
+const currentPage = Object.values(GROUPS).flat().find(isCurrent);
 
 /** The navigation bar. `children` are page-specific controls. */
 export function Bar({ children }: { children?: ComponentChildren }) {
   if (IS_EMBEDDED) return <EmbeddedBar />;
-  const isInExplorer = route.page === "run" || PAGES.some(([page]) => page === route.page);
+  const isInExplorer = route.page === "run" || currentPage !== undefined;
   return (
     <header class="bar">
       <a class="brand" href="./">
@@ -34,11 +45,11 @@ export function Bar({ children }: { children?: ComponentChildren }) {
             Console
           </a>
         )}
-        <PageLink page="learn" href="learn" name="Guide" />
+        <PageLink href="learn" title="Guide" />
         <a href="explore" aria-current={(isInExplorer && route.page !== "challenges") || undefined}>
           Explorer
         </a>
-        <PageLink page="challenges" href="explore/challenges" name="Challenges" />
+        <PageLink href="explore/challenges" title="Challenges" />
       </nav>
       {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>
@@ -58,30 +69,44 @@ function EmbeddedBar() {
   );
 }
 
+/** A wide window has a menu of the tours, and a row of the other pages. A narrow one lists all groups in a popover. */
 function ExplorerPages() {
+  const tours = TOURS.map((tour) => ({
+    label: tour.title,
+    note: tour.summary,
+    isChosen: isCurrent(tour),
+    run: () => location.assign(new URL(tour.href, document.baseURI)),
+  }));
+
   return (
     <nav class="explorer" aria-label="Explorer">
+      <Menu appearance="dropdown tours" items={tours}>
+        <span aria-current={TOURS.some(isCurrent) || undefined}>Tours</span>
+      </Menu>
       <Menu appearance="dropdown scenarios" items={async () => (await import("./scenarios")).scenarioMenu()}>
-        <span aria-current={route.page === "run" || undefined}>Scenarios</span>
+        <span aria-current={!currentPage || undefined}>Scenarios</span>
       </Menu>
       <button class="dropdown scenes-open" popovertarget="scenes">
-        <span aria-current={route.page !== "run" || undefined}>
-          {PAGES.find(([page]) => page === route.page)?.[1] ?? "Scenes"}
-        </span>
+        <span aria-current={currentPage && true}>{currentPage?.title ?? "Scenes"}</span>
       </button>
       <div id="scenes" popover="auto">
-        {PAGES.map(([page, name]) => (
-          <PageLink page={page} href={`explore/${page}`} name={name} />
+        {Object.entries(GROUPS).map(([name, pages]) => (
+          <div role="group" aria-label={name}>
+            <b aria-hidden="true">{name}</b>
+            {pages.map((page) => (
+              <PageLink {...page} />
+            ))}
+          </div>
         ))}
       </div>
     </nav>
   );
 }
 
-function PageLink({ page, href, name }: { page: string; href: string; name: string }) {
+function PageLink({ href, title }: { href: string; title: string }) {
   return (
-    <a href={href} aria-current={route.page === page ? "page" : undefined}>
-      {name}
+    <a href={href} aria-current={isCurrent({ href }) ? "page" : undefined}>
+      {title}
     </a>
   );
 }

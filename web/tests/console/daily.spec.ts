@@ -140,6 +140,12 @@ test("the keyboard jumps to a topic, a group or a client by its name", async ({ 
     await expect(page).toHaveURL(address);
     await expect(page.getByRole("dialog")).toBeHidden();
   }
+
+  await page.goto("topology");
+  await page.getByRole("button", { name: "Go to" }).click();
+  await page.getByRole("combobox", { name: "Name" }).fill("orders");
+  await page.getByRole("option", { name: "orders Topic", exact: true }).click();
+  await expect(page).toHaveURL(/topics\/orders$/);
 });
 
 test("sample traffic starts with one click, and another removes all that it has created", async ({ page }) => {

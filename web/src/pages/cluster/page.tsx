@@ -19,11 +19,7 @@ const About = () => (
     <p>
       This is real broker and client code on a simulated network, with every component at once. New to Kafka?{" "}
       <a class="link" href="learn">
-        Start with one log
-      </a>
-      , or follow one record in{" "}
-      <a class="link" href="explore/run/kafka-101">
-        Kafka 101
+        Start with the guide
       </a>
       .
     </p>

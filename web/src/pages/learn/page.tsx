@@ -2,6 +2,7 @@ import { Misconceptions } from "../../guide/misconceptions";
 import { Article } from "../../guide/prose";
 import { ErrorPage } from "../../shell/error-page";
 import type { PageProps } from "../../shell/route";
+import { TOURS } from "../../shell/tours";
 import { Bootstrap } from "./bootstrap";
 import { CHAPTERS } from "./chapters";
 import { Compaction } from "./compaction";
@@ -48,7 +49,7 @@ const TEXTS = {
   glossary: Glossary,
 };
 
-const WALKTHROUGH = { href: "explore/walkthrough", title: "Walkthrough: Kafka in production" };
+const NEXT_STEPS = TOURS.map(({ href, title }) => ({ href, title: `Tour: ${title}` }));
 
 export default function Page({ slug = CHAPTERS[0].slug }: PageProps) {
   const index = CHAPTERS.findIndex((chapter) => chapter.slug === slug);
@@ -59,18 +60,21 @@ export default function Page({ slug = CHAPTERS[0].slug }: PageProps) {
         text={["The guide has no such chapter.", "Select “Guide” in the navigation bar to see its contents."]}
       />
     );
-  const contents = CHAPTERS.map(({ slug, title }, at) => ({ href: `learn/${slug}`, title, isCurrent: at === index }));
-  const next = contents[index + 1] ?? WALKTHROUGH;
+  const chapters = CHAPTERS.map(({ slug, title }, at) => ({ href: `learn/${slug}`, title, isCurrent: at === index }));
+  const contents = [...chapters, ...NEXT_STEPS];
+  const next = contents[index + 1];
   const Text = TEXTS[chapter.slug];
   return (
-    <Article title={chapter.title} contents={[...contents, WALKTHROUGH]}>
+    <Article title={chapter.title} contents={contents}>
       <Text />
       {chapter.slug !== "glossary" && <TryIt exercise={EXERCISES[chapter.slug]} />}
-      <p class="next">
-        <a href={next.href}>
-          <small>Next</small> {next.title}
-        </a>
-      </p>
+      {next && (
+        <p class="next">
+          <a href={next.href}>
+            <small>Next</small> {next.title}
+          </a>
+        </p>
+      )}
     </Article>
   );
 }

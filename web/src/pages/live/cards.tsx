@@ -1,4 +1,4 @@
-// The landing section's links to the guide and the scenarios.
+// The landing section's links to the scenarios.
 
 import { scenarios } from "../../shell/scenarios";
 import { THEMES } from "../../shell/themes";
@@ -8,15 +8,6 @@ const [FEATURED, ...OTHERS] = THEMES.map(({ name }) => ({
   name,
   scenarios: scenarios().filter(({ theme }) => theme === name),
 }));
-
-export function GuideCard() {
-  return (
-    <a class="guide-card" href="learn">
-      <h2>New to Kafka? Start with the guide</h2>
-      <p>Begin with one log and a Send button, and build Kafka one idea at a time.</p>
-    </a>
-  );
-}
 
 export function ScenarioCards() {
   return (

@@ -5,9 +5,9 @@ import { Buttons } from "../../controls/action";
 import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
 import { writeLink } from "../../simulation/permalink";
-import { GuideCard, ScenarioCards, ScenarioList } from "./cards";
+import { ScenarioCards, ScenarioList } from "./cards";
 
-/** Links to the explorer, guide, walkthrough and scenarios. `children` shows the live cluster's status. */
+/** Links to the guide, the explorer and the scenarios. `children` shows the live cluster's status. */
 export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; children?: ComponentChildren }) {
   return (
     <div class="home">
@@ -19,11 +19,11 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
             simulated network, which you can pause, rewind and break.
           </p>
           <div class="row">
-            <a class="button first" href="explore">
-              Open the explorer
+            <a class="button first" href="learn">
+              Start with the guide
             </a>
-            <a class="button" href="explore/walkthrough">
-              Read the walkthrough
+            <a class="button" href="explore">
+              Open the explorer
             </a>
           </div>
         </div>
@@ -31,7 +31,6 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
         <Builder />
       </div>
       <div class="featured">
-        <GuideCard />
         <ScenarioCards />
       </div>
       <ScenarioList />

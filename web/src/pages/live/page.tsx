@@ -1,6 +1,7 @@
 import type { Health } from "../../console/api/schema";
 import { useApi } from "../../console/api/use-api";
 import { Sidebar } from "../../console/sidebar";
+import { DialogOutlet } from "../../console/ui/dialog";
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
 import { IS_SITE } from "../../shell/site";
@@ -10,6 +11,7 @@ import { Feed } from "./feed";
 import { Landing } from "./landing";
 import { FeedLost, FirstRecord } from "./node";
 import { narrateHealth } from "./health";
+import "../../console/styles/index.css";
 import "./live.css";
 
 const feed = new Feed();
@@ -30,6 +32,9 @@ export default function Page() {
         <aside id="invitations" aria-label="Guide and scenarios">
           <Landing heading="h2" />
         </aside>
+        <div class="console dialogs">
+          <DialogOutlet />
+        </div>
       </>
     );
   }
@@ -45,6 +50,7 @@ export default function Page() {
           </Landing>
         )}
       </main>
+      <DialogOutlet />
     </div>
   );
 }

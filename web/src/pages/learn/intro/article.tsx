@@ -12,6 +12,7 @@ import { IS_SITE, REPOSITORY } from "../../../shell/site";
 import { Concepts } from "./concepts";
 import * as designs from "./designs";
 import { PlainDetails } from "./details";
+import { TOURS } from "../../../shell/tours";
 import { LIFECYCLE } from "./lifecycle";
 import { Sketch } from "./sketch";
 import "./intro.css";
@@ -223,9 +224,17 @@ export function Introduction() {
         Each concept links to a chapter that goes deeper. The guide describes Apache Kafka 4.x, and notes where Ottla
         differs. Its figures shorten some timeouts: a ring on this page lasts as little as 4 seconds, where Kafka gives
         a broker 9 and a consumer 45. Where this page does without a controller or a group, the timeout is simply longer
-        than the run. To break things on a larger scale, play <Link to="explore/run/kafka-101">the scenarios</Link> or
-        build a cluster in the <Link to="explore/sandbox">sandbox</Link>.
+        than the run. To break things on a larger scale, build a cluster in the{" "}
+        <Link to="explore/sandbox">sandbox</Link>.
       </p>
+      <p>If you would rather watch than read on, three tours narrate a whole cluster:</p>
+      <ul>
+        {TOURS.map(({ href, title, summary }) => (
+          <li>
+            <Link to={href}>{title}</Link>. {summary}
+          </li>
+        ))}
+      </ul>
     </>
   );
 }
