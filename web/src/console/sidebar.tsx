@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { JumpButton } from "./jump";
 import { SECTION_TITLES, sectionHref, sectionsOf, type SectionName } from "./sections";
+import { useCurrentLinkInView } from "./ui/current-link";
 import { Icon } from "./ui/icon";
 import "./styles/frame.css";
 
@@ -12,6 +13,7 @@ interface SidebarProps {
 
 /** The search, and the links to the console's sections. The page must have a `DialogOutlet`. */
 export function Sidebar({ current, hasTopology, children }: SidebarProps) {
+  const row = useCurrentLinkInView(`${current} ${hasTopology}`);
   const sections = sectionsOf(hasTopology);
   const groups = new Set(sections.map((section) => SECTION_TITLES[section].group));
   const link = (section: SectionName) => (
@@ -22,7 +24,7 @@ export function Sidebar({ current, hasTopology, children }: SidebarProps) {
   );
 
   return (
-    <nav class="sidebar" aria-label="Console">
+    <nav ref={row} class="sidebar" aria-label="Console">
       <JumpButton hasTopology={hasTopology} />
       {[...groups].map((group) => (
         <>

@@ -148,6 +148,19 @@ test("the keyboard jumps to a topic, a group or a client by its name", async ({ 
   await expect(page).toHaveURL(/topics\/orders$/);
 });
 
+test("on a phone, no table scrolls sideways, and the current section is in view", async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
+
+  for (const path of ["topics/orders/config", "topics/orders/partitions", "groups/billing/members", "brokers"]) {
+    await page.goto(path);
+    await expectLoaded(page);
+    for (const table of await page.locator(".data-table").all())
+      expect(await table.evaluate((box) => box.scrollWidth - box.clientWidth), path).toBe(0);
+    for (const link of await page.locator(":is(.sidebar, .tabs) > [aria-current]").all())
+      await expect(link).toBeInViewport({ ratio: 0.9 });
+  }
+});
+
 test("sample traffic starts with one click, and another removes all that it has created", async ({ page }) => {
   // The shared node must stay without topics, and the groups leave an internal one behind.
   const node = await startNode();

@@ -85,7 +85,7 @@ test("who writes to a topic, who reads it, and is it still used?", async ({ page
   await expectAccessibleInBothThemes(page);
 
   await page.goto("topics/abandoned/clients");
-  await expect(page.getByRole("main")).toContainText(/No write seen. No fetch seen.*Use before .* is unknown/);
+  await expect(page.getByRole("main")).toContainText(/No write seen. No fetch seen.*remember no use before/);
   await page.goto("groups/billing/clients");
   await expect(rowOf(page, "librdkafka")).toHaveText([/invoicer/]);
 });

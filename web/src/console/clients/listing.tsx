@@ -35,4 +35,6 @@ export function Listing({
 
 /** Says how far back a listing goes, so that an empty one is not taken as proof that nothing was ever used. */
 export const coverage = ({ tracked_since_ms }: ClientListing) =>
-  tracked_since_ms === null ? "Earlier use is unknown." : `Use before ${dateTime(tracked_since_ms)} is unknown.`;
+  tracked_since_ms === null
+    ? "The brokers do not remember earlier use."
+    : `The brokers remember no use before ${dateTime(tracked_since_ms)}.`;

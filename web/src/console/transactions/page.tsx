@@ -4,7 +4,7 @@ import { useApi } from "../api/use-api";
 import { integer, timeSpan } from "../format";
 import { url } from "../router";
 import { listPartitions } from "../topics/partition-list";
-import { nameColumn, numberColumn, textColumn } from "../ui/columns";
+import { nameColumn, numberColumn } from "../ui/columns";
 import { Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, Page, Section } from "../ui/page";
@@ -22,7 +22,7 @@ const COLUMNS: Column<Transaction>[] = [
     cell: ({ state }) => <Status tone={toneOf(state)}>{state}</Status>,
     sortBy: ({ state }) => state,
   },
-  textColumn("Partitions", undefined, partitionsOf),
+  nameColumn("Partitions", (row) => partitionsOf(row) || "—"),
   { name: "Producer id", width: 110, isNumeric: true, cell: (row) => row.producer_id },
   numberColumn("Epoch", 80, (row) => row.producer_epoch),
   numberColumn("Timeout", 96, (row) => row.timeout_ms, timeSpan),

@@ -2,6 +2,7 @@
 
 import { number } from "../../text/format";
 import { Name } from "./name";
+import { sharedEndings } from "./shared-endings";
 import type { Column } from "./table";
 
 /** A sortable column of numbers. */
@@ -29,7 +30,13 @@ export function nameColumn<Row>(
   nameOf: (row: Row) => string,
   hrefOf?: (name: string) => string,
 ): Column<Row> {
-  return { name, sortBy: nameOf, cell: (row) => <Name name={nameOf(row)} href={hrefOf?.(nameOf(row))} /> };
+  const endings = new WeakMap<readonly Row[], Map<string, number>>();
+  const cell = (row: Row, rows: readonly Row[]) => {
+    const shared = endings.get(rows) ?? sharedEndings(rows.map(nameOf));
+    endings.set(rows, shared);
+    return <Name name={nameOf(row)} href={hrefOf?.(nameOf(row))} sharedLength={shared.get(nameOf(row))} />;
+  };
+  return { name, sortBy: nameOf, cell };
 }
 
 /** Marks columns as secondary, which hides them on a phone. */

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
+import { useCurrentLinkInView } from "./current-link";
 
 interface PageProps {
   title: string;
@@ -38,8 +39,9 @@ export const NotFound = () => <Empty title="There is no page at this address." /
 
 /** Links to the views of a page. `tabs` maps the path segment after `base` to a name; "" is `base` itself. */
 export function Tabs({ base, tabs, current }: { base: string; tabs: Record<string, string>; current: string }) {
+  const row = useCurrentLinkInView(current);
   return (
-    <nav class="tabs" aria-label="Views">
+    <nav ref={row} class="tabs" aria-label="Views">
       {Object.entries(tabs).map(([segment, name]) => (
         <a href={segment ? `${base}/${segment}` : base} aria-current={segment === current ? "page" : undefined}>
           {name}

@@ -15,7 +15,8 @@ type SortValue = string | number | bigint | null | undefined;
 /** A column of a `Table`. Cells have one line, and are truncated if they do not fit. */
 export interface Column<Row> {
   name: string;
-  cell(row: Row): ComponentChildren;
+  /** `rows` are all rows of the table. */
+  cell(row: Row, rows: readonly Row[]): ComponentChildren;
   /** Makes the column sortable. Unknown values sort last in both directions. */
   sortBy?(row: Row): SortValue;
   /** In pixels. Columns without a width share the remaining space. */

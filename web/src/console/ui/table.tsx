@@ -4,12 +4,14 @@ import { useMemo, useState } from "preact/hooks";
 import { queryParam, setQuery } from "../router";
 import { isNarrow } from "./narrow";
 import { useTableModel, type Column } from "./table-model";
-import { DETAILS_HEIGHT_PX, ROW_HEIGHT_PX, useVirtualRows } from "./virtual-rows";
+import { DETAILS_HEIGHT_PX, LINE_HEIGHT_PX, ROW_HEIGHT_PX, STACK_PADDING_PX, useVirtualRows } from "./virtual-rows";
 
 export type { Column };
 
 const ARIA_SORT = { asc: "ascending", desc: "descending" } as const;
 const MIN_FLEXIBLE_WIDTH_PX = 140;
+/** On a phone, a table that needs more width than this has one line per cell. */
+const MAX_PHONE_WIDTH_PX = 400;
 /** A table that shares the window's height with other content does not shrink below this many rows. */
 const MIN_VISIBLE_ROWS = 6;
 
@@ -42,6 +44,10 @@ export function Table<Row>(props: TableProps<Row>) {
     () => props.columns.filter(({ isSecondary }) => !(isSecondary && isNarrow.value)),
     [props.columns, isNarrow.value],
   );
+  const minWidth_px = columns.reduce((sum, { width }) => sum + (width ?? MIN_FLEXIBLE_WIDTH_PX), 0);
+  const isStacked = isNarrow.value && minWidth_px > MAX_PHONE_WIDTH_PX && !details;
+  const rowHeight_px = isStacked ? columns.length * LINE_HEIGHT_PX + STACK_PADDING_PX : ROW_HEIGHT_PX;
+
   const [expandedKey, setExpandedKey] = useState<string | number | null>(null);
   const [localSort, setLocalSort] = useState("");
   const sort = (sortParam ? queryParam(sortParam) : localSort) || (props.sort ?? "");
@@ -54,7 +60,7 @@ export function Table<Row>(props: TableProps<Row>) {
   const model = useTableModel(props.rows, columns, sort, setSort);
   const { rows } = model.getRowModel();
   const expanded = expandedKey === null ? -1 : rows.findIndex(({ original }) => rowKey(original) === expandedKey);
-  const { scroller, start, end } = useVirtualRows(rows.length, expanded);
+  const { scroller, start, end } = useVirtualRows(rows.length, expanded, rowHeight_px);
 
   /** Expands the row at `index`, and scrolls just enough to show it with its details. */
   const expand = (index: number) => {
@@ -88,13 +94,18 @@ export function Table<Row>(props: TableProps<Row>) {
     expand(expanded >= 0 ? expanded + step : Math.round((scroller.current?.scrollTop ?? 0) / ROW_HEIGHT_PX));
   };
   const heightOf = (from: number, to: number) =>
-    (to - from) * ROW_HEIGHT_PX + (expanded >= from && expanded < to ? DETAILS_HEIGHT_PX : 0);
-  const minWidth = `${columns.reduce((sum, { width }) => sum + (width ?? MIN_FLEXIBLE_WIDTH_PX), 0)}px`;
-  const visible_px = (Math.min(rows.length || 2, MIN_VISIBLE_ROWS) + 1) * ROW_HEIGHT_PX;
+    (to - from) * rowHeight_px + (expanded >= from && expanded < to ? DETAILS_HEIGHT_PX : 0);
+  const content_px = rows.length > 0 ? rows.length * rowHeight_px : 2 * ROW_HEIGHT_PX;
+  const visible_px = Math.min(content_px, MIN_VISIBLE_ROWS * ROW_HEIGHT_PX) + (isStacked ? 0 : ROW_HEIGHT_PX);
   const minHeight = `${Math.max(visible_px, expanded >= 0 ? 2 * ROW_HEIGHT_PX + DETAILS_HEIGHT_PX : 0) + 2}px`;
   return (
     <div class="data-table" ref={scroller} tabindex={0} style={{ minHeight }} onKeyDown={details && onKeyDown}>
-      <table aria-label={name} aria-rowcount={rows.length + 1} style={{ minWidth }}>
+      <table
+        aria-label={name}
+        aria-rowcount={rows.length + 1}
+        class={isStacked ? "stacked" : undefined}
+        style={isStacked ? undefined : { minWidth: `${minWidth_px}px` }}
+      >
         <thead>
           <tr aria-rowindex={1}>
             {columns.map((column, index) => (
@@ -114,7 +125,11 @@ export function Table<Row>(props: TableProps<Row>) {
                 }
               >
                 {columns.map((column) => (
-                  <Cell content={column.cell(row)} isNumeric={column.isNumeric} />
+                  <Cell
+                    content={column.cell(row, props.rows)}
+                    isNumeric={column.isNumeric}
+                    label={isStacked ? column.name : undefined}
+                  />
                 ))}
               </tr>
               {start + index === expanded && (
@@ -155,9 +170,14 @@ function Heading<Row>({ column, sorting }: { column: Column<Row>; sorting?: Sort
   );
 }
 
-function Cell({ content, isNumeric }: { content: ComponentChildren; isNumeric?: boolean }) {
+/** `label` is the column's name, for a cell of a stacked row. */
+function Cell({ content, isNumeric, label }: { content: ComponentChildren; isNumeric?: boolean; label?: string }) {
   return (
-    <td class={isNumeric ? "numeric" : undefined} title={typeof content === "string" ? content : undefined}>
+    <td
+      class={isNumeric ? "numeric" : undefined}
+      title={typeof content === "string" ? content : undefined}
+      data-label={label}
+    >
       {content}
     </td>
   );
