@@ -111,7 +111,7 @@ async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
         ]
     });
 
-    let table = Table::new(["ID", "STATE", "PRODUCER", "OPEN-FOR", "PARTITIONS"], rows);
+    let table = Table::new(["ID", "STATE", "PRODUCER", "OPEN-FOR", "PARTITIONS"], rows).with_optional(&["PARTITIONS"]);
     let report = Report::new("Transaction", &listing.items).table(table).with_warnings(&listing.warnings);
     Ok(report.if_empty(if args.open { "No open transactions." } else { "No transactional ids." }))
 }

@@ -64,8 +64,8 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
         behind = groups.iter().filter(exceeds).map(|it| it.group.id.clone()).collect();
         is_complete = warnings.is_empty();
         let header = ["GROUP", "STATE", "TOPIC", "LAG", "BEHIND", "TREND", "SLOWEST", "VERDICT"];
-        let report = Report::new("GroupLag", groups.iter().map(json::group))
-            .table(Table::new(header, groups.iter().flat_map(topic_rows)));
+        let table = Table::new(header, groups.iter().flat_map(topic_rows)).with_optional(&["SLOWEST", "TREND"]);
+        let report = Report::new("GroupLag", groups.iter().map(json::group)).table(table);
         // A list of all groups already names the brokers whose groups it omits.
         let missing = if warnings.is_empty() { client.missing_brokers() } else { None };
         Ok(with_pending_note(report, &groups)

@@ -12,6 +12,9 @@ const COLUMN_GAP: &str = "  ";
 /// A table that is wider than this many characters leaves out its optional columns.
 const MAX_WIDTH: usize = 120;
 
+/// If every row of such a table has the same value of at least this width, the value is printed once, above the table.
+const LONG_NAME_WIDTH: usize = 40;
+
 #[derive(Debug, Clone)]
 pub(crate) struct Table {
     header: Vec<Cell>,
@@ -38,15 +41,17 @@ impl Table {
         }
 
         let mut table = self.clone();
+        let shared = table.remove_long_shared_columns();
         let mut omitted = Vec::new();
         for title in self.optional {
-            if table.width() > MAX_WIDTH {
-                table.remove_column(title);
+            let index = table.header.iter().position(|cell| cell.raw == *title);
+            if let Some(index) = index.filter(|_| table.width() > MAX_WIDTH) {
+                table.remove_column(index);
                 omitted.push(*title);
             }
         }
 
-        let text = align(&table.lines().collect::<Vec<_>>());
+        let text = shared + &align(&table.lines().collect::<Vec<_>>());
         if omitted.is_empty() {
             return text;
         }
@@ -62,8 +67,25 @@ impl Table {
         width
     }
 
-    fn remove_column(&mut self, title: &str) {
-        let index = self.header.iter().position(|cell| cell.raw == title).expect("an optional column is in the header");
+    /// While the table is too wide, removes columns that repeat one long name in every row. Returns a line for each.
+    fn remove_long_shared_columns(&mut self) -> String {
+        let mut lines = String::new();
+
+        while self.width() > MAX_WIDTH && self.rows.len() > 1 && self.header.len() > 1 {
+            let is_long_and_shared = |index: &usize| {
+                let first = &self.rows[0][*index].text;
+                first.width() >= LONG_NAME_WIDTH && self.rows.iter().all(|row| row[*index].text == *first)
+            };
+            let Some(index) = (0..self.header.len()).find(is_long_and_shared) else { break };
+
+            lines += &align(&[&[self.header[index].clone(), self.rows[0][index].clone()]]);
+            self.remove_column(index);
+        }
+
+        lines
+    }
+
+    fn remove_column(&mut self, index: usize) {
         self.header.remove(index);
         for row in &mut self.rows {
             row.remove(index);
@@ -131,6 +153,16 @@ mod tests {
             r"a\tb\u{1b}      -      1 B  offline",
         ];
         assert_eq!(strip_str(&table().to_text()).to_string().lines().collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn wide_table_names_a_repeated_long_value_once() {
+        let topic = "t".repeat(60);
+        let row = |owner: &str| [Cell::from(topic.as_str()), owner.repeat(60).as_str().into()];
+        let table = Table::new(["TOPIC", "OWNER"], [row("a"), row("b")]);
+
+        let expected = format!("TOPIC  {topic}\nOWNER\n{}\n{}\n", "a".repeat(60), "b".repeat(60));
+        assert_eq!(strip_str(&table.to_text()).to_string(), expected);
     }
 
     #[test]
