@@ -51,7 +51,7 @@ def init_producer_id(s):
         # KIP-360: the producer names its current ID and epoch.
         for state, (epoch, delta) in itertools.product(STATES, EPOCH_DELTAS.items()):
             # Not compared: Kafka lets a producer with a wrong epoch abort the open transaction, and Ottla does not.
-            # See docs/transactions.md.
+            # See docs/reference/transactions.md.
             if state == "Ongoing" and delta != 0:
                 continue
             producer = producer_in(s, state)

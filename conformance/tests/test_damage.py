@@ -47,7 +47,7 @@ def saved_cluster(request, run_dir, options):
 
 @pytest.fixture(scope="module")
 def check_outcome(options):
-    """Yields the check of one cell. After a run of all cells, writes the table of docs/durability.md."""
+    """Yields the check of one cell. After a run of all cells, writes the table of docs/reference/tested.md."""
     recorded = json.loads(RECORDING.read_text())
     results = {}
 

@@ -226,12 +226,13 @@ def test_spring_boot(directory):
     project.mvn("test", "-Dtest=BillingTest,FaultTest,PackageEmbeddedKafkaTest*,PackageLifecycleTest*")
 
 
-@pytest.mark.parametrize("guide", ["fixtures.md", "spring.md"])
+@pytest.mark.parametrize("guide", ["test/fixtures", "test/faults", "test/spring", "reference/fixtures"])
 def test_guide(guide):
     """Checks that each block of code in the guide is an excerpt of an example."""
     files = run("git", "ls-files", cwd=EXAMPLES).splitlines()
     examples = [unindented((EXAMPLES / file).read_text()) for file in files]
-    for language, block in re.findall(r"^```(\w+)\n(.*?)^```$", (ROOT / "docs" / guide).read_text(), re.M | re.S):
+    text = (ROOT / "docs" / f"{guide}.md").read_text()
+    for language, block in re.findall(r"^```(\w+)\n(.*?)^```$", text, re.M | re.S):
         if language != "sh":
             assert any(unindented(block) in example for example in examples), f"not in {EXAMPLES}:\n{block}"
 

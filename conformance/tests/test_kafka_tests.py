@@ -115,6 +115,6 @@ def test_published_counts_are_those_of_this_run(selected, tally, options):
         table += f"| {title} | {tally.listed_by_kind[kind]:,} |\n"
     table += f"| Total | {len(TESTS):,} |\n"
     sentence = f"{tally.passed:,} of Apache Kafka's own {len(TESTS):,}"
-    for name, text in [("docs/compatibility.md", table), ("README.md", sentence)]:
+    for name, text in [("docs/reference/compatibility.md", table), ("README.md", sentence)]:
         if text not in (ROOT / name).read_text():
             pytest.fail(f"the counts in {name} differ from this run. It must contain:\n{text}", pytrace=False)

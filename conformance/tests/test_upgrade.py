@@ -15,7 +15,7 @@ from harness.paths import ROOT, WORK_DIR, run
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.soak, pytest.mark.needs("go", "java", "mvn")]
 
-# The oldest version that docs/upgrading.md promises an upgrade from.
+# The oldest version that docs/reference/versions.md promises an upgrade from.
 OLDEST_COMMIT = "5f4fbace0321cf2fa906efe3f53cf46d1fc7dcf5"
 IDLE_GROUP = "idle-group"
 # kafka-configs arguments -> a dynamic config

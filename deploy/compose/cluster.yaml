@@ -1,4 +1,4 @@
-# `docker compose run --rm apply` makes the cluster match this file. See docs/apply.md.
+# `docker compose run --rm apply` makes the cluster match this file. See docs/operate/apply.md.
 topics:
   - name: orders
     partitions: 6

@@ -1,4 +1,4 @@
-# Three nodes on one machine, without authentication or encryption. Build the image first; see docs/deploying.md.
+# Three nodes on one machine, without authentication or encryption. Build the image first; see docs/operate/compose.md.
 #
 # Programs on the host connect to localhost:19091, and other services in this file connect to ottla-1:9092.
 name: ottla

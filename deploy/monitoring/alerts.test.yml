@@ -25,7 +25,7 @@ tests:
           - exp_labels: {job: ottla, instance: bad, severity: warning}
             exp_annotations:
               summary: Prometheus cannot scrape bad
-              runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlanodedown
+              runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlanodedown
 
   - name: a cluster is down if none of its nodes can be scraped
     interval: 1m

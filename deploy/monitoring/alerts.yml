@@ -11,7 +11,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} is failing: {{ $labels.cause }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/reference/problems.md#{{ $labels.cause }}
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/problems.md#{{ $labels.cause }}
       - alert: OttlaClusterAtRisk
         expr: |
           max by (job, cause) (ottla_problems{area!~"groups|applications"}) > 0
@@ -20,7 +20,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} needs attention: {{ $labels.cause }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/reference/problems.md#{{ $labels.cause }}
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/problems.md#{{ $labels.cause }}
       - alert: OttlaApplicationProblem
         expr: |
           max by (job, cause) (ottla_problems{area="applications"}) > 0
@@ -29,7 +29,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "An application of {{ $labels.job }} needs attention: {{ $labels.cause }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/reference/problems.md#{{ $labels.cause }}
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/problems.md#{{ $labels.cause }}
       - alert: OttlaGroupProblem
         # A group that keeps rebalancing alternates between kinds, which must not restart the wait.
         expr: max by (job, group) (max_over_time(ottla_group_problems[1m])) > 0
@@ -37,7 +37,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.group }} needs attention"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/reference/problems.md#groups
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/problems.md#groups
 
   # A node that cannot be scraped cannot report its problems.
   - name: ottla-scrapes
@@ -48,11 +48,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot scrape any node of {{ $labels.job }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlaclusterdown
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaclusterdown
       - alert: OttlaNodeDown
         expr: up{job=~".*ottla.*"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlanodedown
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlanodedown

@@ -1,4 +1,4 @@
-# An example Prometheus configuration. docs/monitoring.md also shows how to scrape secured nodes.
+# An example Prometheus configuration. docs/operate/monitoring.md also shows how to scrape secured nodes.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

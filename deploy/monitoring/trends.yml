@@ -1,5 +1,5 @@
 # Prometheus alert rules for what only a time series shows: rates, latencies, past events and conditions that last too
-# long. Adjust their thresholds to your applications. docs/monitoring.md has a runbook for each alert.
+# long. Adjust their thresholds to your applications. docs/troubleshoot/alerts.md has a runbook for each alert.
 groups:
   - name: ottla-nodes
     rules:
@@ -9,13 +9,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running, but not ready"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlanodenotready
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlanodenotready
       - alert: OttlaAlarmLogged
         expr: increase(ottla_alarms_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has logged an event that needs attention"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlaalarmlogged
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaalarmlogged
 
   - name: ottla-quorum
     rules:
@@ -24,14 +24,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} keeps electing controllers"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlacontrollerflapping
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlacontrollerflapping
       - alert: OttlaMetadataBehind
         expr: ottla_metadata_lag_records > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not applied {{ $value }} metadata records"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlametadatabehind
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlametadatabehind
 
   - name: ottla-replication
     rules:
@@ -40,14 +40,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A leader election in {{ $labels.job }} may have lost records"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlauncleanelection
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlauncleanelection
       - alert: OttlaIsrFlapping
         expr: sum by (job) (rate(ottla_isr_shrinks_total[5m])) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "Replicas in {{ $labels.job }} keep leaving the ISR"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlaisrflapping
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaisrflapping
 
   - name: ottla-storage
     rules:
@@ -57,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not keep up with the uploads of tiered topics"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlauploadsbehind
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlauploadsbehind
 
   - name: ottla-requests
     rules:
@@ -67,28 +67,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 produce latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlaproduceslow
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaproduceslow
       - alert: OttlaCoreSaturated
         expr: rate(ottla_core_lock_held_seconds_total[5m]) > 0.8
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The core lock of {{ $labels.instance }} is held {{ $value | humanizePercentage }} of the time"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlacoresaturated
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlacoresaturated
       - alert: OttlaRequestMemoryExhausted
         expr: ottla_connections_waiting_for_memory > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Connections to {{ $labels.instance }} are waiting for request memory"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlarequestmemoryexhausted
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlarequestmemoryexhausted
       - alert: OttlaFileDescriptorsExhausted
         expr: rate(ottla_file_descriptor_waits_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Disk operations on {{ $labels.instance }} are waiting for file descriptors"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlafiledescriptorsexhausted
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlafiledescriptorsexhausted
 
   - name: ottla-consumers
     rules:
@@ -98,20 +98,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagroupbehind
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlagroupbehind
       - alert: OttlaGroupsUnmonitored
         expr: ottla_groups_unmonitored > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Groups whose lag {{ $labels.instance }} does not monitor: {{ $value }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagroupsunmonitored
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlagroupsunmonitored
       - alert: OttlaDeliveryLimitReached
         expr: sum by (job, group) (increase(ottla_share_records_exhausted_total[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "The share group {{ $labels.group }} has given up on records after their last delivery"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottladeliverylimitreached
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottladeliverylimitreached
       - alert: OttlaTransactionStuck
         # The threshold is the default of transaction.max.timeout.ms.
         expr: ottla_transactions_open_max_age_seconds > 15 * 60
@@ -119,7 +119,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot complete a transaction"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlatransactionstuck
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlatransactionstuck
       - alert: OttlaTransactionHanging
         # The lag decreases whenever the oldest transaction ends, and `resets` counts those decreases.
         expr: ottla_last_stable_offset_lag_max_records > 0 and resets(ottla_last_stable_offset_lag_max_records[5m]) == 0
@@ -127,7 +127,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A transaction blocks read_committed consumers on {{ $labels.instance }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlatransactionhanging
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlatransactionhanging
 
   - name: ottla-security
     rules:
@@ -136,4 +136,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot load new certificates or OAuth keys"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlakeyreloadfailing
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlakeyreloadfailing

@@ -1,5 +1,5 @@
-//! A worker of the share group `workers`, which takes jobs from the topic `jobs` until Ctrl-C. `docs/queues.md` walks
-//! through it.
+//! A worker of the share group `workers`, which takes jobs from the topic `jobs` until Ctrl-C. `docs/develop/queues.md`
+//! walks through it.
 //!
 //! ```sh
 //! cargo run -p ottla-client --example worker -- NAME [--fixed]

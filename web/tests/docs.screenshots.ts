@@ -1,18 +1,45 @@
-// Takes the screenshots that the README and the documentation show.
+// Takes the pictures that the README and the documentation show.
 
+import { execFileSync } from "node:child_process";
+import { statSync } from "node:fs";
 import { expect, expectLoaded, rowOf, test } from "./harness/console";
-import { choose, chooseByKeys, open, section, stepUntil } from "./harness/scene";
+import { choose, narration } from "./harness/scene";
 
-test("the explorer after a failover", async ({ page, node }) => {
-  await page.setViewportSize({ width: 1440, height: 900 });
-  await open(page, `${node.url}explore/cluster?t=9`);
-  await chooseByKeys(page, "f", "Crash Broker 2");
-  await stepUntil(page, "Broker 3 is the new leader");
-  await choose(page, /^Show/, "changes");
-  const election = section(page, "Events").getByRole("listitem").filter({ hasText: "Broker 3 was elected leader" });
-  await election.getByRole("button", { name: /Why/ }).click();
-  await page.getByText(/^because you .*Broker 2/).evaluate((cause) => cause.scrollIntoView({ block: "center" }));
-  await page.screenshot({ path: "../docs/explorer.png", animations: "disabled" });
+const ANIMATION = "../docs/images/explorer.gif";
+const MAX_ANIMATION_BYTES = 2_000_000;
+
+test("the explorer during a failover", async ({ page, node }, { outputDir }) => {
+  await page.setViewportSize({ width: 1280, height: 720 });
+  await page.goto(`${node.url}explore`);
+  await expect(narration(page)).toContainText("sends record");
+
+  let frames = 0;
+  const start_ms = Date.now();
+  const filmUntil = async (words: RegExp) => {
+    while (!words.test(await narration(page).innerText()))
+      await page.screenshot({ path: `${outputDir}/${frames++}.png` });
+  };
+  await filmUntil(/all three replicas/);
+  await choose(page, "Break something", "Crash Broker 2");
+  await filmUntil(/is the new leader/);
+  await filmUntil(/^(?![^]*is the new leader)/);
+
+  // One palette without dithering, so that a frame stores only what has moved.
+  const rate = frames / ((Date.now() - start_ms) / 1000);
+  const filter = "fps=8,split[a][b];[a]palettegen=max_colors=96[p];[b][p]paletteuse=dither=none:diff_mode=rectangle";
+  execFileSync("ffmpeg", [
+    "-y",
+    "-v",
+    "error",
+    "-framerate",
+    `${rate}`,
+    "-i",
+    `${outputDir}/%d.png`,
+    "-vf",
+    filter,
+    ANIMATION,
+  ]);
+  expect(statSync(ANIMATION).size).toBeLessThan(MAX_ANIMATION_BYTES);
 });
 
 test("the console's overview of the demo", async ({ page }) => {
@@ -25,5 +52,5 @@ test("the console's overview of the demo", async ({ page }) => {
   await expect(page.locator("canvas")).toHaveCount(2);
   await expect(rowOf(page, "analytics")).toBeVisible();
   await expectLoaded(page);
-  await page.screenshot({ path: "../docs/console.png" });
+  await page.screenshot({ path: "../docs/images/console.png" });
 });

@@ -1,4 +1,4 @@
-"""Measures the results in docs/performance.md, with one release build in one run. Takes about 45 minutes.
+"""Measures the results in docs/reference/performance.md, with one release build in one run. Takes about 45 minutes.
 
     bench/run publish           measure, and replace the table, the chart and bench/results/samples.json
     bench/run publish --render  only draw the table and the chart again from those samples
@@ -24,8 +24,8 @@ from ..workloads.cells import CELLS
 from ..workloads.runner import WarmBrokers, prepare, run_cell
 
 SAMPLES = paths.ROOT / "bench" / "results" / "samples.json"
-PAGE = paths.ROOT / "docs" / "performance.md"
-CHART = paths.ROOT / "docs" / "performance.svg"
+PAGE = paths.ROOT / "docs" / "reference" / "performance.md"
+CHART = paths.ROOT / "docs" / "images" / "performance.svg"
 GENERATED = re.compile(r"(?<=<!-- Written by `bench/run publish`\. -->\n).*(?=<!-- End of the results\. -->)", re.S)
 METHOD = {"rounds": 3, "seconds": 6, "warmup": 300, "fresh": True}
 

@@ -77,7 +77,7 @@ class Runner(Driver):
         self.log(f"{description}: all in sync again after {time.monotonic() - start_time:.1f} s")
 
     def resolve_disputes(self):
-        """Follows docs/durability.md if crashes have left logs that only an operator can choose between (ADR 0009).
+        """Follows docs/troubleshoot/no-leader.md if only an operator can choose between the logs (ADR 0009).
 
         No fault restores an old disk, so the checks still require that the election loses no acknowledged record.
         """

@@ -10,7 +10,7 @@ from ..paths import EXPECTED_DIR, HarnessError
 # The names are checked in, so that pytest can collect the tests without Maven or a JVM.
 TESTS_PATH = EXPECTED_DIR / "kafka-tests.txt"
 REASONS_PATH = EXPECTED_DIR / "kafka-tests.ini"
-# The valid kinds of reason, and their rows in docs/compatibility.md.
+# The valid kinds of reason, and their rows in docs/reference/compatibility.md.
 KINDS = {
     "internals": "Need the JVM broker's internals, JMX or a Java plugin",
     "planned": "Need Kafka's test plugin for tiered storage",

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/migrating.md as they are written."""
+"""Runs the commands of the pages on migration in docs/operate as they are written."""
 
 import re
 import shlex
@@ -14,7 +14,8 @@ BLOCK = re.compile(r"^( *)```\w+\n(.*?)^\1```$", re.MULTILINE | re.DOTALL)
 
 def blocks(title):
     """Returns the code blocks of the section with this title. Callers unpack them, so a new block fails the test."""
-    sections = re.split(r"^## (.*)\n", (ROOT / "docs" / "migrating.md").read_text(), flags=re.MULTILINE)
+    text = "".join(page.read_text() for page in sorted((ROOT / "docs" / "operate").glob("migrate*.md")))
+    sections = re.split(r"^##? (.*)\n", text, flags=re.MULTILINE)
     return [textwrap.dedent(block).strip() for _, block in BLOCK.findall(sections[sections.index(title) + 1])]
 
 

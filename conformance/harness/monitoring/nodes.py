@@ -78,7 +78,7 @@ class MonitoredCluster(nodes.Cluster):
 
 
 class SecureNode(brokers.Node):
-    """A node with TLS, logins and ACLs, and a user for Prometheus that is set up as in docs/monitoring.md."""
+    """A node with TLS, logins and ACLs, and a user for Prometheus that is set up as in docs/operate/monitoring.md."""
 
     def __init__(self, directory):
         super().__init__(directory / "secure", "ottla")

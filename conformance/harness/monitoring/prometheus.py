@@ -32,12 +32,12 @@ def shorten(rules):
 
 
 def configuration(cluster, secure_node):
-    """Returns the example configuration, plus the job that docs/monitoring.md shows for secured nodes."""
+    """Returns the example configuration, plus the job that docs/operate/monitoring.md shows for secured nodes."""
     example = (MONITORING_DIR / "prometheus.yml").read_text()
     example = re.sub(r"(_interval): \w+", r"\1: 500ms", example)
     example = example.replace("rule_files:\n", f"rule_files:\n  - {KAFKA_ALERTS.name}\n")
     example = with_targets(example, [f"{node.host}:{node.http_port}" for node in cluster.nodes])
-    page = (ROOT / "docs" / "monitoring.md").read_text()
+    page = (ROOT / "docs" / "operate" / "monitoring.md").read_text()
     secure_job = re.search(r"```yaml\nscrape_configs:\n(  - job_name: ottla-secure\n.*?)```", page, re.DOTALL)[1]
     secure_job = secure_job.replace("/etc/prometheus/ottla", str(secure_node.security_dir))
     return example + with_targets(secure_job, [f"localhost:{secure_node.http_port}"])

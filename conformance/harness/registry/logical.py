@@ -118,7 +118,7 @@ def native(value):
 
 
 def to_json(value):
-    """Returns a generated value in the JSON shape that docs/cli.md specifies."""
+    """Returns a generated value in the JSON shape that docs/reference/records.md specifies."""
     if isinstance(value, dict):
         return "{" + ",".join(f'"{name}":{to_json(member)}' for name, member in value.items()) + "}"
     if isinstance(value, list):

@@ -36,7 +36,7 @@ def wording(problem):
 
 
 def has_alert(problem):
-    reference = (ROOT / "docs/reference/problems.md").read_text()
+    reference = (ROOT / "docs/troubleshoot/problems.md").read_text()
     alert = re.search(rf"### {problem['kind']}\n\n.* Alert: (\w+)", reference)[1]
     return alert == "yes" and problem["severity"] != "notice"
 

@@ -19,7 +19,7 @@ from .. import install
 from ..paths import HarnessError, free_port, spawn, wait_until
 from .service import Service
 
-# The names are those of the example in docs/tiered-storage.md.
+# The names are those of the example in docs/operate/object-store.md.
 BUCKET, REGION, ACCESS_KEY, SECRET_KEY = "kafka", "us-east-1", "ottla", "secret-of-the-test-store"
 PREFIX = "production"
 URL = f"s3://{BUCKET}/{PREFIX}"

@@ -77,7 +77,7 @@ def shell(container, command):
 
 
 def test_production():
-    """Runs the command of docs/deploying.md."""
+    """Runs the command of docs/operate/compose.md."""
     options = ["--read-only", "-v", "ottla:/var/lib/ottla", "-p", "9092:9092", "-p", "9080:9080"]
     advertised = f"OTTLA_ADVERTISED_LISTENERS=PLAINTEXT://{BOOTSTRAP}"
     docker("run", "--detach", *options, "-e", advertised, "localhost/ottla")

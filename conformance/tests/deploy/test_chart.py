@@ -42,7 +42,7 @@ def test_plain(runtime):
 
 
 def test_tls(runtime):
-    """Mutual TLS and ACLs, with the values of docs/deploying.md."""
+    """Mutual TLS and ACLs, with the values of docs/operate/kubernetes.md."""
     release, authority = Release(runtime), Authority(runtime.dir, "authority")
     names = f"subjectAltName=DNS:*.ottla-nodes.{NAMESPACE}.svc.cluster.local,DNS:{SERVICE}"
     signer = ["-CA", authority.root.cert, "-CAkey", authority.root.key]

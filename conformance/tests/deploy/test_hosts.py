@@ -14,7 +14,7 @@ from . import MARKS
 
 pytestmark = MARKS
 
-# The command that docs/deploying.md gives for a rolling restart.
+# The command that docs/operate/compose.md gives for a rolling restart.
 WAIT_FOR_READY = ["curl", "-fsS", "--retry", 600, "--retry-delay", 1, "--retry-all-errors"]
 # The limit for the unit's `systemd-analyze security` score, in tenths. An unrestricted service scores 96.
 MAX_EXPOSURE = 20
@@ -83,7 +83,7 @@ def publish(runtime, ports):
 def test_systemd(runtime):
     """Validates the unit. Then runs its command with the sample configuration, in containers instead of systemd."""
     text = (DEPLOY_DIR / "systemd" / "ottla.service").read_text()
-    program, *args = shlex.split(re.search("^ExecStart=(.*)", text, re.MULTILINE)[1])
+    program, *args = shlex.split(re.search("^ExecStart=([^$\n]*)", text, re.MULTILINE)[1])
     unit = runtime.dir / "ottla.service"
     unit.write_text(text.replace(program, f"{runtime.root}{program}"))
     # Fail on warnings too, because a misspelled directive causes only a warning.

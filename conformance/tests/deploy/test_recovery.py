@@ -1,4 +1,4 @@
-"""The procedures of "Recover from a backup" in docs/deploying.md. The store is a directory that all nodes mount."""
+"""The procedures of docs/operate/recover-deployment.md. The store is a directory that all nodes mount."""
 
 import json
 import re
@@ -95,7 +95,11 @@ def test_compose(runtime):
     project.up(1, 2, 3)
     project.wait()
     records.write()
-    guide = (ROOT / "docs" / "deploying.md").read_text().replace("OLD_ID", records.describe("info")["cluster_id"])
+    guide = (
+        (ROOT / "docs" / "operate" / "recover-deployment.md")
+        .read_text()
+        .replace("OLD_ID", records.describe("info")["cluster_id"])
+    )
     restore, save_id = re.search(r"docker compose run --rm (\S+ restore .*)\n(.*)", guide).groups()
     first, *args = shlex.split(restore)
 

@@ -1,1 +1,1 @@
-"""Follows docs/migrating.md under transactional load, with the newest patch of each Apache Kafka release."""
+"""Follows docs/operate/migrate.md under transactional load, with the newest patch of each Apache Kafka release."""

@@ -25,7 +25,6 @@ TIMEOUT = 60  # seconds
 USER = "app"
 
 
-
 @pytest.fixture(scope="module", autouse=True)
 def libraries():
     install.install(["java", "confluent-kafka", "franz-go", "kafkajs"])
@@ -48,7 +47,7 @@ def command_for(snippet, directory):
         case "Java":
             return [java(), "-cp", f"{KAFKA_LIBS}/*", path]
         case "Python":
-            return [WORK_DIR / "python" / "bin" / "python",  path]
+            return [WORK_DIR / "python" / "bin" / "python", path]
         case "Node.js":
             with contextlib.suppress(FileExistsError):
                 (directory / "node_modules").symlink_to(WORK_DIR / "node" / "node_modules")
@@ -150,7 +149,9 @@ def test_snippets_of_every_listener_and_mechanism(directory, kafka):
 
         # `ottla console` offers the way in which it has connected.
         address = f"127.0.0.1:{free_port()}"
-        console = spawn([brokers.ottla_binary(), "console", "--listen", address, *admin_flags], directory / "console.log")
+        console = spawn(
+            [brokers.ottla_binary(), "console", "--listen", address, *admin_flags], directory / "console.log"
+        )
         try:
             wait_until(lambda: address in (directory / "console.log").read_text(), "the console does not start")
             (guide,) = get_guides(f"http://{address}")

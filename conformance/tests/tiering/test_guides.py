@@ -1,4 +1,4 @@
-"""Executes docs/tiered-storage.md and docs/backup.md, and then makes mistakes in the recovery."""
+"""Executes the pages on tiered storage and backups in docs/operate, and then makes mistakes in the recovery."""
 
 import json
 import re
@@ -41,6 +41,12 @@ REJECTIONS = {
 }
 
 
+def backup_guide():
+    """Returns {heading: commands} of the pages on backups, in the order in which an operator needs them."""
+    pages = [blocks(f"operate/{name}.md", "sh") for name in ("backup", "undo", "recover")]
+    return pages[0] | pages[1] | pages[2]
+
+
 def recovery_steps(guide):
     """Removes the recovery from the guide, and returns {step: command}."""
     lines = guide.pop("Recover") + guide.pop("Delete the old backup")
@@ -49,7 +55,7 @@ def recovery_steps(guide):
 
 
 def s3_settings(server):
-    example = "\n".join(blocks("tiered-storage.md", "properties")["Name the store"])
+    example = "\n".join(blocks("operate/object-store.md", "properties")["Connect an object store"])
     return example.replace("seaweedfs:8333", f"127.0.0.1:{server.port}")
 
 
@@ -73,7 +79,7 @@ def start_source(terminal, steps):
     """Starts three nodes, writes the RECORDS, and returns the cluster's id."""
     for step in ("start", "join-2", "join-3"):
         terminal.run(steps[step])
-    terminal.run(next(line for line in blocks("tiered-storage.md", "sh")["Try it"] if "topic create" in line))
+    terminal.run(next(line for line in blocks("operate/tiered-storage.md", "sh")["Try it"] if "topic create" in line))
     for topic, records in RECORDS.items():
         terminal.run(f"{records} | ottla produce {topic} --create -X compression.type=none")
     terminal.run(f"ottla group seek billing --create --topic orders --to {COMMITTED_OFFSET} --yes")
@@ -97,7 +103,7 @@ def check_records(terminal):
 def check_backup(directory, settings, cluster_id):
     """Checks with a drill that this cluster's backup has all records."""
     with open_terminal(directory / f"drill-of-{cluster_id}", settings) as terminal:
-        for line in blocks("backup.md", "sh")["Run a drill"]:
+        for line in backup_guide()["Run a drill"]:
             terminal.run(line.replace("ottla restore", f"ottla restore --cluster-id={cluster_id}"))
         check_records(terminal)
 
@@ -109,7 +115,7 @@ def expect_rejection(terminal, line, text):
 
 def test_tiered_storage(directory, cleanup):
     terminal = cleanup.enter_context(Terminal(directory, {}))
-    for lines in blocks("tiered-storage.md", "sh").values():
+    for lines in blocks("operate/tiered-storage.md", "sh").values():
         for line in lines:
             terminal.run(line)
     await_tiering(terminal)
@@ -117,8 +123,8 @@ def test_tiered_storage(directory, cleanup):
 
 
 def follow_guide(directory, cleanup, settings):
-    """Runs every command of docs/backup.md. All but the drill and the recovery run on the source."""
-    guide = blocks("backup.md", "sh")
+    """Runs every command of the pages on backups. All but the drill and the recovery run on the source."""
+    guide = backup_guide()
     steps = recovery_steps(guide)
     drill_lines = guide.pop("Run a drill")
     (promotion,) = guide.pop("Keep a drill")
@@ -170,7 +176,7 @@ def test_azure(directory, cleanup):
 def test_secure(directory, cleanup):
     """Recovers with the flags that the guide names for --secure."""
     settings = s3_settings(cleanup.enter_context(store.Server(directory)))
-    guide = blocks("backup.md", "sh")
+    guide = backup_guide()
     steps = recovery_steps(guide)
     steps["start"] += " --secure --secure-dir keys"
     for step in ("join-2", "join-3"):
@@ -195,7 +201,7 @@ def test_secure(directory, cleanup):
 def backup(run_dir):
     """Yields a store, the id of a cluster that is gone, and the objects of its backup."""
     directory = run_dir / "guides" / "backup"
-    guide = blocks("backup.md", "sh")
+    guide = backup_guide()
     with store.Server(directory) as server:
         with open_terminal(directory / "source", s3_settings(server)) as source:
             old_id = start_source(source, recovery_steps(guide))
@@ -217,7 +223,7 @@ def test_mistake(backup, directory, kind, step):
     name = f"{kind}-{step}"
     for key, content in objects.items():
         store.Bucket(server.port).request("PUT", key.replace(PREFIX, name, 1), content)
-    steps = recovery_steps(blocks("backup.md", "sh"))
+    steps = recovery_steps(backup_guide())
     order = list(STEPS)
     if kind == "omit":
         order.remove(step)

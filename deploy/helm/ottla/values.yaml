@@ -20,7 +20,7 @@ config:
 # Sources of environment variables, for properties that are secret. Example: [{secretRef: {name: ottla-secrets}}]
 envFrom: []
 
-# Runs `ottla apply` in a Job after each installation and upgrade. See docs/apply.md.
+# Runs `ottla apply` in a Job after each installation and upgrade. See docs/operate/apply.md.
 apply:
   # The text of the file, as from --set-file apply.file=cluster.yaml, or its sections.
   file: null

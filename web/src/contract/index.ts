@@ -1,5 +1,5 @@
-// The JSON protocol between the page and a simulation, which `docs/explorer-contract.md` describes. `npm run types`
-// generates `schema.ts` from the Rust types in `crates/apps/explorer`. The types below only name parts of it.
+// The JSON protocol between the page and a simulation, which `docs/internals/explorer-contract.md` describes. `npm run
+// types` generates `schema.ts` from the Rust types in `crates/apps/explorer`. The types below only name parts of it.
 
 import type { Event, Replies, Request, Topic } from "./schema";
 

@@ -11,7 +11,7 @@ import type { Player } from "../simulation/player";
 import type { View } from "../simulation/view";
 import { Section } from "./facts";
 
-const TIMEOUTS = "docs/explorer-contract.md#differences-from-a-cluster-with-kafkas-defaults";
+const TIMEOUTS = "docs/internals/explorer-contract.md#differences-from-a-cluster-with-kafkas-defaults";
 
 /** Explains what is simulated, and shows what identifies the run: its seed and its digest. */
 export function RunControls({ player, view }: { player: Player; view: View }) {

@@ -54,8 +54,8 @@ fn report(assessment: &Assessment) -> Report {
 
     let steps = Vec::from_iter((1..).zip(&assessment.plan.steps).map(|(number, step)| format!("  {number}. {step}")));
     let title = match assessment.plan.method {
-        Method::Takeover => "Steps, one node at a time (see docs/migrating.md)",
-        Method::Mirror => "Steps to copy the data instead (see docs/migrating.md)",
+        Method::Takeover => "Steps, one node at a time (see docs/operate/migrate.md)",
+        Method::Mirror => "Steps to copy the data instead (see docs/operate/migrate-mirrormaker.md)",
     };
 
     let sections = [
@@ -75,7 +75,7 @@ fn report(assessment: &Assessment) -> Report {
 
     report.text(
         "Monitoring: Ottla has no JMX, so alerts on kafka_* metrics would never fire again. Before the first step, \
-         add deploy/monitoring/kafka-names.yml to the rules of Prometheus (see docs/monitoring.md).",
+         add deploy/monitoring/kafka-names.yml to the rules of Prometheus (see docs/reference/monitoring.md).",
     )
 }
 

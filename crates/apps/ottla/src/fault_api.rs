@@ -1,4 +1,4 @@
-//! The HTTP API with which a test injects faults. `docs/faults.md` describes it.
+//! The HTTP API with which a test injects faults. `docs/reference/faults.md` describes it.
 //!
 //! It has a port of its own, because it must outlive the nodes that it stops.
 

@@ -58,7 +58,7 @@ pub struct Definition {
     pub title: &'static str,
     /// The highest severity that such a problem can have.
     pub severity: Severity,
-    /// The kind's section of `docs/reference/problems.md`, in Markdown.
+    /// The kind's section of `docs/troubleshoot/problems.md`, in Markdown.
     pub docs: &'static str,
     /// The page of the explorer or the guide that shows the problem, relative to the console's URL.
     pub lesson: Option<&'static str>,

@@ -102,7 +102,7 @@ export function Fsync() {
         The default is the same, and two things differ. With <code>flush.messages=1</code>, one fsync covers all the
         partitions on a disk, where Apache Kafka needs one per partition. After all replicas have crashed, Ottla’s
         controller compares their logs and elects the most complete one, where Kafka’s elects the last leader. See{" "}
-        <Link to={`${REPOSITORY}/blob/main/docs/durability.md`}>Durability</Link>.
+        <Link to={`${REPOSITORY}/blob/main/docs/concepts/durability.md`}>Durability</Link>.
       </InOttla>
     </>
   );

@@ -107,8 +107,8 @@ export function Speed() {
       </p>
       <InOttla>
         The design is the same, but zero copy is used only on Linux, and not for small reads, which are cheaper to copy.{" "}
-        <Link to={`${REPOSITORY}/blob/main/docs/performance.md`}>Performance</Link> compares the two systems. The
-        figure’s requests and sizes are real, but its network and disks are simulated, so it is not a benchmark.
+        <Link to={`${REPOSITORY}/blob/main/docs/reference/performance.md`}>Performance</Link> compares the two systems.
+        The figure’s requests and sizes are real, but its network and disks are simulated, so it is not a benchmark.
       </InOttla>
     </>
   );

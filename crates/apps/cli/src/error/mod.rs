@@ -15,7 +15,7 @@ use crate::terminal::{BAD, Format, HEADING, JSON_VERSION, printable_lines, write
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// The class of an error. The values are the exit codes, which `docs/cli.md` documents.
+/// The class of an error. The values are the exit codes, which `docs/reference/command-line.md` documents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
     Failure = 1,

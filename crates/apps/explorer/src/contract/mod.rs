@@ -1,4 +1,4 @@
-//! The JSON protocol between the page and a simulation. See `docs/explorer-contract.md`.
+//! The JSON protocol between the page and a simulation. See `docs/internals/explorer-contract.md`.
 //!
 //! `cargo xtask docs` describes these types in `docs/reference/explorer.json`, from which the page's TypeScript types
 //! are generated. They derive `JsonSchema` only in this crate's tests, so that no other build pays for it.

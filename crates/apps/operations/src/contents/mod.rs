@@ -40,7 +40,7 @@ use crate::access::Caller;
 use crate::failure::{Failure, Rejection};
 use crate::registry::Registry;
 
-/// The declared contents of a cluster. `docs/apply.md` describes the file.
+/// The declared contents of a cluster. `docs/reference/cluster-file.md` describes the file.
 #[derive(Debug, Default)]
 pub struct Contents {
     file: ClusterFile,

@@ -1,4 +1,4 @@
-//! The steps of a migration, as in `docs/migrating.md`.
+//! The steps of a migration, as in `docs/operate/migrate.md`.
 
 use std::collections::BTreeSet;
 

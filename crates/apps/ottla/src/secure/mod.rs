@@ -159,7 +159,7 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
     ensure!(
         !may_have_peers || is_restored || log_dir_owner(node)?.is_none(),
         "{data} was created without --secure and may belong to a cluster with other nodes, which could no longer \
-         reach this one. To secure a running cluster, see the section on migration in docs/security.md"
+         reach this one. To secure a running cluster, see the section on migration in docs/reference/security.md"
     );
     ensure!(
         has_credentials || !is_joining,

@@ -11,7 +11,7 @@ use super::files::{AUTHORITY, KEY_STORE};
 use super::{ADMIN_USER, NODE_USER};
 
 const FLAG: Origin = Origin::Flag("--secure");
-const ADVICE: &str = "remove it, or configure security without --secure (see docs/security.md)";
+const ADVICE: &str = "remove it, or configure security without --secure (see docs/reference/security.md)";
 const LISTENER_NAMES: [&str; 2] = ["SASL_SSL", "CONTROLLER"];
 const LISTENER_PREFIXES: [&str; 2] = ["listener.name.sasl_ssl.", "listener.name.controller."];
 const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";

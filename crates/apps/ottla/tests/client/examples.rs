@@ -82,7 +82,7 @@ fn run_page(page: &HelpPage) {
 
 #[test]
 fn readme_examples_run() {
-    run_document("README.md");
+    run_documents(&["README.md"]);
 }
 
 #[test]
@@ -97,25 +97,32 @@ fn top_level_examples_run() {
 
 #[test]
 fn getting_started_examples_run() {
-    run_document("docs/getting-started.md");
+    run_documents(&["docs/start/tour.md"]);
 }
 
 #[test]
 fn command_line_guide_examples_run() {
-    run_document("docs/cli.md");
+    run_documents(&["docs/start/command-line.md", "docs/reference/command-line.md"]);
 }
 
 #[test]
 fn queue_guide_examples_run() {
-    run_document("docs/queues.md");
+    run_documents(&["docs/develop/queues.md", "docs/reference/share-groups.md"]);
 }
 
-/// Runs every line in the document's `sh` blocks that calls `ottla`.
-fn run_document(path: &str) {
-    let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path)).unwrap();
-    let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));
-    let examples: Vec<&str> = lines.filter(|line| line.starts_with("ottla ") || line.contains("| ottla ")).collect();
-    assert!(!examples.is_empty(), "{path} has no examples");
+/// Runs every line in the documents' `sh` blocks that calls `ottla`. A document continues where the previous one ends.
+fn run_documents(paths: &[&str]) {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
+    let texts: Vec<String> = paths.iter().map(|path| std::fs::read_to_string(root.join(path)).unwrap()).collect();
+
+    let mut examples = Vec::new();
+    for (path, text) in paths.iter().zip(&texts) {
+        let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));
+        let own: Vec<&str> = lines.filter(|line| line.starts_with("ottla ") || line.contains("| ottla ")).collect();
+        assert!(!own.is_empty(), "{path} has no examples");
+        examples.extend(own);
+    }
+
     run_in_order(&examples);
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 const RULES: &str = "deploy/monitoring/alerts.yml";
 const TRENDS: &str = "deploy/monitoring/trends.yml";
-const RUNBOOKS: &str = "docs/monitoring.md";
+const RUNBOOKS: &str = "docs/troubleshoot/alerts.md";
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path)).unwrap()
@@ -54,10 +54,10 @@ fn every_alert_has_a_runbook_and_a_unit_test() {
     let mut sections = Vec::new();
     for (alert, link) in alerts.into_iter().zip(links) {
         assert!(tests.contains(&format!("alertname=\"{alert}\"")), "no unit test fires {alert}");
-        if !link.starts_with("docs/reference/problems.md#") {
+        if !link.starts_with("docs/troubleshoot/problems.md#") {
             assert_eq!(link, format!("{RUNBOOKS}#{}", alert.to_lowercase()));
             sections.extend(alert.strip_prefix("Ottla"));
         }
     }
-    assert_eq!(values(&read(RUNBOOKS), "### Ottla"), sections, "{RUNBOOKS} must have one section per alert, in order");
+    assert_eq!(values(&read(RUNBOOKS), "## Ottla"), sections, "{RUNBOOKS} must have one section per alert, in order");
 }

@@ -118,7 +118,7 @@ fn existing_node_can_be_secured_only_without_peers_and_an_unrelated_profile_is_k
     let open = home.start("data", &[]);
     home.success(&["produce", "orders", "hello", "--create", "-b", &open.kafka.to_string()]);
     assert_eq!(open.stop().code(), Some(exit::SUCCESS));
-    home.assert_rejected("data", &["--secure", "--controller-port", "0"], "docs/security.md");
+    home.assert_rejected("data", &["--secure", "--controller-port", "0"], "docs/reference/security.md");
 
     home.success(&["profile", "set", "secure", "-b", "other.example:9092"]);
     let node = home.start("data", &["--secure"]);

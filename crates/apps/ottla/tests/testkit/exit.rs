@@ -1,4 +1,5 @@
-//! The exit codes of `docs/cli.md`. They are repeated here, so that a test fails if the product changes one.
+//! The exit codes of `docs/reference/command-line.md`. They are repeated here, so that a test fails if the product
+//! changes one.
 
 pub(crate) const SUCCESS: i32 = 0;
 pub(crate) const FAILURE: i32 = 1;

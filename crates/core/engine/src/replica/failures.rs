@@ -68,7 +68,7 @@ impl Replica {
         self.fail(Cause::Storage, &format!("{}. Otherwise {otherwise}", error.detail), &mut Vec::new(), events);
     }
 
-    /// Returns a description of the violation if the offsets are out of order (see docs/simulator.md). This
+    /// Returns a description of the violation if the offsets are out of order (see docs/internals/simulator.md). This
     /// is checked after every change, even in release builds.
     fn violation(&self) -> Option<String> {
         let ordered = self.log_start_offset() <= self.last_stable_offset()

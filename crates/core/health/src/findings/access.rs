@@ -23,7 +23,7 @@ impl Finding for FailedLogins {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A client's TLS handshake or SASL login has failed. Such a client has only an address, and \
         perhaps the name that it claimed. Reading this needs DESCRIBE on the cluster. The [audit \
-        log](../security.md#read-a-denial) has every failure.";
+        log](../reference/security.md#read-a-denial) has every failure.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Login { listener: self.listener.clone(), user: self.user.clone() }]
@@ -91,7 +91,7 @@ impl Finding for DeniedAccess {
     const TITLE: &str = "Access denied";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A client lacks a permission. A denied admin request is only a notice. See [Read a \
-        denial](../security.md#read-a-denial).";
+        denial](../reference/security.md#read-a-denial).";
 
     fn subjects(&self) -> Vec<Subject> {
         self.clients.subjects()

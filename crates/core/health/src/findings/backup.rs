@@ -21,8 +21,9 @@ pub(crate) struct RemoteStorageFailing {
 impl Finding for RemoteStorageFailing {
     const TITLE: &str = "Object store failing";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A broker's check of its [object store](../tiered-storage.md) fails. Tiered records cannot be \
-        read meanwhile, and the broker deletes no local segment that it has not uploaded, so its disk fills.";
+    const DOCS: &str = "A broker's check of its [object store](../operate/tiered-storage.md) fails. Tiered records \
+        cannot be read meanwhile, and the broker deletes no local segment that it has not uploaded, so its disk \
+        fills.";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&self.nodes)
@@ -56,8 +57,8 @@ pub(crate) struct RemoteStorageReadOnly {
 impl Finding for RemoteStorageReadOnly {
     const TITLE: &str = "Object store read-only";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A [restored](../backup.md#run-a-drill) cluster may not modify the store of its source, and so \
-        has no backup of its own.";
+    const DOCS: &str = "A [restored](../operate/backup.md#run-a-drill) cluster may not modify the store of its source, \
+        and so has no backup of its own.";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&self.nodes)
@@ -84,8 +85,8 @@ pub(crate) struct TieringFailing {
 impl Finding for TieringFailing {
     const TITLE: &str = "Tiering failing";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A partition's [remote segments](../tiered-storage.md) cannot be uploaded, read or deleted. A \
-        consumer waits at a missing or damaged object, and skips no records.";
+    const DOCS: &str = "A partition's [remote segments](../operate/tiered-storage.md) cannot be uploaded, read or \
+        deleted. A consumer waits at a missing or damaged object, and skips no records.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![self.replica.subject()]
@@ -125,9 +126,9 @@ pub(crate) struct BackupOverdue {
 impl Finding for BackupOverdue {
     const TITLE: &str = "Backup overdue";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "The cluster's [backup](../backup.md) is older than `ottla.backup.interval.ms`, has lost \
-        objects, or belongs to another cluster. The first backup of a large cluster also takes longer than the \
-        interval. If the cluster has lost its disks, stop it and [restore it](../backup.md).";
+    const DOCS: &str = "The cluster's [backup](../operate/backup.md) is older than `ottla.backup.interval.ms`, has \
+        lost objects, or belongs to another cluster. The first backup of a large cluster also takes longer than the \
+        interval. If the cluster has lost its disks, stop it and [restore it](../operate/backup.md).";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Cluster]
@@ -163,9 +164,9 @@ pub(crate) struct IncompleteDeletedTopics {
 impl Finding for IncompleteDeletedTopics {
     const TITLE: &str = "Undo incomplete";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "The [last records of a deleted topic](../backup.md#if-the-last-records-are-missing) cannot be \
-        uploaded, so an undo would lose them. Its logs keep their disk space meanwhile. If they are lost, the \
-        problem ends when the topic expires or is purged.";
+    const DOCS: &str = "The [last records of a deleted topic](../reference/backup.md#if-the-last-records-are-missing) \
+        cannot be uploaded, so an undo would lose them. Its logs keep their disk space meanwhile. If they are lost, \
+        the problem ends when the topic expires or is purged.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Cluster]
@@ -196,7 +197,8 @@ pub(crate) struct UnfinishedRestores {
 impl Finding for UnfinishedRestores {
     const TITLE: &str = "Restore unfinished";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "The [restore of a topic](../backup.md#bring-one-topic-back) is running, or was interrupted.";
+    const DOCS: &str = "The [restore of a topic](../operate/undo.md#bring-one-topic-back) is running, or was \
+        interrupted.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Topic { topic: Arc::clone(&self.topic) }]

@@ -18,7 +18,7 @@ impl Finding for FailedLogDirs {
     const TITLE: &str = "Log directory failed";
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "An I/O error has taken a log directory offline until the broker restarts. Its other \
-        directories keep serving. See [A log directory has failed](../operating.md#a-log-directory-has-failed).";
+        directories keep serving. See [A log directory has failed](disks.md#a-log-directory-has-failed).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -47,7 +47,7 @@ impl Finding for FullDisks {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A log directory rejects writes with KAFKA_STORAGE_ERROR for lack of space. Reads continue. \
         Once there is space, the problem ends with a write as large as the one that failed, or with any write after \
-        the next retention check. See [A disk is full](../operating.md#a-disk-is-full).";
+        the next retention check. See [A disk is full](disks.md#a-disk-is-full).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -78,7 +78,7 @@ impl Finding for LowDiskSpace {
     const TITLE: &str = "Disk nearly full";
     const SEVERITY: Severity = Severity::Warning;
     const DOCS: &str = "Less than a tenth of a log directory's volume is free, and less than 10 GiB. With several \
-        brokers, [self-healing](../self-healing.md) can move replicas away.";
+        brokers, [self-healing](../operate/self-healing.md) can move replicas away.";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -107,7 +107,7 @@ impl Finding for StrayLogs {
     const SEVERITY: Severity = Severity::Notice;
     const DOCS: &str = "A broker keeps partition directories that it does not serve. It deletes one by itself once \
         the partition is fully replicated, and the leader has its records. See \
-        [A broker has stray logs](../operating.md#a-broker-has-stray-logs).";
+        [A broker has stray logs](../reference/damage.md#a-broker-has-stray-logs).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])

@@ -244,7 +244,7 @@ impl Finding for BlockingTransactions {
     const TITLE: &str = "Open transaction";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A transaction has blocked a group's next record for 30 seconds, which is degraded, or is \
-        [hanging](../transactions.md#hanging-transactions). Only `read_committed` consumers wait, but a broker does \
+        [hanging](transactions.md). Only `read_committed` consumers wait, but a broker does \
         not know a group's isolation level.";
     const LESSON: Option<&str> = Some("explore/run/hanging-tx");
 
@@ -352,9 +352,9 @@ pub(crate) struct StalledGroups(pub(crate) Behind);
 impl Finding for StalledGroups {
     const TITLE: &str = "Stalled";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A group has members, but has made no progress in a partition for 30 seconds, or \
-        for longer if they are known to commit rarely. On the partition's leader, the [verdict](../lag.md#verdicts) \
-        says whether the owner still fetches. Without any commit, it is only a notice, because the consumer may have \
+    const DOCS: &str = "A group has members, but has made no progress in a partition for 30 seconds, or for longer if \
+        they are known to commit rarely. On the partition's leader, the [verdict](../reference/lag.md#verdicts) says \
+        whether the owner still fetches. Without any commit, it is only a notice, because the consumer may have \
         started at the end of the log.";
     const LESSON: Option<&str> = Some(SLOW_CONSUMER);
 

@@ -20,10 +20,10 @@ pub(crate) struct MemoryBudgets {
 impl Finding for MemoryBudgets {
     const TITLE: &str = "Memory is short";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "The state that clients have created uses more than two thirds of a node's \
-        [memory pool](../memory.md). From three quarters, the node rejects new state from the clients that add the \
-        most. The problem names the largest kind of state, and each kind that is being rejected. See \
-        [Free memory](../memory.md#free-memory).";
+    const DOCS: &str = "The state that clients have created uses more than two thirds of a node's [memory \
+        pool](../operate/sizing.md). From three quarters, the node rejects new state from the clients that add the \
+        most. The problem names the largest kind of state, and each kind that is being rejected. See [Free \
+        memory](../concepts/memory.md#free-memory).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -83,7 +83,7 @@ impl Finding for ConnectionLimits {
     const TITLE: &str = "Too many connections";
     const SEVERITY: Severity = Severity::Warning;
     const DOCS: &str = "A node has more than 90% of the connections that `max.connections`, the open file limit and \
-        the [memory](../memory.md) allow. At the limit, the users with the most connections lose some. Other \
+        the [memory](../operate/sizing.md) allow. At the limit, the users with the most connections lose some. Other \
         nodes can still connect.";
 
     fn subjects(&self) -> Vec<Subject> {
@@ -113,7 +113,7 @@ impl Finding for ExpiringCertificates {
     const TITLE: &str = "Certificate expires";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A certificate in a listener's chain expires within 30 days, which is a warning, or has \
-        expired. See [Rotate certificates](../security.md#rotate-certificates).";
+        expired. See [Rotate certificates](../reference/security.md#rotate-certificates).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])

@@ -23,7 +23,7 @@ impl Finding for FencedBrokers {
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "The controller gets no heartbeats from a registered broker, because it has stopped or cannot \
         reach the controller. Other brokers lead its partitions where they can. A stopped broker without replicas is \
-        only a notice. Do not stop another node meanwhile. See [Remove a node](../operating.md#remove-a-node).";
+        only a notice. Do not stop another node meanwhile. See [Remove a node](../operate/nodes.md#remove-a-node).";
     const LESSON: Option<&str> = Some("explore/run/broker-crash");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -119,7 +119,7 @@ impl Finding for SuspectBrokers {
     const SEVERITY: Severity = Severity::Warning;
     const DOCS: &str = "A broker is running, but has crashed or lost its session at least twice within minutes, or is \
         late with its heartbeats. It leads only what no other broker can, for a time that doubles with each failure. \
-        Self-healing replaces it if it keeps failing. See [Broker status](../self-healing.md#broker-status).";
+        Self-healing replaces it if it keeps failing. See [Broker status](../concepts/self-healing.md#broker-status).";
     const IS_VISIBLE_TO_NODES: bool = false;
 
     fn subjects(&self) -> Vec<Subject> {

@@ -17,7 +17,7 @@ pub(crate) struct Maintenance {
 impl Finding for Maintenance {
     const TITLE: &str = "In maintenance";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "A broker is in [maintenance](../operating.md#restart-a-node). It leads only what no other \
+    const DOCS: &str = "A broker is in [maintenance](../operate/restart.md). It leads only what no other \
         broker can, and self-healing does not replace it.";
     const LESSON: Option<&str> = Some("explore/run/rolling-restart");
 
@@ -41,8 +41,8 @@ pub(crate) struct Removals {
 impl Finding for Removals {
     const TITLE: &str = "Being removed";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "The [removal of a broker](../operating.md#remove-a-node) has begun, and is still running or \
-        was interrupted.";
+    const DOCS: &str = "The [removal of a broker](../operate/nodes.md#remove-a-node) has begun, and is still running \
+        or was interrupted.";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -66,7 +66,7 @@ pub(crate) struct HealingPlanned {
 impl Finding for HealingPlanned {
     const TITLE: &str = "Healing planned";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "[Self-healing](../self-healing.md) has a plan. The controller applies it only with \
+    const DOCS: &str = "[Self-healing](../operate/self-healing.md) has a plan. The controller applies it only with \
         `ottla.balancer.mode=on`.";
 
     fn subjects(&self) -> Vec<Subject> {
@@ -95,8 +95,8 @@ pub(crate) struct HealingBlocked {
 impl Finding for HealingBlocked {
     const TITLE: &str = "Healing blocked";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "[Self-healing](../self-healing.md) has no place for the replicas of a dead broker or of a \
-        full disk.";
+    const DOCS: &str = "[Self-healing](../operate/self-healing.md) has no place for the replicas of a dead broker or \
+        of a full disk.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Cluster]
@@ -126,7 +126,7 @@ pub(crate) struct HealingPaused {
 impl Finding for HealingPaused {
     const TITLE: &str = "Healing paused";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "[Self-healing](../self-healing.md) is on, but a move would be unsafe now.";
+    const DOCS: &str = "[Self-healing](../operate/self-healing.md) is on, but a move would be unsafe now.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Cluster]

@@ -25,7 +25,7 @@ impl Finding for OfflinePartitions {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A partition has no leader, so it can be neither read nor written. If its in-sync replicas are \
         lost for good, `ottla partition elect --unclean` elects another replica, and **loses the records that only \
-        they had**. See [When a partition has no leader](../durability.md#when-a-partition-has-no-leader).";
+        they had**. See [When a partition has no leader](no-leader.md).";
     const LESSON: Option<&str> = Some("explore/run/unclean-election");
 
     fn subjects(&self) -> Vec<Subject> {

@@ -63,8 +63,8 @@ impl Finding for NoController {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "No active controller responds, or a node has had no contact with it for 5 seconds. Without a \
         controller, failed leaders are not replaced, and the leaders and ISRs that brokers report may be out of \
-        date. See [The quorum has lost its majority](../operating.md#the-quorum-has-lost-its-majority), and \
-        [Most voters have lost their disks](../operating.md#most-voters-have-lost-their-disks).";
+        date. See [The quorum has lost its majority](quorum.md), and \
+        [Most voters have lost their disks](quorum.md#most-voters-have-lost-their-disks).";
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -115,7 +115,7 @@ impl Finding for DamagedMetadata {
     const TITLE: &str = "Metadata damaged";
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "A file of the metadata log is damaged, and the node has not replaced it yet. That usually \
-        takes a moment. See [The metadata log is damaged](../operating.md#the-metadata-log-is-damaged).";
+        takes a moment. See [The metadata log is damaged](../reference/damage.md#the-metadata-log-is-damaged).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -141,7 +141,7 @@ impl Finding for RecoveringVoters {
         The quorum tolerates one failure fewer meanwhile. Start all other voters, and keep them running. The node \
         serves no clients yet, so usually only its alert shows this, while the commands and the console report \
         `no_controller` or `lagging_voters`. See [The metadata log is \
-        damaged](../operating.md#the-metadata-log-is-damaged).";
+        damaged](../reference/damage.md#the-metadata-log-is-damaged).";
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -213,7 +213,7 @@ impl Finding for TooFewVoters {
     const SEVERITY: Severity = Severity::Notice;
     const DOCS: &str = "The cluster has several brokers, but fewer than three voters. Without a controller, no leader \
         is replaced and no ISR shrinks, so the loss of a voter can stop any topic. See [Change voters and \
-        features](../operating.md#change-voters-and-features).";
+        features](../reference/clusters.md#change-voters-and-features).";
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
 
     fn subjects(&self) -> Vec<Subject> {

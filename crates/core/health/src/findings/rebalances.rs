@@ -22,7 +22,7 @@ impl Finding for PollTimeouts {
     const SEVERITY: Severity = Severity::Notice;
     const DOCS: &str = "A consumer has left its group because it exceeded `max.poll.interval.ms`. If that keeps the \
         group from committing, it also has the problem [failing_records](#failing_records). See [Repeated \
-        rebalances](../lag.md#repeated-rebalances).";
+        rebalances](../reference/lag.md#repeated-rebalances).";
     const LESSON: Option<&str> = Some("explore/run/slow-consumer");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -89,7 +89,7 @@ impl Finding for RepeatedRebalances {
     const TITLE: &str = "Repeated rebalances";
     const SEVERITY: Severity = Severity::Notice;
     const DOCS: &str = "One trigger has caused at least three rebalances of a group in ten minutes. See [Repeated \
-        rebalances](../lag.md#repeated-rebalances).";
+        rebalances](../reference/lag.md#repeated-rebalances).";
     const LESSON: Option<&str> = Some("explore/run/rebalance-storm");
 
     fn subjects(&self) -> Vec<Subject> {

@@ -29,7 +29,7 @@ impl Finding for TooFewReplicas {
     const SEVERITY: Severity = Severity::Notice;
     const DOCS: &str = "The cluster has several brokers, but a topic has one replica, or two that \
         `min.insync.replicas` both requires. A cluster with a single broker cannot do better, and gets no such \
-        notice. See [Replication](../operating.md#replication).";
+        notice. See [Replication](../operate/cluster.md#replication).";
     const LESSON: Option<&str> = Some("explore/run/broker-crash");
 
     fn subjects(&self) -> Vec<Subject> {

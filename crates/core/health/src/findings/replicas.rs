@@ -25,7 +25,7 @@ impl Finding for UnrepairableRecords {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "Some records are damaged, and no replica has an intact copy. Consumers cannot read past \
         them. Giving them up on one broker is enough, because the other replicas follow. See [No replica has an \
-        intact copy](../operating.md#no-replica-has-an-intact-copy).";
+        intact copy](disks.md#no-replica-has-an-intact-copy).";
     const LESSON: Option<&str> = Some("explore/run/self-repair");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -73,7 +73,7 @@ impl Finding for DamagedRecords {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A replica cannot serve some records until it has fetched them from another replica, or \
         indexed them again. That usually takes seconds, unless the only intact copy is on a broker that is down. On a \
-        follower, the problem is only degraded. See [Durability](../durability.md).";
+        follower, the problem is only degraded. See [Durability](../concepts/durability.md).";
     const LESSON: Option<&str> = Some("explore/run/self-repair");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -183,7 +183,7 @@ impl Finding for WithdrawnReplicas {
     const TITLE: &str = "Replica withdrawn";
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "A replica gives up its place in the ISR, because its disk is full or hangs, or its log is \
-        corrupt. See [A log is corrupt](../operating.md#a-log-is-corrupt).";
+        corrupt. See [A log is corrupt](../reference/damage.md#a-log-is-corrupt).";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![self.replica.subject()]

@@ -18,7 +18,7 @@ pub(crate) struct Throttled {
 impl Finding for Throttled {
     const TITLE: &str = "Throttled";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "A [quota](../security.md#limit-clients-with-quotas) delays a client's requests.";
+    const DOCS: &str = "A [quota](../operate/users.md#limit-clients-with-quotas) delays a client's requests.";
 
     fn subjects(&self) -> Vec<Subject> {
         self.clients.subjects()

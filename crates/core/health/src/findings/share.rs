@@ -22,7 +22,7 @@ impl Finding for LostShareState {
     const TITLE: &str = "Share state lost";
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "Members of a share group fetch from a partition for which the share coordinator has no state, \
-        for example after `ottla log repair`. See [Monitor a queue](../queues.md#monitor-a-queue).";
+        for example after `ottla log repair`. See [Monitor a queue](../reference/share-groups.md#monitor-a-queue).";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Group { group: Arc::clone(&self.group) }, Subject::partition(&self.partition)]
@@ -62,9 +62,9 @@ pub(crate) struct DeadLettersFailing {
 impl Finding for DeadLettersFailing {
     const TITLE: &str = "Dead letters failing";
     const SEVERITY: Severity = Severity::Degraded;
-    const DOCS: &str = "A leader cannot write the [dead letters](../queues.md#dead-letter-topics) of a share group. \
-        It keeps trying, but the group gets no new records from the partition once its window is full, and retention \
-        can delete the records that wait.";
+    const DOCS: &str = "A leader cannot write the [dead letters](../reference/share-groups.md#dead-letter-topics) of a \
+        share group. It keeps trying, but the group gets no new records from the partition once its window is full, \
+        and retention can delete the records that wait.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Group { group: Arc::clone(&self.group) }, Subject::partition(&self.partition)]

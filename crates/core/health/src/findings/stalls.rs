@@ -21,7 +21,7 @@ impl Finding for HungDisks {
     const DOCS: &str = "A log directory or the metadata log does not complete its I/O. The node hands over what it \
         leads, where enough other replicas are in sync. The problem is only degraded once the disk works again, and \
         on a dedicated controller. See [A node is slow, hangs or cannot be \
-        reached](../operating.md#a-node-is-slow-hangs-or-cannot-be-reached).";
+        reached](../concepts/self-healing.md#a-node-is-slow-hangs-or-cannot-be-reached).";
     const LESSON: Option<&str> = Some("explore/run/hung-disk");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -58,7 +58,7 @@ impl Finding for UnreachableBrokers {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "Several followers are alive, but cannot reach a broker. It hands over the partitions that it \
         can. The problem is only degraded once they reach it again. See [A node is slow, hangs or cannot be \
-        reached](../operating.md#a-node-is-slow-hangs-or-cannot-be-reached).";
+        reached](../concepts/self-healing.md#a-node-is-slow-hangs-or-cannot-be-reached).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -98,7 +98,7 @@ impl Finding for BrokenLinks {
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "A broker cannot reach a leader that the other brokers can. It hands over the partitions that \
         it can. See [A node is slow, hangs or cannot be \
-        reached](../operating.md#a-node-is-slow-hangs-or-cannot-be-reached).";
+        reached](../concepts/self-healing.md#a-node-is-slow-hangs-or-cannot-be-reached).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -134,7 +134,7 @@ impl Finding for SlowBrokers {
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "Other leaders have removed a broker from their ISRs, because it held their writes back. It \
         hands over the partitions that it can. See [A node is slow, hangs or cannot be \
-        reached](../operating.md#a-node-is-slow-hangs-or-cannot-be-reached).";
+        reached](../concepts/self-healing.md#a-node-is-slow-hangs-or-cannot-be-reached).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])
@@ -171,7 +171,7 @@ impl Finding for StalledFollowers {
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "A leader has a follower that is stalled or slow, and has removed it from the ISRs that have \
         enough other members. See [A node is slow, hangs or cannot be \
-        reached](../operating.md#a-node-is-slow-hangs-or-cannot-be-reached).";
+        reached](../concepts/self-healing.md#a-node-is-slow-hangs-or-cannot-be-reached).";
 
     fn subjects(&self) -> Vec<Subject> {
         Subject::nodes(&[self.node])

@@ -128,7 +128,7 @@ impl Finding for FencedProducers {
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A producer's epoch is out of date, and its transaction was aborted. Usually two instances \
         have the same `transactional.id`, and each start of one fences the other. A transaction that exceeds \
-        `transaction.timeout.ms` has the same result. See [Transactions](../transactions.md).";
+        `transaction.timeout.ms` has the same result. See [Transactions](../develop/transactions.md).";
     const LESSON: Option<&str> = Some("learn/exactly-once");
 
     fn subjects(&self) -> Vec<Subject> {

@@ -17,7 +17,7 @@ use crate::peers::is_node_client_id;
 /// The `client.id` with which a test can change the cluster without triggering its rules.
 pub const EXEMPT_CLIENT_ID: &str = "ottla-faults";
 
-/// A handle to the rules of a [`Cluster`](crate::Cluster). `docs/faults.md` describes them.
+/// A handle to the rules of a [`Cluster`](crate::Cluster). `docs/reference/faults.md` describes them.
 #[derive(Debug, Clone, Default)]
 pub struct Faults {
     rules: watch::Sender<Rules>,

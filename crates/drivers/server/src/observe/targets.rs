@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn every_logger_is_documented() {
-        let guide = include_str!("../../../../../docs/operating.md");
+        let guide = include_str!("../../../../../docs/reference/monitoring.md");
         for name in LOGGERS.iter().flat_map(|(target, names)| names.iter().chain([target])) {
             assert!(guide.contains(&format!("`{name}`")), "{name}");
         }

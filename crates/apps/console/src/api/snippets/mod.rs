@@ -1,7 +1,7 @@
 //! Programs that connect to this cluster, for a user to copy.
 //!
-//! Each one writes a record, reads it in a consumer group, and ends. It has the cluster's address and security settings,
-//! but no secret: it reads its credentials from the environment and from files.
+//! Each one writes a record, reads it in a consumer group, and ends. It has the cluster's address and security
+//! settings, but no secret: it reads its credentials from the environment and from files.
 
 mod endpoint;
 mod go;

@@ -43,7 +43,7 @@ const APIS: &str = "\
 # Supported APIs
 
 The request versions that each type of listener accepts. Clients connect to broker listeners. Controller listeners carry
-the traffic of the metadata quorum and from brokers to the active controller. See [Compatibility](../compatibility.md)
+the traffic of the metadata quorum and from brokers to the active controller. See [Compatibility](compatibility.md)
 for differences in behaviour.
 
 | Key | API | Broker listener | Controller listener |
@@ -73,7 +73,7 @@ fn api_reference_is_current() {
 const COMMANDS: &str = "\
 # Command reference
 
-The help text of every command. [Command line](../cli.md) explains what the commands have in common.
+The help text of every command. [Command line](command-line.md) explains what the commands have in common.
 ";
 
 #[test]
@@ -96,7 +96,7 @@ fn command_reference_is_current() {
 const CONFIGURATION: &str = "\
 # Configuration reference
 
-Ottla uses Apache Kafka's property names, and adds its own under `ottla.`. [Configuration](../configuration.md) explains
+Ottla uses Apache Kafka's property names, and adds its own under `ottla.`. [Configuration](config-sources.md) explains
 how to set them. This page lists the properties of [brokers](#broker), [topics](#topic), [groups](#group) and
 [client metrics](#client-metrics), by status:
 
@@ -107,7 +107,7 @@ how to set them. This page lists the properties of [brokers](#broker), [topics](
 
 Where a property is not supported or has no effect, the description gives its meaning in Apache Kafka.
 
-A dynamic config has an [owner and a cost](../configuration.md#change-configs-at-runtime). A property without them needs
+A dynamic config has an [owner and a cost](config-sources.md#change-configs-at-runtime). A property without them needs
 a restart, except that a TLS or SASL property with a listener's prefix belongs to this cluster and can cost access.
 ";
 
@@ -176,10 +176,10 @@ const METRICS: &str = "\
 # Metrics reference
 
 Every node serves these metrics at `/metrics` on its HTTP port, in the Prometheus and OpenMetrics text formats.
-[Monitoring](../monitoring.md) explains which ones to alert on.
+[Monitoring](../operate/monitoring.md) explains which ones to alert on.
 
 **Series limit.** A node exports at most `ottla.metrics.max.series` series of each metric with a `topic` or `group`
-label: the first ones in the order of their names, except that [similar empty groups](../lag.md#many-empty-groups) come
+label: the first ones in the order of their names, except that [similar empty groups](lag.md#many-empty-groups) come
 last. `ottla_metrics_series_omitted` counts the rest. All other metrics are always complete. A node exports the topics
 and partitions that it has a replica of, and the monitored groups that it coordinates.
 

@@ -9,10 +9,10 @@ use ottla_health::{Area, Definition, Kind};
 use super::assert_current;
 
 const INTRODUCTION: &str = "\
-# Problem reference
+# Problems
 
 Every kind of problem that the commands, the console and the alerts report. They print the remedy for your case, with
-real names and commands. [Monitoring](../monitoring.md#problems) explains the severities, and where each one appears.
+real names and commands. [Find out what is wrong](README.md) explains the severities.
 ";
 
 #[test]
@@ -30,7 +30,7 @@ fn problem_reference_is_current() {
             writeln!(text, "**{title}.** Highest severity: {}. Alert: {alert}.\n\n{docs}", severity.name()).unwrap();
         }
     }
-    assert_current("problems.md", &text);
+    assert_current("../troubleshoot/problems.md", &text);
 }
 
 const fn heading(area: Area) -> &'static str {

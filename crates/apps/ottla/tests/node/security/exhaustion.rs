@@ -1,7 +1,7 @@
 //! One client takes as much of each bounded resource as it can, while everyone else must still be served.
 //!
 //! The attacker keeps what it gets, and no timeout takes it back before the test would fail. So the others are served
-//! because of how the resource is divided. The threat model in `docs/security.md` lists the resources.
+//! because of how the resource is divided. `docs/concepts/threat-model.md` lists the resources.
 
 use std::any::Any;
 use std::io::{BufRead as _, BufReader, Read, Write};

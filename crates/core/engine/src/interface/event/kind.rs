@@ -461,7 +461,7 @@ pub enum EventKind {
     /// An invariant was violated (`invariant.violated`). This node's replica of the partition named in `detail` goes
     /// offline.
     InvariantViolated {
-        /// The name of the check, such as `offsets-out-of-order`; see docs/simulator.md.
+        /// The name of the check, such as `offsets-out-of-order`; see docs/internals/simulator.md.
         name: &'static str,
         /// The values that violated the invariant.
         detail: String,
