@@ -163,6 +163,14 @@ pub enum Area {
     Applications,
 }
 
+impl Kind {
+    /// Returns the address of the kind's section in the documentation.
+    #[must_use]
+    pub fn docs_url(self) -> String {
+        format!("{}/blob/main/docs/troubleshoot/problems.md#{}", env!("CARGO_PKG_REPOSITORY"), self.name())
+    }
+}
+
 impl Area {
     /// Returns whether such problems count toward the status of the cluster.
     #[must_use]

@@ -3,6 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Command } from "../../controls/command";
+import { REPOSITORY } from "../../shell/site";
 import { count, number } from "../../text/format";
 import type { Problem, ProblemSubject, Severity } from "../api/schema";
 import { clientHref } from "../clients/model";
@@ -61,7 +62,7 @@ export function ProblemList({ problems, isOwnPage, limit = MAX_SHOWN, action }: 
 
 /** The steps of a problem's remedy, followed by its links. */
 function Advice({ problem, isOwnPage, action }: AdviceProps & { problem: Problem }) {
-  const { remedy, subjects, lesson } = problem;
+  const { kind, remedy, subjects, lesson } = problem;
   const page = isOwnPage ? undefined : subjects[0] && pageOf(subjects[0]);
   return (
     <div class="advice">
@@ -77,6 +78,14 @@ function Advice({ problem, isOwnPage, action }: AdviceProps & { problem: Problem
             Open {printable(page.name)}
           </a>
         )}
+        <a
+          class="link"
+          href={`${REPOSITORY}/blob/main/docs/troubleshoot/problems.md#${kind}`}
+          target="_blank"
+          rel="noreferrer"
+        >
+          Troubleshooting
+        </a>
         {lesson && (
           <a class="link" href={lesson}>
             Learn more

@@ -12,7 +12,8 @@ pub(crate) fn explain_problems(problems: &[Problem]) -> String {
     first_of_each_kind(problems, explain_with_effects).join("\n\n")
 }
 
-/// Writes a problem's sentence and remedy. Each command has a line of its own, so that it can be copied.
+/// Writes a problem's sentence, remedy and documentation link. Each command has a line of its own, so that it can be
+/// copied.
 pub(crate) fn explain_problem(problem: &Problem) -> String {
     let mut lines = vec![format!("{}: {}", problem.kind.name(), printable(&problem.sentence))];
     for step in problem.remedy.steps() {
@@ -21,6 +22,7 @@ pub(crate) fn explain_problem(problem: &Problem) -> String {
             lines.push(format!("    {}", printable(command)));
         }
     }
+    lines.push(format!("  More: {}", problem.kind.docs_url()));
     lines.join("\n")
 }
 
