@@ -47,6 +47,10 @@ jobs:
             prefix: .ci/as-root
             micromamba: true
             apt: busybox-static
+          - xtask: checklist
+            prefix: .ci/as-root
+            micromamba: true
+            apt: prometheus
           - xtask: monitoring
             apt: prometheus
           - xtask: remedies

@@ -15,11 +15,11 @@ class Relay(socketserver.ThreadingTCPServer):
     daemon_threads = True
     block_on_close = False
 
-    def __init__(self, target_port, port=None):
+    def __init__(self, target_port, port=None, host="127.0.0.1"):
         self.port, self.closed_by = port or free_port(), []
         self.rewrite = lambda data: data  # applies to what either side sends
         self.target_host, self.target_port = "127.0.0.1", target_port
-        super().__init__(("127.0.0.1", self.port), Forwarder)
+        super().__init__((host, self.port), Forwarder)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def close(self):
