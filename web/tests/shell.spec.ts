@@ -42,9 +42,9 @@ test("every page works under a proxy prefix and makes no requests outside it", a
   }
   await open(page, `${proxy.url}explore?t=0`);
   for (const tour of ["One record", "Walkthrough"]) {
-    await choose(page, "Tours", tour);
-    await expect(page.getByRole("button", { name: "Tours" }).locator("[aria-current]")).toBeVisible();
-    await expect(page.getByRole("button", { name: tour, includeHidden: true })).toBeAttached();
+    await page.getByRole("button", { name: "Tours" }).click();
+    await page.getByRole("menuitemradio", { name: tour }).click();
+    await expect(page.locator("#scenes [aria-current]")).toHaveText(tour);
   }
   await open(page, `${proxy.url}explore?t=0`);
   await choose(page, "Scenarios", "Kafka 101");
