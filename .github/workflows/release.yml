@@ -1,6 +1,6 @@
 name: Release
 
-# A tag publishes a release. A manual run only builds its files. See docs/releasing.md.
+# A tag publishes a release. A manual run only builds its files. See docs/internals/releasing.md.
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]

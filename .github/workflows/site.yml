@@ -1,6 +1,7 @@
 name: Site
 
-# Publishes the explorer and the guide. In the repository's settings, set the source of Pages to "GitHub Actions".
+# Publishes the explorer, the guide and the documentation. In the repository's settings, set the source of Pages to
+# "GitHub Actions".
 on:
   push:
     branches: [main]

@@ -83,7 +83,8 @@ test("scenarios, the guide and the home page can be opened by URL", async ({ pag
 
 test("every page has its own title and description, and links only to files that exist", () => {
   const pages = readdirSync(SITE, { recursive: true, encoding: "utf8" }).filter(
-    (path) => basename(path) === "index.html" && !/^embed\/|^(learn|learn\/what-is-kafka|explore)\/index/.test(path),
+    (path) =>
+      basename(path) === "index.html" && !/^(docs|embed)\/|^(learn|learn\/what-is-kafka|explore)\/index/.test(path),
   );
   for (const pattern of [/og:title" content="([^"]+)/, /og:description" content="([^"]+)/]) {
     const values = pages.map((path) => pattern.exec(read(path))?.[1]);
@@ -185,5 +186,44 @@ test("the WebAssembly and native builds produce the same event digests for 100 s
     const file = test.info().outputPath(`seed-${seed}.json`);
     writeFileSync(file, JSON.stringify({ ...run, t_us, seq, digest }));
     expect(execFileSync(OTTLA, ["sim", "replay", file], { encoding: "utf8" })).toContain(`digest ${digest}`);
+  }
+});
+
+test("every link and picture of the documentation leads to something on the site", () => {
+  const pages = readdirSync(join(SITE, "docs"), { recursive: true, encoding: "utf8" });
+
+  const broken: string[] = [];
+  for (const name of pages.filter((name) => name.endsWith(".html"))) {
+    const content = /<main>[^]*<\/main>/.exec(read(`docs/${name}`))?.[0] ?? "";
+    for (const [, link = ""] of content.matchAll(/ (?:href|src)="(?![a-z]+:)([^"]+)"/g)) {
+      const { pathname, hash } = new URL(link, `file:///docs/${name}`);
+      const path = pathname.replace(/\/$/, "/index.html");
+      if (!existsSync(join(SITE, path)) || (hash && !read(path).includes(`id="${hash.slice(1)}"`)))
+        broken.push(`${name}: ${link}`);
+    }
+  }
+
+  expect(pages.length).toBeGreaterThan(100);
+  expect(broken).toEqual([]);
+});
+
+test("one search finds the page for a task", async ({ page }) => {
+  await page.goto("");
+  await page.getByRole("link", { name: "Docs", exact: true }).click();
+  await page.getByRole("button", { name: "Toggle Searchbar" }).click();
+
+  for (const [words, path] of Object.entries({
+    "connect spring application": "develop/spring",
+    "three secured nodes": "operate/production",
+    "replace dead node": "troubleshoot/dead-node",
+    "undo deleted topic": "operate/undo",
+    "why group lags": "troubleshoot/lag",
+  })) {
+    await page.getByRole("searchbox").fill("");
+    await page.getByRole("searchbox").pressSequentially(words);
+    await expect(page.locator("#mdbook-searchresults a").first(), words).toHaveAttribute(
+      "href",
+      RegExp(`^${path}.html`),
+    );
   }
 });

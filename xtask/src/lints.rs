@@ -21,6 +21,10 @@ pub(crate) fn idioms(workspace: &Workspace) -> Result<()> {
     workspace.command(tools::ast_grep(workspace)?, &["scan", "--config", ".config/ast-grep/sgconfig.yml"]).run()
 }
 
+pub(crate) fn docs(workspace: &Workspace) -> Result<()> {
+    workspace.command("python3", &["xtask/check_docs.py"]).run()
+}
+
 pub(crate) fn workflows(workspace: &Workspace) -> Result<()> {
     workspace.command("go", &["run", ACTIONLINT]).run()
 }

@@ -38,20 +38,20 @@ Usage: cargo xtask COMMAND
       `--help` after test, check or soak lists the steps.
 
   docs
-      Regenerate docs/reference from the code.
+      Regenerate the pages in docs/ that describe commands, properties, metrics, APIs and problems.
 
   screenshots
-      Take the screenshots in docs/ again. Needs Node.js and Chromium.
+      Take the screenshots in docs/ again. Needs Node.js, Chromium and ffmpeg.
 
   web
       Build the web pages into web/dist. The next `cargo build` embeds them.
 
   site [--check]
-      Build the explorer as a static site in target/site, with the engine in WebAssembly. Needs Node.js and xz.
+      Build the explorer and the documentation as a static site in target/site. Needs Node.js, Python and xz.
       --check also tests the site in Chromium and compares 100 simulations with the native build.
 
   dist [archives] [packages] [images] [--target TARGET]... [--profile NAME] [--binary FILE]
-      Build a release in target/dist, with licence notices, an SBOM and checksums. See docs/releasing.md.
+      Build a release in target/dist, with licence notices, an SBOM and checksums. See docs/internals/releasing.md.
       The packages and images are made from the archives in that directory. Without a step, all three run.
       --target selects the archives, --profile replaces the release profile, and --binary packs an existing binary.
 

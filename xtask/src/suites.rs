@@ -43,6 +43,7 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("imports", "no import cycles in Rust or TypeScript, and the order of the layers", imports::check),
         Step::new("ruff", "Python lints and formatting", lints::ruff).needs(&[PYTHON]),
         Step::new("idioms", "no Rust idioms that save a line at the reader's expense", lints::idioms).needs(&[PYTHON]),
+        Step::new("docs", "the documentation's links, contents and length", lints::docs).needs(&[PYTHON]),
         Step::new("workflows", "actionlint", lints::workflows).needs(&[GO]),
         Step::new("codegen", "the generated messages are current", lints::codegen).needs(&[JAVA, MAVEN]),
         Step::new("web", "TypeScript types, lints, formatting and unit tests", web::check).needs(&[NODE]),
@@ -91,6 +92,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
         Step::pytest("deploy", "the image, chart, Compose file and unit, with rolling restarts")
             .needs(&[CC, OPENSSL, PYTHON]),
+        Step::pytest("checklist", "the production checklist, and the replacement of a node")
+            .needs(&[CC, OPENSSL, PROMETHEUS, PYTHON]),
         Step::pytest("containers", "the images with Docker, the Testcontainers modules and Compose")
             .needs(CLIENT_TOOLS),
         Step::pytest("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults")

@@ -10,6 +10,7 @@ use crate::process::{Run as _, output};
 use crate::workspace::Workspace;
 
 const AST_GREP: &str = "ast-grep-cli==0.51.3";
+const MDBOOK_VERSION: &str = "0.5.2";
 const CARGO_DENY_VERSION: &str = "0.19.0";
 const RUFF: &str = "ruff==0.14.10";
 const ZIGBUILD: [&str; 2] = ["cargo-zigbuild==0.24.1", "ziglang==0.17.1"];
@@ -49,6 +50,7 @@ pub(crate) const PROMETHEUS: Tool =
 /// The probe also looks in `/usr/lib/postgresql`, because Debian keeps PostgreSQL's server programs outside `PATH`.
 pub(crate) const POSTGRES: Tool =
     Tool::new("PostgreSQL", ("sh", &["-c", "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb"]), "postgresql");
+pub(crate) const FFMPEG: Tool = Tool::new("FFmpeg", ("ffmpeg", &["-version"]), "ffmpeg");
 pub(crate) const QEMU: Tool = Tool::new("QEMU's user mode", ("qemu-aarch64", &["--version"]), "qemu-user");
 pub(crate) const ARM64_LIBC: Tool = Tool {
     variable: Some("QEMU_LD_PREFIX"),
@@ -129,22 +131,34 @@ pub(crate) fn cargo_deny(workspace: &Workspace) -> Result<PathBuf> {
     if output("cargo-deny", &["--version"]).is_some() {
         return Ok(PathBuf::from("cargo-deny"));
     }
-    let prefix = workspace.target.join("tools").join(format!("cargo-deny-{CARGO_DENY_VERSION}"));
-    let program = prefix.join("bin/cargo-deny");
+    rust_program(workspace, "cargo-deny", CARGO_DENY_VERSION)
+}
+
+/// Returns the path of mdBook, installing the pinned version into the target directory on first use.
+pub(crate) fn mdbook(workspace: &Workspace) -> Result<PathBuf> {
+    rust_program(workspace, "mdbook", MDBOOK_VERSION)
+}
+
+/// Returns the path of a program that has the same name on conda-forge and crates.io, installing it on first use.
+fn rust_program(workspace: &Workspace, name: &str, version: &str) -> Result<PathBuf> {
+    let prefix = workspace.target.join("tools").join(format!("{name}-{version}"));
+    let program = prefix.join("bin").join(name);
     if program.exists() {
         return Ok(program);
     }
+
     // A binary from conda-forge saves minutes of compilation.
-    let package = format!("cargo-deny={CARGO_DENY_VERSION}");
+    let package = format!("{name}={version}");
     let mut download = workspace.command("micromamba", &["create", "--yes", "--channel", "conda-forge", &package]);
     if let Err(error) = download.arg("--quiet").arg("--prefix").arg(&prefix).run() {
-        println!("{error}; building cargo-deny instead");
-        // Use a debug build: cargo-deny runs for only two seconds, and an optimized build would take minutes longer.
-        let args = ["install", "--debug", "--locked", "--quiet", "cargo-deny", "--version", CARGO_DENY_VERSION];
+        println!("{error}; building {name} instead");
+        // Use a debug build: the program runs for only seconds, and an optimized build would take minutes longer.
+        let args = ["install", "--debug", "--locked", "--quiet", name, "--version", version];
         let mut install = workspace.command("cargo", &args);
         install.env("CARGO_INSTALL_ROOT", &prefix).env("CARGO_TARGET_DIR", prefix.join("build"));
         install.env("CARGO_PROFILE_DEV_DEBUG", "false").run()?;
     }
+
     Ok(program)
 }
 

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, ensure};
 
 use crate::process::{Run as _, output};
-use crate::tools::{self, CHROMIUM, XZ};
+use crate::tools::{self, CHROMIUM, FFMPEG, PYTHON, XZ};
 use crate::workspace::Workspace;
 
 const MIN_NODE_VERSION: u32 = 20;
@@ -58,17 +58,20 @@ pub(crate) fn test(workspace: &Workspace, project: &str) -> Result<()> {
 
 /// Rewrites the screenshots in `docs`.
 pub(crate) fn take_screenshots(workspace: &Workspace) -> Result<()> {
-    tools::require([CHROMIUM])?;
+    tools::require([CHROMIUM, FFMPEG])?;
     test(workspace, "screenshots")
 }
 
-/// Builds the static site into `site` in the target directory.
+/// Builds the explorer, the guide and the documentation into `site` in the target directory.
 pub(crate) fn build_site(workspace: &Workspace) -> Result<()> {
     install_packages(workspace)?;
-    tools::require([XZ])?;
+    tools::require([PYTHON, XZ])?;
     tools::require_rust_target(WASM_TARGET)?;
     workspace.cargo(&["build", "--package", "ottla-wasm", "--profile", "wasm", "--target", WASM_TARGET])?;
     npm(workspace, &["run", "--silent", "build", "--", "--mode", "site", "--logLevel", "warn"]).run()?;
+    let mut mdbook = workspace.command(tools::mdbook(workspace)?, &["build", ".config/mdbook", "--dest-dir"]);
+    mdbook.arg(workspace.target.join("site/docs")).run()?;
+
     println!("To view the site: python3 -m http.server --directory {}", workspace.target.join("site").display());
     Ok(())
 }
