@@ -2,8 +2,9 @@
 
 import json
 
+from ..security.relay import Relay
 from .containers import DEPLOY_DIR, IMAGE
-from .kubernetes import NAMESPACE, ControlPlane, Kubelet
+from .kubernetes import CORE, NAMESPACE, ControlPlane, Kubelet
 
 CHART = DEPLOY_DIR / "helm" / "ottla"
 SERVICE = f"ottla.{NAMESPACE}.svc.cluster.local"
@@ -26,6 +27,34 @@ class Release:
 
     def wait_for(self, pods):
         self.kubelet.run_until(lambda: self.kubelet.ready() == set(pods), f"the readiness of {', '.join(pods)}")
+
+    def forward_external_ports(self):
+        """Stands in for kube-proxy and a cloud's load balancers. Returns the addresses that they open.
+
+        A node port is opened on 127.0.0.1, and the load balancer of node N has the address 127.0.0.1N.
+        """
+        relays = {}
+        for service in self.api.call("GET", f"{CORE}/services")["items"]:
+            spec = service["spec"]
+            if spec["type"] == "ClusterIP":
+                continue
+
+            (port,) = spec["ports"]
+            (name,) = [name for name, pod in self.kubelet.pods.items() if pod.is_selected_by(spec)]
+            target_port = self.kubelet.pods[name].port(port["targetPort"])
+            if spec["type"] == "NodePort":
+                relays[name] = Relay(target_port, port["nodePort"])
+            else:
+                relays[name] = Relay(target_port, port["port"], f"127.0.0.1{name.removeprefix('ottla-')}")
+            self.runtime.cleanup.callback(relays[name].close)
+
+        def follow(container):
+            relays[container.name].target_host = container.address
+
+        for pod in self.kubelet.pods.values():
+            follow(pod.container)
+        self.kubelet.before_start = follow
+        return ",".join("{}:{}".format(*relay.server_address) for relay in relays.values())
 
     def change_config(self):
         """Starts a rolling restart."""

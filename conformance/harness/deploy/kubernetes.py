@@ -90,8 +90,15 @@ class Pod:
         """Returns the status and body of a probe's response."""
         (container,) = self.manifest["spec"]["containers"]
         get = container[kind]["httpGet"]
-        (port,) = (port["containerPort"] for port in container["ports"] if port["name"] == get["port"])
-        return self.container.get(get["path"], port, get["scheme"].lower())
+        return self.container.get(get["path"], self.port(get["port"]), get["scheme"].lower())
+
+    def port(self, name):
+        (container,) = self.manifest["spec"]["containers"]
+        (number,) = (port["containerPort"] for port in container["ports"] if port["name"] == name)
+        return number
+
+    def is_selected_by(self, service_spec):
+        return service_spec["selector"].items() <= self.manifest["metadata"]["labels"].items()
 
 
 class Kubelet:
@@ -210,8 +217,7 @@ class Kubelet:
         for service in self.api.call("GET", f"{CORE}/services")["items"]:
             domain, spec = f"{service['metadata']['name']}.{NAMESPACE}.svc.cluster.local", service["spec"]
             for name, pod in self.pods.items():
-                is_selected = spec["selector"].items() <= pod.manifest["metadata"]["labels"].items()
-                if is_selected and (pod.is_ready or spec.get("publishNotReadyAddresses")):
+                if pod.is_selected_by(spec) and (pod.is_ready or spec.get("publishNotReadyAddresses")):
                     entries.append((pod.container.address, domain))
                     if spec["clusterIP"] == "None" and pod.manifest["spec"]["subdomain"] == service["metadata"]["name"]:
                         entries.append((pod.container.address, f"{name}.{domain}"))

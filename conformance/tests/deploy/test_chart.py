@@ -1,5 +1,7 @@
 """Tests the Helm chart. The real StatefulSet controller performs each rolling restart."""
 
+import json
+import re
 import time
 
 import pytest
@@ -41,32 +43,115 @@ def test_plain(runtime):
     release.wait_for(["ottla-1", "ottla-2", "ottla-3"])
 
 
-def test_tls(runtime):
+class SecureRelease(Release):
     """Mutual TLS and ACLs, with the values of docs/operate/kubernetes.md."""
-    release, authority = Release(runtime), Authority(runtime.dir, "authority")
-    names = f"subjectAltName=DNS:*.ottla-nodes.{NAMESPACE}.svc.cluster.local,DNS:{SERVICE}"
-    signer = ["-CA", authority.root.cert, "-CAkey", authority.root.key]
-    node = authority.create("node", "/CN=ottla", "EC", ["extendedKeyUsage=serverAuth,clientAuth", names], signer)
-    secret = {"tls-combined.pem": node.pem(), "ca.crt": authority.cert.read_text()}
-    release.api.call("POST", f"{CORE}/secrets", {"metadata": {"name": "ottla-tls"}, "stringData": secret})
-    config = {
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "ssl.principal.mapping.rules": "RULE:^CN=([^,]+).*$/$1/,DEFAULT",
-        "super.users": "User:ottla;User:admin",
-    }
-    release.apply(tls={"secretName": "ottla-tls", "clientAuth": "required"}, config=config)
-    release.wait_for(PODS)
 
-    def client(user):
-        files = runtime.volume(f"user-{user}")
-        (files / "ca.pem").write_text(authority.cert.read_text())
-        (files / "user.pem").write_text(authority.issue(user).pem())
-        stores = {"ssl.truststore.location": "/tls/ca.pem", "ssl.keystore.location": "/tls/user.pem"}
-        return Client(runtime, f"{SERVICE}:9092", {"security.protocol": "SSL", **stores}, {"/tls": files})
+    def __init__(self, runtime, **values):
+        super().__init__(runtime)
+        self.authority = Authority(runtime.dir, "authority")
 
+        names = [f"DNS:*.ottla-nodes.{NAMESPACE}.svc.cluster.local", f"DNS:{SERVICE}"]
+        names += [f"IP:127.0.0.{host}" for host in (1, 10, 11, 12)]
+        extensions = ["extendedKeyUsage=serverAuth,clientAuth", f"subjectAltName={','.join(names)}"]
+        signer = ["-CA", self.authority.root.cert, "-CAkey", self.authority.root.key]
+        node = self.authority.create("node", "/CN=ottla", "EC", extensions, signer)
+        secret = {"tls-combined.pem": node.pem(), "ca.crt": self.authority.cert.read_text()}
+        self.api.call("POST", f"{CORE}/secrets", {"metadata": {"name": "ottla-tls"}, "stringData": secret})
+
+        config = {
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "ssl.principal.mapping.rules": "RULE:^CN=([^,]+).*$/$1/,DEFAULT",
+            "super.users": "User:ottla;User:admin",
+        }
+        self.apply(tls={"secretName": "ottla-tls", "clientAuth": "required"}, config=config, **values)
+        self.wait_for(PODS)
+
+    def client(self, user, bootstrap=f"{SERVICE}:9092", properties=None):
+        """Returns a client with the user's certificate, or without one if there are `properties`."""
+        files = self.runtime.volume(f"user-{user}")
+        (files / "ca.pem").write_text(self.authority.cert.read_text())
+        (files / "user.pem").write_text(self.authority.issue(user).pem())
+
+        login = {"ssl.keystore.location": "/tls/user.pem"} if properties is None else properties
+        settings = {"security.protocol": "SSL", "ssl.truststore.location": "/tls/ca.pem", **login}
+        return Client(self.runtime, bootstrap, settings, {"/tls": files})
+
+
+def outside(client):
+    """Takes the cluster's DNS away from a client, so that it fails if a node advertises an internal name."""
+    client.mounts = (client.mounts or {}) | {"/etc/hosts": "/dev/null"}
+    return client
+
+
+def scram(user, password):
+    module = "org.apache.kafka.common.security.scram.ScramLoginModule"
+    jaas = f'{module} required username="{user}" password="{password}";'
+    return {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas}
+
+
+def test_external_passwords(runtime):
+    """Adds the listener to a running cluster, and then restarts that under an external producer."""
+    release = SecureRelease(runtime)
+    admin = release.client("admin")
+    password = json.loads(admin.run("user", "create", "alice", "--generate", "-o", "json"))["items"][0]["password"]
+    admin.run("acl", "add", "--principal", "alice", "--producer", "--consumer", "--topic", "orders", "--group", "*")
+
+    release.kubelet.started.clear()
+    release.apply(external={"type": "LoadBalancer", "host": "127.0.0.1{id}"})
+    release.finish_rolling_restart()
+    bootstrap = release.forward_external_ports()
+
+    for wrong_login in (scram("alice", "wrong"), {}):
+        with pytest.raises(HarnessError):
+            outside(release.client("alice", bootstrap, wrong_login)).run("topic", "list", "--timeout", "5s")
+
+    alice = outside(release.client("alice", bootstrap, scram("alice", password)))
     with pytest.raises(HarnessError, match="AUTHORIZATION_FAILED"):
-        client("alice").run("topic", "create", "denied")
-    with client("admin").producing():
+        alice.run("topic", "create", "denied")
+    with alice.producing():
+        release.change_config()
+        release.finish_rolling_restart()
+
+    # The registry of the applications inside must not have started to ask for passwords.
+    admin.run("schema", "list")
+
+
+def test_external_certificates(runtime):
+    release = SecureRelease(
+        runtime, external={"type": "NodePort", "host": "127.0.0.1", "authentication": "certificate"}
+    )
+    bootstrap = release.forward_external_ports()
+
+    with pytest.raises(HarnessError):
+        outside(release.client("admin", bootstrap, {})).run("topic", "list", "--timeout", "5s")
+    with outside(release.client("admin", bootstrap)).producing():
+        pass
+
+
+def test_external_without_authentication(runtime):
+    release = Release(runtime)
+    external = {"type": "NodePort", "host": "127.0.0.1"}
+    for mistake, message in [
+        ({}, "external.authentication=none"),
+        ({"authentication": "off"}, "must be scram, certificate or none"),
+        ({"host": ""}, "external.host must be"),
+        ({"type": "LoadBalancer"}, "must contain {id}"),
+        ({"sourceRanges": ["192.0.2.0/24"]}, "would ignore it"),
+    ]:
+        with pytest.raises(HarnessError, match=re.escape(message)):
+            release.apply(external=external | mistake)
+
+    release.apply(external=external | {"authentication": "none"})
+    release.wait_for(PODS)
+    with outside(Client(runtime, release.forward_external_ports())).producing():
+        pass
+
+
+def test_tls(runtime):
+    release = SecureRelease(runtime)
+    with pytest.raises(HarnessError, match="AUTHORIZATION_FAILED"):
+        release.client("alice").run("topic", "create", "denied")
+    with release.client("admin").producing():
         release.change_config()
         release.finish_rolling_restart()
 

@@ -46,6 +46,22 @@ tls:
   # Whether clients must present a certificate: none, requested or required.
   clientAuth: none
 
+# A listener for clients outside Kubernetes, with one Service per node. See docs/operate/kubernetes.md.
+external:
+  # NodePort or LoadBalancer. By default, there is no such listener.
+  type: ""
+  # The name or the address at which clients reach a node, with {id} for its id. Example: kafka-{id}.example.com
+  host: ""
+  # With NodePort, the port of node 0. The other nodes have the following ports. A load balancer has port 9092.
+  firstNodePort: 30092
+  # How clients log in: with a password (scram) or a certificate. Both need tls.secretName. With none, everyone who can
+  # reach the address is let in.
+  authentication: scram
+  # With LoadBalancer, the networks that may connect. Example: [192.0.2.0/24]
+  sourceRanges: []
+  # Annotations of the Services, with {id} for the node's id.
+  annotations: {}
+
 # The volume of each node. These values cannot change after installation.
 storage:
   size: 100Gi

@@ -68,6 +68,34 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
+{{/* The address at which external clients reach a node. The argument is a list of the chart's context and the id. */}}
+{{- define "ottla.externalAddress" -}}
+{{- $external := (first .).Values.external -}}
+{{- $port := eq $external.type "NodePort" | ternary (add $external.firstNodePort (last .)) 9092 -}}
+{{ $external.host | replace "{id}" (toString (last .)) }}:{{ $port }}
+{{- end }}
+
+{{/* Rejects an external listener that clients could not use, or that would let them in by accident. */}}
+{{- define "ottla.validateExternal" -}}
+{{- $external := .Values.external -}}
+{{- if not (has $external.type (list "NodePort" "LoadBalancer")) -}}
+{{- fail "external.type must be NodePort or LoadBalancer" -}}
+{{- end -}}
+{{- if not $external.host }}{{ fail "external.host must be the name at which clients reach a node" }}{{ end -}}
+{{- if and (eq $external.type "LoadBalancer") (not (contains "{id}" $external.host)) -}}
+{{- fail "external.host must contain {id}, because each node has its own load balancer" -}}
+{{- end -}}
+{{- if and $external.sourceRanges (ne $external.type "LoadBalancer") -}}
+{{- fail "external.sourceRanges needs the type LoadBalancer; a NodePort would ignore it" -}}
+{{- end -}}
+{{- if not (has $external.authentication (list "scram" "certificate" "none")) -}}
+{{- fail "external.authentication must be scram, certificate or none" -}}
+{{- end -}}
+{{- if and (ne $external.authentication "none") (not .Values.tls.secretName) -}}
+{{- fail "the external listener needs tls.secretName for its logins. To let everyone in, set external.authentication=none" -}}
+{{- end -}}
+{{- end }}
+
 {{/* Rejects values with which the cluster would not work. */}}
 {{- define "ottla.validate" -}}
 {{- $controllers := int .Values.controllers -}}
@@ -82,6 +110,7 @@ volumeMounts:
 {{- if and .Values.restore.from (has .Values.clusterId (list "" .Values.restore.from)) -}}
 {{- fail "restore.from needs a new clusterId; see docs/operate/recover-deployment.md" -}}
 {{- end -}}
+{{- if .Values.external.type }}{{ include "ottla.validateExternal" . }}{{ end -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ottla.name" .) -}}
 {{- if ne $controllers (int (dig "metadata" "annotations" "ottla/controllers" $controllers $installed)) -}}
 {{- fail "controllers cannot change after installation, because the quorum is static" -}}
@@ -111,13 +140,18 @@ volumeMounts:
 {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" $id $name $id (include "ottla.domain" $)) -}}
 {{- end -}}
 {{- $protocol := ternary "SSL" "PLAINTEXT" (not (empty .Values.tls.secretName)) -}}
+{{- $protocols := printf "CLIENT:%s,CONTROLLER:%s,INTERNAL:%s" $protocol $protocol $protocol -}}
+{{- $external := .Values.external -}}
+{{- if $external.type -}}
+{{- $protocols = printf "%s,EXTERNAL:%s" $protocols (eq $external.authentication "scram" | ternary "SASL_SSL" $protocol) -}}
+{{- end -}}
 {{- /* 21 hexadecimal digits and an A are the base64 form of 16 bytes. */ -}}
 {{- $derivedId := printf "%s/%s" .Release.Namespace $name | sha256sum | trunc 21 | printf "%sA" -}}
 ottla.cluster.id: {{ .Values.clusterId | default $derivedId | quote }}
 controller.quorum.voters: {{ join "," $voters }}
 controller.listener.names: CONTROLLER
 inter.broker.listener.name: INTERNAL
-listener.security.protocol.map: CLIENT:{{ $protocol }},CONTROLLER:{{ $protocol }},INTERNAL:{{ $protocol }}
+listener.security.protocol.map: {{ $protocols }}
 ottla.http.listener: ":9080"
 ottla.registry.listener: ":8081"
 log.dirs: /var/lib/ottla/data
@@ -130,5 +164,10 @@ listener.name.controller.ssl.client.auth: required
 listener.name.internal.ssl.client.auth: required
 listener.name.client.ssl.client.auth: {{ .Values.tls.clientAuth | quote }}
 listener.name.http.ssl.client.auth: {{ .Values.tls.clientAuth | quote }}
+{{- end }}
+{{- if and $external.type (eq $external.authentication "scram") }}
+listener.name.external.sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
+{{- else if and $external.type (eq $external.authentication "certificate") }}
+listener.name.external.ssl.client.auth: required
 {{- end }}
 {{- end }}

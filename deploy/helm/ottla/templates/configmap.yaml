@@ -9,16 +9,22 @@ data:
   {{- range $id := until (int .Values.replicas) }}
   {{- $pod := printf "%s-%d" (include "ottla.name" $) $id }}
   {{- $host := printf "%s.%s" $pod (include "ottla.domain" $) }}
+  {{- $listeners := list "CLIENT://:9092" "INTERNAL://:9094" }}
+  {{- $advertised := list (printf "CLIENT://%s:9092" $host) (printf "INTERNAL://%s:9094" $host) }}
+  {{- $isController := lt $id (int $.Values.controllers) }}
+  {{- if $isController }}
+  {{- $listeners = append $listeners "CONTROLLER://:9093" }}
+  {{- $advertised = append $advertised (printf "CONTROLLER://%s:9093" $host) }}
+  {{- end }}
+  {{- /* This one comes last, because the HTTP port copies the first listener that authenticates its clients. */}}
+  {{- if $.Values.external.type }}
+  {{- $listeners = append $listeners "EXTERNAL://:9095" }}
+  {{- $advertised = append $advertised (printf "EXTERNAL://%s" (include "ottla.externalAddress" (list $ $id))) }}
+  {{- end }}
   {{ $pod }}.properties: |
     node.id={{ $id }}
-    {{- if lt $id (int $.Values.controllers) }}
-    process.roles=broker,controller
-    listeners=CLIENT://:9092,INTERNAL://:9094,CONTROLLER://:9093
-    advertised.listeners=CLIENT://{{ $host }}:9092,INTERNAL://{{ $host }}:9094,CONTROLLER://{{ $host }}:9093
-    {{- else }}
-    process.roles=broker
-    listeners=CLIENT://:9092,INTERNAL://:9094
-    advertised.listeners=CLIENT://{{ $host }}:9092,INTERNAL://{{ $host }}:9094
-    {{- end }}
+    process.roles={{ ternary "broker,controller" "broker" $isController }}
+    listeners={{ join "," $listeners }}
+    advertised.listeners={{ join "," $advertised }}
     {{- include "ottla.properties" $ | trim | nindent 4 }}
   {{- end }}

@@ -22,6 +22,9 @@ spec:
       labels: {{- include "ottla.selector" . | nindent 8 }}
       annotations:
         checksum/config: {{ include "ottla.properties" . | sha256sum | quote }}
+        {{- if .Values.external.type }}
+        checksum/external: {{ include "ottla.externalAddress" (list . 0) | sha256sum | quote }}
+        {{- end }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       # A graceful shutdown may take 80 s.
@@ -53,6 +56,9 @@ spec:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
             - {name: internal, containerPort: 9094}
+            {{- if .Values.external.type }}
+            - {name: external, containerPort: 9095}
+            {{- end }}
             - {name: http, containerPort: 9080}
             - {name: registry, containerPort: 8081}
           # The HTTP port responds once the node has scanned its log directories. Allow 30 minutes for the scan.
