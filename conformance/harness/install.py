@@ -10,6 +10,7 @@ from .paths import CONFORMANCE_DIR, KAFKA_LIBS, WORK_DIR, java, run
 CLIENTS = CONFORMANCE_DIR / "clients"
 GO_CLIENTS = {"franz-go": "franz", "sarama": "sarama", "kafka-go": "kafkago"}
 GO_PROGRAMS = (*GO_CLIENTS.values(), "load")
+OAUTH2_PROXY_VERSION = "v7.15.6"
 # The programs that Debian does not package, with their conda-forge packages.
 CONDA_PACKAGES = {
     "docker-compose": "docker-compose",
@@ -84,6 +85,15 @@ def go_clients(suffix="", lock="go", programs=GO_PROGRAMS):
 
 def newest_go_clients():
     go_clients("-newest", "newest", ("franz", "sarama"))
+
+
+def oauth2_proxy():
+    """Builds OAuth2 Proxy, and returns its path."""
+    directory = WORK_DIR / "tools" / f"oauth2-proxy-{OAUTH2_PROXY_VERSION}"
+    if not (directory / "oauth2-proxy").exists():
+        module = f"github.com/oauth2-proxy/oauth2-proxy/v7@{OAUTH2_PROXY_VERSION}"
+        run("go", "install", module, env={**os.environ, "GOBIN": str(directory)})
+    return directory / "oauth2-proxy"
 
 
 def copy_jars(pom, directory, *options):

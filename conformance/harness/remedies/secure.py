@@ -10,9 +10,13 @@ from .nodes import DrillCluster
 
 
 class SecureNode(nodes.Node):
+    settings = ()  # further properties
+
     def command(self):
         settings = {"advertised.listeners": f"SASL_SSL://{self.bootstrap}", "ottla.ssl.reload.interval.ms": 200}
-        return self.ottla_command(brokers.ottla_binary(), settings, "--secure", "--listen", self.host)
+        return self.ottla_command(
+            brokers.ottla_binary(), settings | dict(self.settings), "--secure", "--listen", self.host
+        )
 
 
 class SecureDrillCluster(DrillCluster):

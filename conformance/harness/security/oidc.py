@@ -30,6 +30,11 @@ class OidcServer:
         self.agent = agents.Agent("the OIDC server", command, directory / "oidc.log")
         self.rotate_key()
 
+    def add_application(self, client_id, redirect_uri):
+        """Registers a web application through which people sign in."""
+        self.clients[client_id] = {"secret": password_of(client_id), "redirect_uri": redirect_uri}
+        self.rotate_key()
+
     def rotate_key(self):
         """Signs with a new key, and stops publishing the previous one."""
         self.agent.request(op="configure", clients=self.clients)

@@ -1,7 +1,10 @@
-// An OpenID Connect server that issues JWTs for the client credentials grant. Its argument is the port. Like an agent,
-// it reads one JSON request per line on stdin:
+// An OpenID Connect server that issues JWTs. Its argument is the port. Like an agent, it reads one JSON request per
+// line on stdin:
 //
-//   configure {clients: {ID: {secret, audience}}}   replaces the clients and the signing key
+//   configure {clients: {ID: {secret, audience, redirect_uri}}}   replaces the clients and the signing key
+//
+// A client with a redirect_uri signs people in: any name with any password, as NAME@example.com. The others use the
+// client credentials grant.
 'use strict';
 const crypto = require('node:crypto');
 const { once } = require('node:events');
@@ -18,20 +21,28 @@ function signingKey() {
 function configuration(clients) {
   return {
     jwks: { keys: [signingKey()] },
-    clients: Object.entries(clients).map(([id, { secret }]) => ({
+    clients: Object.entries(clients).map(([id, { secret, redirect_uri }]) => ({
       client_id: id,
       client_secret: secret,
-      grant_types: ['client_credentials'],
-      redirect_uris: [],
-      response_types: [],
+      grant_types: redirect_uri ? ['authorization_code', 'refresh_token'] : ['client_credentials'],
+      redirect_uris: redirect_uri ? [redirect_uri] : [],
+      response_types: redirect_uri ? ['code'] : [],
     })),
-    ttl: { ClientCredentials: 3600 },
+    claims: { openid: ['sub'], email: ['email', 'email_verified'], profile: [] },
+    conformIdTokenClaims: false,
+    findAccount: (_context, sub) => ({
+      accountId: sub,
+      claims: () => ({ sub, email: `${sub}@example.com`, email_verified: true }),
+    }),
+    issueRefreshToken: () => true,
+    // A person's token expires soon, so that a test sees it being renewed.
+    ttl: { ClientCredentials: 3600, IdToken: 15 },
     features: {
-      devInteractions: { enabled: false },
+      devInteractions: { enabled: true },
       clientCredentials: { enabled: true },
       resourceIndicators: {
         enabled: true,
-        defaultResource: () => 'urn:conformance',
+        defaultResource: (_context, client) => (clients[client.clientId].audience ? 'urn:conformance' : undefined),
         getResourceServerInfo: (_context, _resource, client) => ({
           scope: '',
           audience: clients[client.clientId].audience,

@@ -14,6 +14,7 @@ const FLAG: Origin = Origin::Flag("--secure");
 const ADVICE: &str = "remove it, or configure security without --secure (see docs/reference/security.md)";
 const LISTENER_NAMES: [&str; 2] = ["SASL_SSL", "CONTROLLER"];
 const LISTENER_PREFIXES: [&str; 2] = ["listener.name.sasl_ssl.", "listener.name.controller."];
+const MECHANISMS: &str = "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN";
 const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
 
 /// The operator may also set these properties explicitly, but only to the same values.
@@ -21,7 +22,7 @@ const FIXED: [(&str, &str); 8] = [
     ("listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL"),
     ("inter.broker.listener.name", "SASL_SSL"),
     ("controller.listener.names", "CONTROLLER"),
-    ("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"),
+    ("sasl.enabled.mechanisms", MECHANISMS),
     ("listener.name.controller.sasl.enabled.mechanisms", "PLAIN"),
     ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
     ("sasl.mechanism.controller.protocol", "PLAIN"),
@@ -43,6 +44,11 @@ pub(crate) fn enable(sources: &mut Sources) -> Result<(), Vec<String>> {
 
     for (key, value) in FIXED {
         sources.put(key, value, FLAG);
+    }
+
+    // Naming an identity provider adds its tokens to the ways of logging in. The controller listener has its own list.
+    if sources.get("sasl.oauthbearer.jwks.endpoint.url").is_some_and(|url| !url.value.is_empty()) {
+        sources.put("sasl.enabled.mechanisms", format!("{MECHANISMS},OAUTHBEARER"), FLAG);
     }
 
     let is_broker = sources.get("process.roles").is_none_or(|roles| roles.value.contains("broker"));
