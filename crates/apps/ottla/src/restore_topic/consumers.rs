@@ -84,14 +84,48 @@ impl Consumers<'_> {
         }
     }
 
+    /// Makes the classic groups rebalance that do not notice the published topic. If librdkafka has rejoined while the
+    /// topic was hidden, it may never assign its partitions.
+    pub(super) async fn await_assignment(&self) -> anyhow::Result<()> {
+        let started = Instant::now();
+        let mut removal_at = started + REACTION_TIME;
+        loop {
+            let mut groups = active_groups(self.admin).await?;
+            groups.retain(|(_, group)| self.is_unassigned(group));
+            if groups.is_empty() {
+                return Ok(());
+            }
+
+            if started.elapsed() >= MAX_WAIT {
+                let ids = Vec::from_iter(groups.iter().map(|(id, _)| id.escape_debug().to_string())).join(", ");
+                bail!("the groups {ids} subscribe to the topic, but do not read it yet. Restart their members");
+            }
+
+            if Instant::now() >= removal_at {
+                for (id, group) in groups.iter().filter(|(_, group)| group.state == "Stable") {
+                    self.remove_members(id, group, group.members.iter().collect()).await?;
+                }
+                removal_at = Instant::now() + REMOVAL_INTERVAL;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns whether a group subscribes to the topic, but no member has any of its partitions.
+    fn is_unassigned(&self, group: &GroupDescription) -> bool {
+        let subscribes = |member: &MemberDescription| member.subscription.iter().any(|topic| **topic == *self.topic);
+        group.members.iter().any(subscribes) && !group.members.iter().any(|member| self.is_assigned(member))
+    }
+
+    fn is_assigned(&self, member: &MemberDescription) -> bool {
+        member.assignment.iter().flatten().any(|partition| *partition.topic == *self.topic)
+    }
+
     /// Returns the members that may still own partitions of the topic.
     fn holders<'g>(&self, id: &str, group: &'g GroupDescription) -> Vec<&'g MemberDescription> {
         // A classic group shows no assignments while it waits for its members to rejoin.
         let is_unknown = group.state == "PreparingRebalance" && self.readers.contains(&id);
-        let is_assigned = |member: &MemberDescription| {
-            member.assignment.iter().flatten().any(|partition| *partition.topic == *self.topic)
-        };
-        group.members.iter().filter(|member| is_unknown || is_assigned(member)).collect()
+        group.members.iter().filter(|member| is_unknown || self.is_assigned(member)).collect()
     }
 
     fn may_await_heartbeat(&self, group: &GroupDescription) -> bool {
@@ -109,7 +143,15 @@ impl Consumers<'_> {
             Removal::Others if holders.is_empty() => return Ok(()),
             Removal::Others => group.members.iter().filter(|member| !holders.contains(member)).collect(),
         };
+        self.remove_members(id, group, members).await
+    }
 
+    async fn remove_members(
+        &self,
+        id: &str,
+        group: &GroupDescription,
+        members: Vec<&MemberDescription>,
+    ) -> anyhow::Result<()> {
         let name = id.escape_debug();
         let mut removed = 0_usize;
         for member in members {

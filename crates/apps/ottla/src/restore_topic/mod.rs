@@ -177,6 +177,9 @@ async fn complete(
     }
 
     hidden.await_publication(admin).await;
+    if let Err(error) = consumers.await_assignment().await {
+        writeln!(stderr(), "Warning: {error}.")?;
+    }
     Ok(hidden.id)
 }
 
