@@ -131,7 +131,7 @@ def replace_node(machines):
     machines.by_name["node-3"].power_off()
     first.run("while ottla cluster health; do sleep 1; done")
 
-    find_id, _, start, wait = scripts("troubleshoot/dead-node.md")
+    _, find_id, _, start, wait = scripts("troubleshoot/dead-node.md")
     first.run(find_id)
     replacement = machines.add("node-3")
     replacement.run(scripts("operate/production.md")[0])
