@@ -64,6 +64,9 @@ enum Kind {
     Doctor(crate::doctor::DoctorArgs),
     /// Plan a migration from Apache Kafka.
     Migrate(crate::migrate::MigrateArgs),
+    /// Copy topics from any Kafka cluster with their offsets, and switch over.
+    #[command(alias = "mirrors")]
+    Mirror(crate::mirror::MirrorArgs),
     /// Verify, print and repair the files of a stopped node.
     Log(crate::log::LogArgs),
     /// Inject faults into a cluster that runs in test mode.
@@ -101,6 +104,7 @@ impl Kind {
             Self::Produce(args) => Box::pin(crate::produce::run(*args, cx)).await,
             Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
             Self::Migrate(args) => Box::pin(crate::migrate::run(args, cx, support)).await,
+            Self::Mirror(args) => Box::pin(crate::mirror::run(args, cx)).await,
             Self::Bench(args) => Box::pin(crate::bench::run(args, cx)).await,
             Self::Fault(args) => Box::pin(crate::fault::run(args, cx)).await,
             Self::Log(args) => crate::log::run(args, cx),

@@ -153,6 +153,20 @@ impl ConnectionArgs {
     }
 }
 
+impl ConnectionArgs {
+    /// Returns the flags for a second cluster. Only [`Self::explicit`] may resolve them, because the environment and the
+    /// current profile describe the first one.
+    pub(crate) fn of_second_cluster(
+        &self,
+        bootstrap: Option<String>,
+        config_file: Option<PathBuf>,
+        profile: Option<String>,
+        registry: Option<String>,
+    ) -> Self {
+        Self { bootstrap, registry, properties: Vec::new(), config_file, profile, timeout: self.timeout }
+    }
+}
+
 impl Connection {
     pub(crate) fn bootstrap(&self) -> &str {
         value_of(&self.properties, BOOTSTRAP_SERVERS).unwrap_or(DEFAULT_BOOTSTRAP)
@@ -287,12 +301,12 @@ fn registry_property(urls: String) -> (String, String) {
     (REGISTRY_URL.to_owned(), urls)
 }
 
-fn parse_registry(text: &str) -> Result<String, String> {
+pub(crate) fn parse_registry(text: &str) -> Result<String, String> {
     Url::parse_list(text).map(|_| text.to_owned())
 }
 
 /// Parses a list of addresses, and adds the default port where it is missing.
-fn parse_bootstrap(text: &str) -> Result<String, String> {
+pub(crate) fn parse_bootstrap(text: &str) -> Result<String, String> {
     let parse = |address: &str| {
         if address.trim_matches(['[', ']']).parse::<Ipv6Addr>().is_ok() {
             return Some(format!("[{}]:{DEFAULT_PORT}", address.trim_matches(['[', ']'])));

@@ -51,6 +51,7 @@ mod group;
 mod lockout;
 mod log;
 mod migrate;
+mod mirror;
 mod partition;
 mod produce;
 mod profile;

@@ -41,8 +41,10 @@ pub(crate) async fn run(args: MigrateArgs, cx: &Context, support: &dyn NodeSuppo
 
     match assessment.plan.method {
         Method::Takeover if assessment.blockers() == 0 => Ok(()),
-        Method::Takeover => Err(Error::new(Exit::CheckFailed, "the migration is blocked")),
-        Method::Mirror => Err(Error::new(Exit::CheckFailed, "Ottla cannot take over the nodes of this cluster")),
+        Method::Takeover => Err(Error::new(Exit::CheckFailed, "the migration is blocked")
+            .hint("solve the blockers, or copy the topics to a new cluster with `ottla mirror run`")),
+        Method::Mirror => Err(Error::new(Exit::CheckFailed, "Ottla cannot take over the nodes of this cluster")
+            .hint("copy its topics to a new cluster with `ottla mirror run`")),
     }
 }
 
@@ -55,7 +57,7 @@ fn report(assessment: &Assessment) -> Report {
     let steps = Vec::from_iter((1..).zip(&assessment.plan.steps).map(|(number, step)| format!("  {number}. {step}")));
     let title = match assessment.plan.method {
         Method::Takeover => "Steps, one node at a time (see docs/operate/migrate.md)",
-        Method::Mirror => "Steps to copy the data instead (see docs/operate/migrate-mirrormaker.md)",
+        Method::Mirror => "Steps to copy the data instead (see docs/operate/mirror.md)",
     };
 
     let sections = [

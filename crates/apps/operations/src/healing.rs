@@ -43,7 +43,7 @@ impl Recommendation {
             let rejection = Rejection::new(Failure::Unsupported, "only a controller that runs Ottla heals its cluster");
             return Err(rejection.hint("use `ottla partition balance` and `ottla broker drain`").into());
         };
-        Ok(Self::plan(admin, &admin.metadata().await?, &running, status).await)
+        Ok(Self::plan(admin, &admin.metadata_with_hidden_topics().await?, &running, status).await)
     }
 
     /// Like [`Self::read`], for a caller that has read the reassignments, and then the metadata.

@@ -32,7 +32,7 @@ pub struct Reader<'a> {
 /// # Errors
 /// Fails if no broker returns the metadata.
 pub async fn check(admin: &Admin, forwarder: &Admin) -> Result<Listing<Problem>> {
-    let metadata = admin.metadata().await?;
+    let metadata = admin.metadata_with_hidden_topics().await?;
     let brokers = brokers::survey(admin, &metadata, Some(&[])).await;
     let reader = Reader { admin, forwarder: Some(forwarder), may_describe_configs: &|_| true };
     Ok(check_with(reader, &metadata, &brokers).await)

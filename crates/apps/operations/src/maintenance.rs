@@ -63,7 +63,7 @@ impl Maintenance {
             }
         }
 
-        let metadata = admin.metadata().await?;
+        let metadata = admin.metadata_with_hidden_topics().await?;
         let node = NodeId::new(broker);
         let is_broker = metadata.brokers.iter().chain(&fenced).any(|it| it.id == node);
         let is_controller = !is_broker && voters::is_member(admin, &quorum, broker).await?;

@@ -10,7 +10,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Everyday commands", &["start", "topic", "produce", "consume", "group", "schema"]),
     ("Diagnostic commands", &["client", "txn", "doctor", "console", "log"]),
     ("Configuration commands", &["config", "user", "acl", "quota", "apply", "export", "connector"]),
-    ("Cluster commands", &["cluster", "broker", "partition", "backup", "restore", "recover", "migrate"]),
+    ("Cluster commands", &["cluster", "broker", "partition", "backup", "restore", "recover", "migrate", "mirror"]),
     ("Test commands", &["fault", "bench", "sim"]),
     ("Setup commands", &["profile", "completion"]),
 ];

@@ -34,6 +34,7 @@ mod metadata;
 mod network;
 mod producer;
 mod random;
+mod request;
 pub mod requests;
 mod share;
 mod topic;
@@ -54,6 +55,7 @@ pub use producer::{
     ProducerConfig, ProducerEvent, ProducerRecord, Record, SendReason, Serialize, TransactionError, TransactionEvent,
     TransactionProtocol, TransactionState, crc32, murmur2,
 };
+pub use request::Request;
 pub use share::{
     AcknowledgeType, AcknowledgementMode, AcquireMode, ShareConsumer, ShareConsumerConfig, ShareEvent, ShareRecord,
 };

@@ -108,6 +108,9 @@ kinds! {
     "backup_overdue": Backup, backup::BackupOverdue;
     "incomplete_deleted_topics": Backup, backup::IncompleteDeletedTopics;
     "unfinished_restores": Backup, backup::UnfinishedRestores;
+    "stopped_mirrors": Backup, mirrors::StoppedMirrors;
+    "failing_mirrors": Backup, mirrors::FailingMirrors;
+    "running_mirrors": Backup, mirrors::RunningMirrors;
 
     "failed_logins": Applications, access::FailedLogins;
     "denied_access": Applications, access::DeniedAccess;
@@ -155,7 +158,7 @@ pub enum Area {
     Storage,
     /// Leaders and replication.
     Partitions,
-    /// Backups and tiered storage.
+    /// Backups, tiered storage and mirrors.
     Backup,
     /// The progress of groups.
     Groups,

@@ -57,10 +57,9 @@ fn pin_partitions(layout: &mut Layout, balancer: &BalancerStatus) {
         let topic = &*placement.topic;
         let is_operators_move =
             placement.mobility == Mobility::Moving && !own_moves.contains(&(topic, placement.partition));
-        let is_restoring = balancer.restoring_topics.iter().any(|restoring| restoring == topic);
 
         // The broker that an offline partition waits for may have its only complete replica.
-        if placement.is_offline || is_operators_move || is_restoring || is_excluded(&balancer.excluded_topics, topic) {
+        if placement.is_offline || is_operators_move || is_excluded(&balancer.excluded_topics, topic) {
             placement.mobility = Mobility::Pinned;
         }
     }

@@ -32,3 +32,18 @@ pub fn abbreviate(items: &[impl Display]) -> String {
         rest => format!("{names} and {rest} more"),
     }
 }
+
+/// Returns whether `name` matches `pattern` as a whole. A `*` in the pattern stands for any text.
+#[must_use]
+pub fn matches_glob(name: &str, pattern: &str) -> bool {
+    let Some((prefix, rest)) = pattern.split_once('*') else { return name == pattern };
+    let (middle, suffix) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let Some(mut between) = name.strip_prefix(prefix).and_then(|name| name.strip_suffix(suffix)) else { return false };
+
+    for part in middle.split('*') {
+        let Some((_, after)) = between.split_once(part) else { return false };
+        between = after;
+    }
+
+    true
+}

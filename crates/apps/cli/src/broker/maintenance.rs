@@ -101,7 +101,7 @@ async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: 
 
     state.set(admin, false).await?;
 
-    let metadata = admin.metadata().await?;
+    let metadata = admin.metadata_with_hidden_topics().await?;
     let is_own = |name: &_| metadata.partition(name).is_some_and(|it| it.replicas.first() == Some(&NodeId::new(id)));
     let changes = elections::plan(&metadata, Election::Preferred, is_own).items;
     let results =

@@ -103,7 +103,7 @@ async fn drain(DrainArgs { brokers, execution }: DrainArgs, cx: &Context) -> Res
 async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Result<()> {
     let planned: BTreeSet<_> = plan.moves.iter().map(|it| (&it.topic, it.partition)).collect();
     let mut new = Vec::new();
-    for topic in cx.admin().await?.metadata().await?.topics {
+    for topic in cx.admin().await?.metadata_with_hidden_topics().await?.topics {
         let hosted = topic.partitions.iter().filter(|it| it.replicas.iter().any(|id| brokers.contains(&id.get())));
         let unplanned = hosted.map(|it| it.id.get()).filter(|index| !planned.contains(&(&topic.name, *index)));
         new.extend(unplanned.map(|index| format!("{}-{index}", topic.name)));
@@ -120,7 +120,7 @@ async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Re
 
 async fn list(cx: &Context) -> Result<Report> {
     let (admin, forwarder) = cx.responsive_admins().await?;
-    let mut brokers = brokers::list(&admin, &admin.metadata().await?).await;
+    let mut brokers = brokers::list(&admin, &admin.metadata_with_hidden_topics().await?).await;
     brokers::add_statuses(&mut brokers.items, &forwarder).await;
 
     let header = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE", "FREE"];

@@ -21,6 +21,12 @@ pub(crate) struct Cell {
     pub(super) style: Style,
 }
 
+/// Formats the time since `time_ms`, which is in milliseconds since the Unix epoch: `5s ago`.
+pub(crate) fn format_age(time_ms: i64) -> String {
+    let age_seconds = u64::try_from(now_ms().saturating_sub(time_ms) / 1000).unwrap_or(0);
+    format!("{} ago", format_duration(Duration::from_secs(age_seconds)))
+}
+
 impl Cell {
     /// A quantity, with thousands separators.
     pub(crate) fn count(count: impl TryInto<i128> + Display + Copy) -> Self {
@@ -50,8 +56,7 @@ impl Cell {
 
     /// The time since `time_ms`, which is also the raw value, in milliseconds since the Unix epoch.
     pub(crate) fn ago(time_ms: i64) -> Self {
-        let age_seconds = u64::try_from(now_ms().saturating_sub(time_ms) / 1000).unwrap_or(0);
-        Self::number(format!("{} ago", format_duration(Duration::from_secs(age_seconds))), time_ms)
+        Self::number(format_age(time_ms), time_ms)
     }
 
     /// A comma-separated list.

@@ -9,7 +9,7 @@ use std::io::{Write as _, stdout};
 
 pub(crate) use ottla_operations::shell::{shell_flag, shell_word};
 
-pub(crate) use self::cell::Cell;
+pub(crate) use self::cell::{Cell, format_age};
 pub(crate) use self::problem::{explain_problem, explain_problems};
 pub(crate) use self::report::Report;
 pub(crate) use self::table::Table;

@@ -43,7 +43,8 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
 
     let election = if args.unclean { Election::Unclean } else { Election::Preferred };
     let is_selected = |partition: &_| selected.as_ref().is_none_or(|set| set.contains(partition));
-    let Listing { items: plan, warnings } = elections::plan(&admin.metadata().await?, election, is_selected);
+    let Listing { items: plan, warnings } =
+        elections::plan(&admin.metadata_with_hidden_topics().await?, election, is_selected);
     let rows = plan.iter().map(|election| {
         let new_leader = election.new_leader.map_or_else(|| Cell::from("chosen by the controller"), Cell::from);
         [(*election.topic).into(), election.partition.into(), election.leader.into(), new_leader]

@@ -167,7 +167,7 @@ fn loads_table(plan: &Plan) -> Table {
 }
 
 async fn warnings(cx: &Context, plan: &Plan) -> Result<Vec<String>> {
-    let metadata = cx.admin().await?.metadata().await?;
+    let metadata = cx.admin().await?.metadata_with_hidden_topics().await?;
     let blocked = plan.moves.iter().filter(|it| !it.blocking_brokers(&metadata).is_empty());
     let blocked = abbreviate(&Vec::from_iter(blocked.map(Move::topic_partition)));
     let blocked = (!blocked.is_empty()).then(|| format!("moving {blocked} has to wait for a broker that is down"));

@@ -2,7 +2,7 @@
 
 mod elect;
 mod execution;
-mod throttle;
+pub(crate) mod throttle;
 
 use std::collections::BTreeSet;
 

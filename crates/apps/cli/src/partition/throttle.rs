@@ -58,7 +58,7 @@ pub(super) async fn run(args: ThrottleArgs, cx: &Context) -> Result<()> {
 async fn remove_all(cx: &Context, mut topics: Vec<String>) -> Result<()> {
     let admin = cx.admin().await?;
     if topics.is_empty() {
-        topics = admin.metadata().await?.topics.iter().map(|it| it.name.to_string()).collect();
+        topics = admin.metadata_with_hidden_topics().await?.topics.iter().map(|it| it.name.to_string()).collect();
     }
 
     let removed = throttle::remove_all(&admin, &topics).await;

@@ -181,7 +181,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
 async fn describe_unfinished(cx: &Context, name: &str) -> Result<Option<TopicDetails>> {
     // For a user who may not read its configs, the topic stays hidden.
     let Ok(Some(id)) = restore_id(&cx.admin().await?, name).await else { return Ok(None) };
-    cx.note(format!("The restore of topic {name} is unfinished."));
+    cx.note(format!("The topic {name} is hidden, because its restore or its mirror is unfinished."));
     let admin = Admin::builder("").set_all(cx.properties(ClientKind::Admin)?).client_id(id).build()?;
     Ok(Some(topics::describe(&admin, None, admin.describe_topic(name).await?).await))
 }

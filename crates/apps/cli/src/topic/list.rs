@@ -140,16 +140,7 @@ impl Row {
 
 /// Returns whether `name` contains `pattern` or, if that has a `*`, matches it as a whole.
 fn matches_pattern(name: &str, pattern: &str) -> bool {
-    let Some((prefix, rest)) = pattern.split_once('*') else { return name.contains(pattern) };
-    let (middle, suffix) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let Some(mut between) = name.strip_prefix(prefix).and_then(|name| name.strip_suffix(suffix)) else { return false };
-
-    for part in middle.split('*') {
-        let Some((_, after)) = between.split_once(part) else { return false };
-        between = after;
-    }
-
-    true
+    if pattern.contains('*') { ottla_operations::text::matches_glob(name, pattern) } else { name.contains(pattern) }
 }
 
 #[cfg(test)]

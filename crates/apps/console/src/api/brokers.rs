@@ -25,7 +25,7 @@ pub(super) fn routes(routes: &mut Routes) {
 }
 
 async fn list(user: User, _: NoQuery) -> Result<List<BrokerSummary>> {
-    let mut brokers = brokers::list(user.admin(), &user.admin().metadata().await?).await;
+    let mut brokers = brokers::list(user.admin(), &user.admin().metadata_with_hidden_topics().await?).await;
     if user.may_on_cluster(Operation::Describe) {
         brokers::add_statuses(&mut brokers.items, user.forwarder()).await;
     }

@@ -59,14 +59,14 @@ pub(super) fn routes(routes: &mut Routes) {
 }
 
 async fn overview(user: User, _: NoQuery) -> Result<Overview> {
-    let metadata = user.admin().metadata().await?;
-    let ((brokers, mut health), backup) = tokio::join!(check(&user, &metadata, None), backup(&user));
+    let (metadata, all) = tokio::try_join!(user.admin().metadata(), user.admin().metadata_with_hidden_topics())?;
+    let ((brokers, mut health), backup) = tokio::join!(check(&user, &all, None), backup(&user));
 
     let mut warnings = health.warnings.clone();
     if let Err(error) = &backup {
         warnings.push(format!("cannot read the status of the backup: {error}"));
     }
-    let mut affected = affected(&metadata, &health);
+    let mut affected = affected(&all, &health);
     shorten(&mut health);
     let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
     let under_replicated_partitions = affected.len() - offline_partitions;
@@ -90,7 +90,7 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
 }
 
 async fn health(user: User, _: NoQuery) -> Result<Health> {
-    let metadata = user.admin().metadata().await?;
+    let metadata = user.admin().metadata_with_hidden_topics().await?;
     let (_, mut health) = check(&user, &metadata, Some(&[])).await;
     shorten(&mut health);
     Ok(health)

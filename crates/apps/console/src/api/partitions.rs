@@ -34,7 +34,7 @@ impl Change for ElectLeaders {
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<List<LeaderChange>> {
-        let plan = elections::plan(&user.admin().metadata().await?, Election::Preferred, |_| true);
+        let plan = elections::plan(&user.admin().metadata_with_hidden_topics().await?, Election::Preferred, |_| true);
         if mode == Mode::Apply {
             let partitions = plan.items.iter().map(LeaderChange::topic_partition).collect();
             all_succeeded(elections::run(user.admin(), Election::Preferred, partitions).await)?;

@@ -24,7 +24,7 @@ pub struct Plan {
 pub enum Method {
     /// Restart each node as Ottla, on its own log directories.
     Takeover,
-    /// Copy the data to a new cluster with MirrorMaker 2.
+    /// Copy the data to a new cluster with `ottla mirror`.
     Mirror,
 }
 
@@ -80,8 +80,8 @@ impl Plan {
     pub(super) fn mirror() -> Self {
         let steps = [
             "Start a new Ottla cluster, and create its users and ACLs.",
-            "Copy the topics, the committed offsets and _schemas with MirrorMaker 2 and its IdentityReplicationPolicy.",
-            "Stop the producers, and then the consumers. Wait until the offsets are copied, and stop MirrorMaker 2.",
+            "Copy the topics, the committed offsets and the schemas with `ottla mirror run`. All keep their numbers.",
+            "Stop the applications, and run `ottla mirror promote`.",
             "Start the consumers and the producers on the new cluster.",
         ];
         Self { method: Method::Mirror, nodes: Vec::new(), steps: steps.map(String::from).into() }

@@ -56,7 +56,7 @@ impl Layout {
     ) -> Result<Self, Error> {
         // In the other order, a move that ends between the two calls would look like a larger replication factor.
         let (running, balancer) = read_moves(forwarder).await?;
-        let metadata = admin.metadata().await?;
+        let metadata = admin.metadata_with_hidden_topics().await?;
         let mut layout = Self::new(&metadata, &running, balancer, partitions.as_deref());
         layout.add_details(admin, partitions.as_deref()).await;
         Ok(layout)

@@ -41,7 +41,8 @@ impl Progress {
     /// # Errors
     /// Fails if the controller does not respond in time.
     pub async fn read(admin: &Admin, moves: &[Move]) -> Result<Self> {
-        let (running, metadata) = try_join(admin.list_partition_reassignments(), admin.metadata()).await?;
+        let (running, metadata) =
+            try_join(admin.list_partition_reassignments(), admin.metadata_with_hidden_topics()).await?;
         let partitions: Vec<_> =
             moves.iter().map(Move::topic_partition).filter(|it| running.contains_key(it)).collect();
 

@@ -8,8 +8,9 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_cli::Progress;
 use ottla_client::{ErrorCode, Offset, PartitionId};
 use ottla_operations::text::plural;
+use ottla_protocol::extension::hidden::Chunk;
 use ottla_restore::PartitionPlan;
-use ottla_restore::topic::{Chunk, Group, GroupOffsets, TopicRestore};
+use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
 
 use super::report::{print_skipped, size_bytes};
 use super::target::HiddenTopic;

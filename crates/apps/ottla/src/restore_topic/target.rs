@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 use ottla_client::admin::{ConfigResource, OffsetSpec, Results, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, Offset, PartitionId, Result, Target, TopicPartition};
 use ottla_engine::config::topic::restore::RESTORE_ID;
+use ottla_protocol::extension::hidden::{Chunk, append_request, commit_request};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
+use ottla_protocol::messages::MetadataRequest;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
-use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use ottla_protocol::messages::{MetadataRequest, OffsetCommitRequest};
-use ottla_restore::topic::{Chunk, GroupOffsets};
+use ottla_restore::topic::GroupOffsets;
 
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
 pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
@@ -43,7 +43,7 @@ impl<'a> HiddenTopic<'a> {
 
     /// Returns once the batches are committed. `leader` caches the partition's leader between calls.
     pub(super) async fn append(&self, partition: PartitionId, chunk: Chunk, leader: &mut Option<Target>) -> Result<()> {
-        let request = chunk.to_request(LogId { topic_id: self.id, partition }, REQUEST_TIMEOUT_MS);
+        let request = append_request([(LogId { topic_id: self.id, partition }, &chunk)], REQUEST_TIMEOUT_MS);
         let send = async || {
             let target = match leader.take() {
                 Some(target) => target,
@@ -71,18 +71,10 @@ impl<'a> HiddenTopic<'a> {
         retry(self.admin, delete).await.map(drop)
     }
 
-    /// Commits a group's offsets. They have no leader epoch, because the new topic has its own epochs.
+    /// Commits a group's offsets.
     pub(super) async fn commit(&self, group: &str, offsets: &GroupOffsets) -> Result<()> {
-        let partitions = offsets.iter().map(|(partition, commit)| OffsetCommitRequestPartition {
-            partition_index: partition.get(),
-            committed_offset: commit.offset.get(),
-            committed_metadata: Some(commit.metadata.clone()),
-            ..Default::default()
-        });
-
-        let topic =
-            OffsetCommitRequestTopic { topic_id: self.id, partitions: partitions.collect(), ..Default::default() };
-        let request = OffsetCommitRequest { group_id: group.into(), topics: vec![topic], ..Default::default() };
+        let commits = offsets.iter().map(|(partition, commit)| (self.id, *partition, commit.offset, &*commit.metadata));
+        let request = commit_request(group, commits);
         let send = async || {
             let coordinator = only(self.admin.find_group_coordinators([group.to_owned()]).await)?;
             let response = self.admin.call(Target::Broker(coordinator), request.clone()).await?;

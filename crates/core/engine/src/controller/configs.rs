@@ -224,6 +224,7 @@ impl Controller {
             if let Some(internal) = InternalTopic::by_name(&resource.name, &self.config) {
                 internal.check_configs(current, &result, &self.layers())?;
             }
+            super::restored_topics::check_generation(current, &result)?;
             self.apply_restore_change(&resource.name, &mut result)?;
         }
 

@@ -11,7 +11,7 @@ use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use super::Controller;
 use crate::api::ApiError;
 use crate::config::ConfigMap;
-use crate::config::topic::restore::{RESTORE_ID, RESTORE_ID_PREFIX};
+use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID, RESTORE_ID_PREFIX};
 use crate::metadata::InternalTopic;
 
 /// Leaves room for the elections and restores that follow.
@@ -32,12 +32,21 @@ pub(super) fn first_leader_epoch(topic: &CreatableTopic, overrides: &ConfigMap) 
     }
 }
 
+/// Rejects a change that lowers or removes a mirror's generation. A late request would let a fenced process write again.
+pub(super) fn check_generation(current: &ConfigMap, new: &ConfigMap) -> Result<(), ApiError> {
+    let generation = |overrides: &ConfigMap| overrides.get(MIRROR_GENERATION)?.trim().parse::<i64>().ok();
+    if generation(new) < generation(current) {
+        return Err(ApiError::new(ErrorCode::InvalidConfig, format!("{MIRROR_GENERATION} can only increase.")));
+    }
+    Ok(())
+}
+
 impl Controller {
     /// Checks the restore id of a new topic, if it has one.
     pub(super) fn check_new_restore(&self, topic: &str, overrides: &ConfigMap) -> Result<(), ApiError> {
         let Some(id) = overrides.get(RESTORE_ID) else { return Ok(()) };
         if !id.starts_with(RESTORE_ID_PREFIX) {
-            let message = format!("Only `ottla restore --topic` sets {RESTORE_ID}. Create the topic without it.");
+            let message = format!("Only a restore or a mirror sets {RESTORE_ID}. Create the topic without it.");
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
 
@@ -60,8 +69,8 @@ impl Controller {
         let topic_id = self.image.topics.by_name(topic).map(|topic| topic.id.to_string());
         if new != topic_id.as_deref() {
             let message = format!(
-                "Only the restore that has created topic {topic} changes {RESTORE_ID}. If it was interrupted, run \
-                 `ottla restore --topic` again, or delete the topic."
+                "Only the restore or the mirror that has created topic {topic} changes {RESTORE_ID}. If it was \
+                 interrupted, run its command again, or delete the topic."
             );
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }

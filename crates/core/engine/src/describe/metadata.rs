@@ -4,6 +4,7 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_protocol::messages::metadata_response::{
@@ -68,7 +69,8 @@ pub(crate) fn handle(view: View<'_>, request: &MetadataRequest) -> MetadataRespo
         if request.include_topic_authorized_operations { ALL_TOPIC_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };
     let topics = match RequestedTopics::of(request, version) {
         RequestedTopics::All => {
-            let viewer = Viewer::of(view.request);
+            let includes_hidden = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == HIDDEN_TOPICS_TAG);
+            let viewer = if includes_hidden { Viewer::Broker } else { Viewer::of(view.request) };
             let visible = view.image.topics.iter().filter(|topic| viewer.sees(view.image, &topic.name));
             visible.map(|topic| describe_topic(view, topic, operations)).collect()
         }

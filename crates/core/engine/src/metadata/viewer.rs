@@ -1,4 +1,6 @@
-//! Hides a topic from clients while it is being restored (ADR 0028).
+//! Hides a topic from clients while it is being restored (ADR 0028) or mirrored (ADR 0042).
+
+use ottla_protocol::extension::mirror::MirrorId;
 
 use super::Image;
 use crate::config::topic::restore::RESTORE_ID_PREFIX;
@@ -11,27 +13,40 @@ pub enum Viewer<'a> {
     Client,
     /// Sees only the unfinished topics with this `ottla.restore.id`, so a late request cannot change a published one.
     Restore(&'a str),
-    /// Replication, which sees all topics.
+    /// Sees only the hidden topics of this mirror, and none once another process has fenced its generation.
+    Mirror(MirrorId<'a>),
+    /// Replication and the tools that place replicas, which see all topics.
     Broker,
 }
 
 impl<'a> Viewer<'a> {
     /// Identifies a client by its client id.
     pub(crate) fn of(request: &'a Request) -> Self {
-        match request.client_id.as_deref() {
-            Some(id) if id.starts_with(RESTORE_ID_PREFIX) => Self::Restore(id),
+        Self::with_client_id(request.client_id.as_deref())
+    }
+
+    pub(crate) fn with_client_id(client_id: Option<&'a str>) -> Self {
+        match client_id {
+            Some(id) if id.starts_with(RESTORE_ID_PREFIX) => {
+                MirrorId::parse(id).map_or(Self::Restore(id), Self::Mirror)
+            }
             Some(_) | None => Self::Client,
         }
     }
 
+    /// Returns whether the sender fills hidden topics.
     pub(crate) const fn is_restore(self) -> bool {
-        matches!(self, Self::Restore(_))
+        matches!(self, Self::Restore(_) | Self::Mirror(_))
     }
 
     pub(crate) fn sees(self, image: &Image, topic: &str) -> bool {
         match self {
             Self::Client => image.configs.restore_id(topic).is_none(),
             Self::Restore(id) => image.configs.restore_id(topic) == Some(id),
+            Self::Mirror(id) => {
+                let is_own = image.configs.restore_id(topic).and_then(MirrorId::parse) == Some(MirrorId::new(id.name));
+                is_own && (id.generation.is_none() || id.generation == image.configs.mirror_generation(id))
+            }
             Self::Broker => true,
         }
     }

@@ -1,7 +1,12 @@
 //! The health of a node and of its cluster, for probes and metrics.
 
+use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::log::LogId;
 use ottla_protocol::memory::StateKind;
 
 use super::Node;
@@ -55,7 +60,7 @@ impl Node {
 
         let recovering = self.raft.is_recovering().then_some(NodeProblem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(NodeProblem::MetadataDamaged);
-        let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
+        let restores = self.hidden_topic_problems();
         let budgets = self.budgets().filter_map(|report| report.into_problem(&self.budgets.pool));
         let quorum = no_controller.into_iter().chain(leaderless).chain(recovering).chain(damaged);
         quorum.chain(self.broker.problems(&self.config)).chain(restores).chain(budgets)
@@ -77,6 +82,39 @@ impl Node {
         for (kind, bytes) in self.broker.state_bytes() {
             pool.set(kind, bytes);
         }
+    }
+
+    /// Lists each unfinished restore, and each mirror once for all of its topics.
+    fn hidden_topic_problems(&self) -> Vec<NodeProblem> {
+        let configs = &self.image().configs;
+        let mut problems = Vec::new();
+        let mut copies = OrdMap::<&str, Vec<&str>>::new();
+        let mut mirrors = Vec::new();
+        for (topic, id) in configs.hidden_topics() {
+            match MirrorId::parse(id) {
+                Some(mirror) if MirrorId::of_state_topic(topic) == Some(mirror) => mirrors.push((mirror.name, topic)),
+                Some(mirror) => copies.entry(mirror.name).or_default().push(topic),
+                None => problems.extend(self.unfinished_restore(topic)),
+            }
+        }
+
+        for (name, state_topic) in mirrors {
+            let has_copies = copies.remove(name).is_some();
+            problems.extend(self.unfinished_mirror(state_topic, has_copies));
+        }
+
+        // Without the state of its mirror, a copy can only be deleted.
+        problems.extend(copies.into_values().flatten().filter_map(|topic| self.unfinished_restore(topic)));
+        problems
+    }
+
+    /// A mirror without hidden copies has been promoted, unless it reports that it is still running.
+    fn unfinished_mirror(&self, state_topic: &str, has_copies: bool) -> Option<NodeProblem> {
+        let log = LogId { topic_id: self.image().topics.by_name(state_topic)?.id, partition: PartitionId::new(0) };
+        let status = self.broker.mirror_status(log, self.last_step)?;
+
+        let is_running = !status.is_stopped && status.report.as_ref().is_some_and(|report| !report.is_promoted);
+        (has_copies || is_running).then_some(NodeProblem::Mirror(status))
     }
 
     /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.
@@ -117,6 +155,6 @@ impl Node {
     /// Summarizes all of this node's replicas at once.
     #[cfg(test)]
     pub(crate) fn replication(&self) -> super::ReplicationReport {
-        super::ReplicationReport::of(&self.replicas(None).collect::<alloc::vec::Vec<_>>())
+        super::ReplicationReport::of(&self.replicas(None).collect::<Vec<_>>())
     }
 }

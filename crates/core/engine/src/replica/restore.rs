@@ -1,26 +1,31 @@
 //! The leader's append of batches from a backup, which keep their offsets (ADR 0028).
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogWrite, PendingBatch};
 use ottla_protocol::records::batches;
 
 use super::Replica;
 use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};
+use super::state::leadership::MirrorContact;
 use super::state::tail::InFlight;
 use crate::interface::effect::{Effect, Effects};
-use crate::primitives::time::Now;
+use crate::primitives::time::{Mono, Now};
 
 /// No real log gets this far. The limit keeps all later arithmetic on offsets from overflowing.
 const MAX_END_OFFSET: Offset = Offset::new(1 << 62);
 
 impl Replica {
     /// Appends those of the batches that the log lacks. The waiter completes once all of them are committed.
+    /// Without any batch, it waits for the whole log, and receives the end offset. That tells a new writer where to
+    /// continue, which the high watermark does not.
     ///
     /// `previous_end` is the end offset of the batch before them. It distinguishes a gap that compaction has left from
     /// records that this log has lost.
@@ -43,6 +48,7 @@ impl Replica {
             return Err(AppendError { code: ErrorCode::OffsetOutOfRange, detail: Some(detail.into()) });
         }
 
+        let previous_end = if bytes.is_empty() { self.next_offset() } else { previous_end };
         let (batches, end) = self
             .missing_batches(bytes, previous_end)
             .map_err(|reason| AppendError { code: ErrorCode::InvalidRecord, detail: Some(reason.into()) })?;
@@ -65,6 +71,20 @@ impl Replica {
 
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
         Ok(())
+    }
+
+    /// Remembers what a mirror has reported with a write to its state, for as long as this replica leads.
+    pub(crate) fn on_mirror_report(&mut self, report: MirrorReport, now: Mono) {
+        if let Some(leadership) = self.role.leadership_mut() {
+            leadership.mirror = MirrorContact { at: now, report: Some(Box::new(report)) };
+        }
+    }
+
+    /// Returns the status of the mirror whose state this log holds, or `None` if this replica does not lead.
+    pub(crate) fn mirror_status(&self, now: Mono) -> Option<MirrorStatus> {
+        let MirrorContact { at, report } = &self.role.leadership()?.mirror;
+        let is_stopped = now.since_us(*at) / 1000 >= MAX_SILENCE_MS;
+        Some(MirrorStatus { state: self.name.clone(), report: report.as_deref().cloned(), is_stopped })
     }
 
     /// Verifies the batches. Returns those beyond the end of the log, and the end offset of the last batch.

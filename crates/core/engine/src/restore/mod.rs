@@ -23,7 +23,7 @@ use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
 pub use self::issued::IssuedIds;
 pub use self::share_groups::ShareGroups;
-use crate::config::topic::restore::RESTORE_ID;
+use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults};
 use crate::metadata::{ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, topic_config};
 use crate::primitives::snapshot_id::SnapshotId;
@@ -252,7 +252,8 @@ impl Source {
 /// Returns whether a dynamic config means the same in the new cluster.
 fn is_restored(config: &ConfigRecord) -> bool {
     // Without its restore id, a partial topic would be published as if it were complete.
-    if config.name == RESTORE_ID {
+    // A mirror's generation must not go back, because its process may still be running.
+    if config.name == RESTORE_ID || config.name == MIRROR_GENERATION {
         return true;
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_protocol::extension::mirror::MirrorStatus;
 use ottla_protocol::extension::problem::{
     BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
@@ -15,6 +16,7 @@ use crate::findings::backup::{
 };
 use crate::findings::disks::{FullDisks, StrayLogs};
 use crate::findings::limits::{ConnectionLimits, ExpiringCertificates, MemoryBudgets};
+use crate::findings::mirrors::{FailingMirrors, Mirror, RunningMirrors, StoppedMirrors};
 use crate::findings::names::Replica;
 use crate::findings::nodes::UnknownProblems;
 use crate::findings::quorum::{DamagedMetadata, RecoveringVoters};
@@ -100,6 +102,7 @@ impl<'a> Reports<'a> {
             }
 
             NodeProblem::RestoreUnfinished(name) => Problem::new(UnfinishedRestores { topic: name.topic }),
+            NodeProblem::Mirror(status) => judge_mirror(status)?,
             NodeProblem::Tiering(failed) => Problem::new(TieringFailing {
                 replica: replica(node, &failed),
                 reason: failed.reason,
@@ -184,4 +187,18 @@ fn replica(node: NodeId, problem: &ReplicaProblem) -> Replica {
 
 fn partition(name: &PartitionName) -> TopicPartition {
     TopicPartition { topic: Arc::clone(&name.topic), partition: name.partition }
+}
+
+/// Returns `None` while a new leader of the mirror's state waits for its first report.
+fn judge_mirror(status: MirrorStatus) -> Option<Problem> {
+    let mirror = Mirror { name: status.name().to_owned(), state_topic: status.state.topic };
+    if status.is_stopped {
+        return Some(Problem::new(StoppedMirrors { mirror }));
+    }
+
+    let report = status.report?;
+    Some(match report.first_problem {
+        Some(first_problem) => Problem::new(FailingMirrors { mirror, first_problem, problems: report.problems }),
+        None => Problem::new(RunningMirrors { mirror, topics: report.topics, lag_offsets: report.lag_offsets }),
+    })
 }

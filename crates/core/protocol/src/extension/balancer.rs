@@ -35,9 +35,7 @@ pub struct BalancerStatus {
     pub throttle_bytes_per_second: u64,
     /// `ottla.balancer.excluded.topics`.
     pub excluded_topics: Vec<String>,
-    /// The topics that a restore is writing.
-    #[serde(default)]
-    pub restoring_topics: Vec<String>,
+
     /// The registered brokers that are not up, with their conditions.
     #[serde(default)]
     pub conditions: Vec<(i32, BrokerCondition)>,

@@ -7,6 +7,8 @@ pub mod access;
 pub mod balancer;
 pub mod clients;
 pub mod event;
+pub mod hidden;
+pub mod mirror;
 pub mod problem;
 pub mod quorum;
 pub mod rebalance;

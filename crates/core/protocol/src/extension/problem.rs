@@ -6,6 +6,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::mirror::MirrorStatus;
 use super::quorum::MemberStatus;
 use crate::ids::{NodeId, Offset, PartitionName, Timestamp};
 
@@ -46,6 +47,8 @@ pub enum NodeProblem {
     LogUncleanable(PartitionName),
     /// The node leads this first partition of a topic that is hidden until its restore is complete (ADR 0028).
     RestoreUnfinished(PartitionName),
+    /// The node leads the state of a mirror that has not been promoted (ADR 0042).
+    Mirror(MirrorStatus),
     /// A share group's dead letters cannot be written, so its window in this partition cannot advance.
     DeadLettersFailing(ShareProblem),
     /// Members of a share group fetch from a partition for which the share coordinator has no state.
@@ -244,6 +247,7 @@ impl NodeProblem {
             | Self::Tiering(replica) => Some(&replica.name),
             Self::Damage(damage) => Some(&damage.name),
             Self::LogUncleanable(name) | Self::RestoreUnfinished(name) => Some(name),
+            Self::Mirror(mirror) => Some(&mirror.state),
             Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => Some(&share.name),
             Self::MemoryBudget(budget) => budget.top_partition.as_ref(),
             Self::NoController
@@ -295,6 +299,9 @@ impl NodeProblem {
                 share.awaited = None;
             }
             Self::Damage(damage) => damage.log_dir = None,
+            Self::Mirror(MirrorStatus { report: Some(report), .. }) if report.first_problem.is_some() => {
+                report.first_problem = Some(HIDDEN.into());
+            }
             _ => {}
         }
     }

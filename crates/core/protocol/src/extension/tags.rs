@@ -98,8 +98,12 @@ tags! {
     MIN_REMAINING_ISR_TAG = 20_301 in assign_replicas_to_dirs_request::PartitionData;
     /// From a topic restore: the first leader epoch of the partitions, as an `int32` (ADR 0028).
     FIRST_EPOCH_TAG = 20_400 in create_topics_request::CreatableTopic;
-    /// From a topic restore: the end offset of the previous batch, or 0, as an `int64` (ADR 0028).
+    /// From a topic restore or a mirror: the end offset of the previous batch, or 0, as an `int64` (ADR 0028).
     PREVIOUS_END_TAG = 20_400 in produce_request::PartitionProduceData;
+    /// From a mirror that writes its state: the JSON of a `MirrorReport` (ADR 0042).
+    MIRROR_REPORT_TAG = 20_400 in ProduceRequest;
+    /// Empty. A request for all topics then includes those that a restore or a mirror hides (ADR 0042).
+    HIDDEN_TOPICS_TAG = 20_400 in MetadataRequest;
 
     /// In `__consumer_offsets`: the topics that the committer also consumes, but in which the group has no offset, as
     /// names with commas between them (ADR 0012).

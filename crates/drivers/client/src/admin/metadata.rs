@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
@@ -16,6 +18,8 @@ use crate::{Error, Result};
 
 /// The first Metadata version that can opt out of topic auto-creation.
 const FIRST_VERSION_WITHOUT_AUTO_CREATION: i16 = 4;
+/// The first Metadata version with tagged fields.
+const FIRST_VERSION_WITH_TAGS: i16 = 9;
 /// How long a call that has changed a topic waits for the brokers to apply the change.
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
 
@@ -85,6 +89,27 @@ impl Admin {
     pub async fn metadata(&self) -> Result<Metadata> {
         let operation = self.operation("fetching the metadata");
         operation.retry(|_| async move { metadata(operation.request_metadata(Target::Any, None).await?) }).await
+    }
+
+    /// Like [`Self::metadata`], but also returns the topics that a restore or a mirror hides from clients. Their replicas
+    /// need brokers like any others.
+    ///
+    /// # Errors
+    /// Fails if no broker responds in time.
+    pub async fn metadata_with_hidden_topics(&self) -> Result<Metadata> {
+        let build = |version| {
+            let allow_auto_topic_creation = version < FIRST_VERSION_WITHOUT_AUTO_CREATION;
+            let mut request = MetadataRequest { topics: None, allow_auto_topic_creation, ..Default::default() };
+            if version >= FIRST_VERSION_WITH_TAGS {
+                request.unknown_tagged_fields.push(HIDDEN_TOPICS_TAG, Bytes::new());
+            }
+            request
+        };
+
+        let operation = self.operation("fetching the metadata");
+        operation
+            .retry(|_| async move { metadata(checked(operation.call_with(Target::Any, i16::MAX, build).await?)?) })
+            .await
     }
 
     /// Returns the brokers, without topics.
@@ -203,12 +228,15 @@ impl Operation<'_> {
             MetadataRequest { topics, allow_auto_topic_creation: is_old, ..Default::default() }
         };
 
-        let response = self.call_with(target, i16::MAX, build).await?;
-        Error::check(response.error_code, None)?;
-
-        // Treat an empty broker list as a retriable error. A broker that is still starting lists no brokers or topics.
-        if response.brokers.is_empty() { Err(ErrorCode::LeaderNotAvailable.into()) } else { Ok(response) }
+        checked(self.call_with(target, i16::MAX, build).await?)
     }
+}
+
+fn checked(response: MetadataResponse) -> Result<MetadataResponse> {
+    Error::check(response.error_code, None)?;
+
+    // Treat an empty broker list as a retriable error. A broker that is still starting lists no brokers or topics.
+    if response.brokers.is_empty() { Err(ErrorCode::LeaderNotAvailable.into()) } else { Ok(response) }
 }
 
 pub(super) fn node_ids(ids: Vec<i32>) -> Vec<NodeId> {

@@ -34,7 +34,6 @@ mod partitions;
 mod probe;
 mod quotas;
 mod reports;
-mod request;
 mod routing;
 mod share_offsets;
 mod topics;
@@ -46,7 +45,9 @@ use std::time::Duration;
 
 pub use ottla_client_core::requests::ShareOffset;
 use ottla_client_core::{self as client_core, AdminConfig, Broker, Now, Target};
-pub use ottla_client_core::{GroupDescription, GroupListing, GroupType, MemberDescription, Tasks, VersionedRequest};
+pub use ottla_client_core::{
+    GroupDescription, GroupListing, GroupType, MemberDescription, Request, Tasks, VersionedRequest,
+};
 use ottla_protocol::ErrorCode;
 pub use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
@@ -59,7 +60,7 @@ pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, Topi
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};
 pub use self::probe::Probe;
-pub use self::request::Request;
+
 pub use self::topics::{CreatedTopic, NewTopic};
 pub use self::transactions::{ProducerState, TransactionDescription, TransactionListing};
 pub use self::users::ScramUser;

@@ -4,50 +4,16 @@
 
 use std::ops::Range;
 
-use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::tags::PREVIOUS_END_TAG;
-use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId};
-use ottla_protocol::log::LogId;
-use ottla_protocol::messages::ProduceRequest;
-use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use ottla_protocol::extension::hidden::Chunk;
+use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::{
-    BatchBuilder, BatchError, BatchView, EndTxn, ProducerBatch, TransactionResult, batches, end_txn_batch, patch,
-    with_producer,
+    BatchError, BatchView, EndTxn, TransactionResult, batches, foreign_producer, marker_at, padding, push_foreign_batch,
 };
 use ottla_storage::remote::Loss;
 
-use super::marker::transaction_result;
-
 /// The maximum size of a chunk with several batches.
 const CHUNK_BYTES: usize = 1 << 20;
-/// Moves a producer id beyond those that a cluster issues. The producer may still be running, and the leader would
-/// otherwise reject its new batches as out of order, or drop them as duplicates of restored ones.
-const RESTORED_PRODUCER: i64 = 1 << 62;
-
-/// The batches of one append.
-#[derive(Debug)]
-pub struct Chunk {
-    /// From the end of the previous chunk, or 0, to the end of the last batch.
-    pub offsets: Range<Offset>,
-    /// Whole batches, with their offsets.
-    pub batches: Bytes,
-}
-
-impl Chunk {
-    /// Returns the request that appends the chunk to a hidden topic. It needs version 13, and the restore's client id.
-    #[must_use]
-    pub fn to_request(&self, log: LogId, timeout_ms: i32) -> ProduceRequest {
-        let records = Some(self.batches.clone().into());
-        let mut data = PartitionProduceData { index: log.partition.get(), records, ..Default::default() };
-        let previous_end = Bytes::copy_from_slice(&self.offsets.start.get().to_be_bytes());
-        data.unknown_tagged_fields.push(PREVIOUS_END_TAG, previous_end);
-
-        let topic = TopicProduceData { topic_id: log.topic_id, partition_data: vec![data], ..Default::default() };
-        ProduceRequest { acks: -1, timeout_ms, topic_data: vec![topic], ..Default::default() }
-    }
-}
-
 /// Converts one partition. Its first batch is a chunk of its own, so that the caller can set the log start offset
 /// before the first segment is closed and tiered.
 #[derive(Debug, Default)]
@@ -69,7 +35,7 @@ impl Chunker {
     pub(super) fn new(losses: &[Loss], committed: impl IntoIterator<Item = ProducerId>) -> Self {
         Self {
             losses: losses.iter().map(|loss| loss.offsets.start).collect(),
-            committed: committed.into_iter().map(restored_id).collect(),
+            committed: committed.into_iter().map(foreign_producer).collect(),
             ..Self::default()
         }
     }
@@ -81,8 +47,6 @@ impl Chunker {
     pub fn push(&mut self, bytes: &[u8]) -> Result<Vec<Chunk>, BatchError> {
         for batch in batches(bytes) {
             let batch = batch?;
-            // A new checksum must not hide damage.
-            batch.check_crc()?;
 
             // An abort marker may be among the lost records, and the producer's next commit must not replace it.
             let gap = self.offsets.end..batch.header().base_offset;
@@ -90,14 +54,10 @@ impl Chunker {
                 self.abort_open_transactions();
             }
 
-            let end = batch.header().next_offset();
-            if let Some(mut producer) = batch.header().producer() {
-                producer.id = restored_id(producer.id);
-                self.track_transaction(&batch, producer);
-                self.add(&with_producer(batch.bytes(), producer)?, end);
-            } else {
-                self.add(batch.bytes(), end);
-            }
+            self.make_room(batch.bytes().len());
+            push_foreign_batch(&batch, &mut self.buffer)?;
+            self.offsets.end = batch.header().next_offset();
+            self.track_transaction(&batch);
         }
 
         Ok(std::mem::take(&mut self.complete))
@@ -114,7 +74,7 @@ impl Chunker {
     pub fn finish(mut self, end: Offset) -> Vec<Chunk> {
         // The last records may have been deleted, but their offsets must not be used again.
         if self.offsets.end < end {
-            self.add(&BatchBuilder::new().base_offset(Offset::new(end.get() - 1)).build(), end);
+            self.add(&padding(end), end);
         }
 
         for producer in std::mem::take(&mut self.committed) {
@@ -135,14 +95,15 @@ impl Chunker {
     }
 
     fn add_marker(&mut self, marker: &EndTxn, result: TransactionResult) {
-        let mut batch = end_txn_batch(marker, result).to_vec();
-        patch(&mut batch, self.offsets.end, LeaderEpoch::new(0)).expect("a marker has a header");
-        self.add(&batch, self.offsets.end.next());
+        self.add(&marker_at(self.offsets.end, marker, result), self.offsets.end.next());
     }
 
-    fn track_transaction(&mut self, batch: &BatchView<'_>, producer: ProducerBatch) {
+    fn track_transaction(&mut self, batch: &BatchView<'_>) {
         let header = batch.header();
-        if transaction_result(batch).is_some() {
+        let Some(mut producer) = header.producer() else { return };
+        producer.id = foreign_producer(producer.id);
+
+        if batch.transaction_result().is_some() {
             self.open.remove(&producer.id);
         } else if header.attributes.is_transactional() && !header.attributes.is_control() {
             let marker = EndTxn {
@@ -156,11 +117,15 @@ impl Chunker {
     }
 
     fn add(&mut self, batch: &[u8], end: Offset) {
-        if self.offsets.start == Offset::ZERO || self.buffer.len() + batch.len() > CHUNK_BYTES {
-            self.close_chunk();
-        }
+        self.make_room(batch.len());
         self.buffer.extend_from_slice(batch);
         self.offsets.end = end;
+    }
+
+    fn make_room(&mut self, size_bytes: usize) {
+        if self.offsets.start == Offset::ZERO || self.buffer.len() + size_bytes > CHUNK_BYTES {
+            self.close_chunk();
+        }
     }
 
     fn close_chunk(&mut self) {
@@ -172,13 +137,10 @@ impl Chunker {
     }
 }
 
-const fn restored_id(producer: ProducerId) -> ProducerId {
-    ProducerId::new(producer.get() | RESTORED_PRODUCER)
-}
-
 #[cfg(test)]
 mod tests {
     use ottla_protocol::ids::ProducerEpoch;
+    use ottla_protocol::records::{BatchBuilder, ProducerBatch};
 
     use super::*;
 
@@ -196,7 +158,7 @@ mod tests {
         let ranges = Vec::from_iter(chunks.iter().map(|it| it.offsets.start.get()..it.offsets.end.get()));
         assert_eq!(ranges, [0..11, 11..41]);
         let all = Vec::from_iter(chunks.iter().flat_map(|it| batches(&it.batches)).map(Result::unwrap));
-        let aborts = all.iter().filter(|it| transaction_result(it) == Some(TransactionResult::Abort));
+        let aborts = all.iter().filter(|it| it.transaction_result() == Some(TransactionResult::Abort));
         assert_eq!(Vec::from_iter(aborts.map(|it| it.header().base_offset.get())), [21, 40]);
         assert!(all.iter().all(|it| it.check_crc().is_ok() && it.header().producer_id != Some(producer.id)));
     }

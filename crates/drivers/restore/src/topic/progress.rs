@@ -8,8 +8,6 @@ use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches};
 use ottla_protocol::share_state::ShareStateRecord;
 
-use super::marker::transaction_result;
-
 type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// The position of a group in one partition.
@@ -67,7 +65,7 @@ impl<'a> Replay<'a> {
             let batch = batch?;
             let header = batch.header();
             if let Some(producer) = header.producer_id
-                && let Some(result) = transaction_result(&batch)
+                && let Some(result) = batch.transaction_result()
             {
                 let changes = self.pending.remove(&producer).unwrap_or_default();
                 if result == TransactionResult::Commit {

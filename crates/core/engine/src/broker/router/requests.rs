@@ -18,7 +18,7 @@ use crate::describe;
 use crate::describe::View;
 use crate::interface::event::Cause;
 use crate::interface::input::{ConnectionId, Request, RequestId};
-use crate::metadata::{Image, OFFSETS_TOPIC};
+use crate::metadata::{Image, OFFSETS_TOPIC, Viewer};
 use crate::partitions::query::{self, LogDirsRequest};
 use crate::replica::{Acks, Marker, MarkerSlot, Waiter};
 
@@ -101,7 +101,8 @@ impl Broker {
                 cx.respond(id, self.offset_for_leader_epoch(body, cx.image).into());
             }
             ReplicaBody::DescribeProducers(body) => {
-                cx.respond(id, query::describe_producers(body, &self.shared.replicas, cx.image).into());
+                let response = query::describe_producers(Viewer::of(request), body, &self.shared.replicas, cx.image);
+                cx.respond(id, response.into());
             }
             ReplicaBody::WriteTxnMarkers(body) => {
                 for (slot, target) in self.markers.begin(request, &body, cx) {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::iter;
 
 use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_protocol::extension::mirror::MirrorStatus;
 use ottla_protocol::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
 use ottla_protocol::log::LogId;
 use ottla_protocol::memory::StateKind;
@@ -128,6 +129,11 @@ impl Broker {
             .chain(self.shares.problems(MAX_PER_KIND))
             .chain(self.remote.problems())
             .chain(tiering.map(NodeProblem::Tiering))
+    }
+
+    /// Returns the status of the mirror whose state is in `log`, if this broker leads that log.
+    pub(crate) fn mirror_status(&self, log: LogId, now: Mono) -> Option<MirrorStatus> {
+        self.shared.replicas.get(log)?.mirror_status(now)
     }
 
     pub(crate) fn remote_status(&self) -> RemoteStatus {

@@ -39,7 +39,7 @@ impl Controller {
             max_disk_percent: self.settings.max_disk_percent,
             throttle_bytes_per_second: self.settings.throttle_bytes_per_second,
             excluded_topics: self.settings.excluded_topics.clone(),
-            restoring_topics: self.image.configs.restoring_topics().map(Into::into).collect(),
+
             conditions: Vec::new(),
             unconfirmed: Vec::new(),
             gone: Vec::new(),

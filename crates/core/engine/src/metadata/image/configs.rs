@@ -3,9 +3,10 @@
 use alloc::string::{String, ToString as _};
 
 use ottla_collections::OrdMap;
+use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::NodeId;
 
-use crate::config::topic::restore::RESTORE_ID;
+use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use crate::config::{ConfigMap, Scope};
 
 /// The memory of a resource that has overrides, in a controller's images and while it writes a snapshot.
@@ -142,9 +143,14 @@ impl Configs {
         self.restore_ids.get(topic).map(String::as_str)
     }
 
-    /// Iterates over the names of the topics that are being restored.
-    pub(crate) fn restoring_topics(&self) -> impl Iterator<Item = &str> {
-        self.restore_ids.keys().map(String::as_str)
+    /// Iterates over the topics that are being restored or mirrored, each with its restore id.
+    pub(crate) fn hidden_topics(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.restore_ids.iter().map(|(topic, id)| (topic.as_str(), id.as_str()))
+    }
+
+    /// Returns the generation of the process that may write to a mirror's topics.
+    pub(crate) fn mirror_generation(&self, mirror: MirrorId<'_>) -> Option<i64> {
+        self.get(&ConfigResource::topic(&mirror.state_topic())).get(MIRROR_GENERATION)?.trim().parse().ok()
     }
 
     /// Returns the estimated memory of all overrides, in bytes.

@@ -15,7 +15,7 @@ use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::interface::event::Isolation;
 use crate::interface::input::RequestId;
-use crate::metadata::{Image, Viewer, locate_for};
+use crate::metadata::{Image, locate_for};
 use crate::primitives::time::Mono;
 use crate::replica::{FollowerPosition, Replica, Replicas};
 
@@ -139,8 +139,7 @@ impl FetchRequester {
 
     /// Validates the request for one partition and returns the partition's current offsets.
     pub(super) fn look_up(&self, request: &PartitionRequest, view: View<'_>) -> Result<PartitionLookup, ErrorCode> {
-        let viewer = if self.follower.is_some() || self.is_repair { Viewer::Broker } else { Viewer::Client };
-        let log = locate_for(viewer, view.image, request.topic.to_ref(), request.partition)?;
+        let log = locate_for(self.viewer(), view.image, request.topic.to_ref(), request.partition)?;
         let replica = self
             .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if code == ErrorCode::KafkaStorageError { self.storage_error() } else { code })?;

@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::interface::event::Isolation;
 use crate::interface::input::{ConnectionId, Origin, Request};
 use crate::interface::peer::is_repair;
+use crate::metadata::Viewer;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The first version that lets consumers read from a follower (KIP-392).
@@ -38,15 +39,18 @@ pub(super) struct FetchRequester {
     pub(super) is_repair: bool,
     /// The consumer's `client.rack`; empty if it is not set.
     pub(super) rack: String,
+    /// The client id, if it is that of a restore or a mirror.
+    pub(super) restore_id: Option<String>,
 }
 
 impl PartialEq for FetchRequester {
     /// Compares two requesters without regard to their connections, because a session can continue on a new connection.
     fn eq(&self, other: &Self) -> bool {
-        let Self { origin, version, isolation, follower, is_impostor, is_repair, rack } = self;
+        let Self { origin, version, isolation, follower, is_impostor, is_repair, rack, restore_id } = self;
         (&origin.principal, origin.address) == (&other.origin.principal, other.origin.address)
             && (*version, *isolation, *follower, *is_impostor, *is_repair, rack)
                 == (other.version, other.isolation, other.follower, other.is_impostor, other.is_repair, &other.rack)
+            && *restore_id == other.restore_id
     }
 }
 
@@ -73,7 +77,15 @@ impl FetchRequester {
             is_impostor,
             is_repair,
             rack: core::mem::take(&mut body.rack_id),
+            restore_id: request.client_id.as_deref().filter(|_| Viewer::of(request).is_restore()).map(String::from),
         }
+    }
+
+    pub(super) fn viewer(&self) -> Viewer<'_> {
+        if self.follower.is_some() || self.is_repair {
+            return Viewer::Broker;
+        }
+        Viewer::with_client_id(self.restore_id.as_deref())
     }
 
     /// Marks the partitions that the requester may not read.

@@ -42,6 +42,7 @@ fn consumer() -> FetchRequester {
         follower: None,
         is_impostor: false,
         is_repair: false,
+        restore_id: None,
         rack: "".into(),
     }
 }

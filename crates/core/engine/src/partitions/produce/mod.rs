@@ -116,6 +116,7 @@ impl Produces {
         replicas: &mut Replicas,
         cx: &mut Context<'_>,
     ) {
+        let report = restore::mirror_report(&body);
         let Admission { mut pending, jobs } = validate::admit(request, body, replicas, cx);
         if jobs.is_empty() {
             pending.finish(request.id, cx);
@@ -123,7 +124,7 @@ impl Produces {
         }
 
         if Viewer::of(request).is_restore() {
-            return self.append_restored(Admission { pending, jobs }, replicas, cx);
+            return self.append_restored(Admission { pending, jobs }, report, replicas, cx);
         }
 
         let ticket = cx.tickets.next();

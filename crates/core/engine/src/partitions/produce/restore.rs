@@ -1,4 +1,4 @@
-//! The Produce requests of a topic restore (ADR 0028).
+//! The Produce requests of a topic restore (ADR 0028), or of a mirror (ADR 0042).
 //!
 //! Their batches were validated when they were first produced, and need not meet the topic's current rules. They carry
 //! their offsets, so they need not wait for the connection's earlier requests either.
@@ -6,19 +6,42 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::mirror::MirrorReport;
+use ottla_protocol::extension::tags::MIRROR_REPORT_TAG;
+use ottla_protocol::messages::ProduceRequest;
+
 use super::validate::Admission;
 use super::{Produces, Slot, Stage};
 use crate::context::{Context, Timer};
 use crate::replica::{Completion, ProduceSlot, Replicas, Waiter};
 
+/// A mirror sends far less. The limit bounds what a leader parses and keeps.
+const MAX_REPORT_BYTES: usize = 4096;
+
+/// Returns the report that a mirror has attached to a write of its state.
+pub(super) fn mirror_report(request: &ProduceRequest) -> Option<MirrorReport> {
+    let (_, json) = request.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MIRROR_REPORT_TAG)?;
+    if json.len() > MAX_REPORT_BYTES { None } else { MirrorReport::decode(json) }
+}
+
 impl Produces {
     /// Appends the admitted partitions of a request, of which there must be at least one.
-    pub(super) fn append_restored(&mut self, admission: Admission, replicas: &mut Replicas, cx: &mut Context<'_>) {
+    pub(super) fn append_restored(
+        &mut self,
+        admission: Admission,
+        mut report: Option<MirrorReport>,
+        replicas: &mut Replicas,
+        cx: &mut Context<'_>,
+    ) {
         let Admission { mut pending, jobs } = admission;
         let mut done = Vec::new();
         for (slot, job) in core::mem::take(&mut pending.jobs).into_iter().zip(jobs) {
             let Slot { log, expected_offset, .. } = pending.slots[slot];
             let replica = log.and_then(|log| replicas.get_mut(log)).expect("admission has found the replica");
+
+            if let Some(report) = report.take() {
+                replica.on_mirror_report(report, cx.now.mono);
+            }
 
             let previous_end = expected_offset.expect("admission requires the offset from a restore");
             let waiter = Waiter::Produce(ProduceSlot { request: pending.id, slot });

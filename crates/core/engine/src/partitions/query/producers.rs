@@ -2,17 +2,17 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::ProducerState;
 use ottla_protocol::messages::describe_producers_response::{self as wire, PartitionResponse, TopicResponse};
 use ottla_protocol::messages::{DescribeProducersRequest, DescribeProducersResponse};
 
-use crate::metadata::{Image, TopicRef, locate};
-use crate::replica::{Replica, Replicas};
+use crate::metadata::{Image, TopicRef, Viewer, locate_for};
+use crate::replica::Replicas;
 
 /// Serves the request from memory. A follower responds too, so that an operator can compare the replicas.
 pub(crate) fn describe_producers(
+    viewer: Viewer<'_>,
     body: DescribeProducersRequest,
     replicas: &Replicas,
     image: &Image,
@@ -20,7 +20,8 @@ pub(crate) fn describe_producers(
     let topics = body.topics.into_iter().map(|topic| {
         let partitions = topic.partition_indexes.iter().map(|partition_index| {
             let response = PartitionResponse { partition_index: *partition_index, ..Default::default() };
-            match find(&topic.name, *partition_index, replicas, image) {
+            let log = locate_for(viewer, image, TopicRef::Name(&topic.name), *partition_index);
+            match log.and_then(|log| replicas.get_readable(log, None)) {
                 Err(code) => PartitionResponse { error_code: code.code(), ..response },
                 Ok(replica) => {
                     let mut active_producers = Vec::new();
@@ -34,10 +35,6 @@ pub(crate) fn describe_producers(
         TopicResponse { name: topic.name, partitions, ..Default::default() }
     });
     DescribeProducersResponse { topics: topics.collect(), ..Default::default() }
-}
-
-fn find<'a>(topic: &str, partition: i32, replicas: &'a Replicas, image: &Image) -> Result<&'a Replica, ErrorCode> {
-    replicas.get_readable(locate(image, TopicRef::Name(topic), partition)?, None)
 }
 
 fn describe(id: ProducerId, state: &ProducerState) -> wire::ProducerState {

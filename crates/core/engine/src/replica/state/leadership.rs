@@ -10,10 +10,12 @@
 //! Only the controller changes the ISR. While a proposal is in flight, the high watermark waits for the union of the
 //! committed and proposed ISR (Kafka's maximal ISR).
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::OrdMap;
+use ottla_protocol::extension::mirror::MirrorReport;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 
@@ -170,6 +172,15 @@ pub(crate) struct Leadership {
     proposed: Option<Vec<NodeId>>,
     /// Whether the leader has contact neither with an in-sync follower nor with the controller.
     pub(crate) is_isolated: bool,
+    pub(crate) mirror: MirrorContact,
+}
+
+/// The latest write of a mirror to its state topic (ADR 0042). Other topics have none.
+#[derive(Debug, Default)]
+pub(crate) struct MirrorContact {
+    /// The time of the write, or else the start of the leader epoch.
+    pub(crate) at: Mono,
+    pub(crate) report: Option<Box<MirrorReport>>,
 }
 
 impl Leadership {
@@ -180,7 +191,8 @@ impl Leadership {
             (*node, Follower { caught_up_at, is_eligible: caught_up_at.is_some(), ..Follower::default() })
         };
         let followers = replicas.iter().filter(|node| **node != leader).map(follower).collect();
-        Self { followers, isr: isr.to_vec(), proposed: None, is_isolated: false }
+        let mirror = MirrorContact { at: now, report: None };
+        Self { followers, isr: isr.to_vec(), proposed: None, is_isolated: false, mirror }
     }
 
     /// Updates the replica set within the current leader epoch.

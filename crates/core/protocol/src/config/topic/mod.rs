@@ -18,7 +18,8 @@ const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "g
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
 #[expect(clippy::indexing_slicing, reason = "evaluated at compile time")]
 pub const EXTENSIONS: &[ConfigKey] = &{
-    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 2];
+    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 3];
+    keys[schema_validation::KEYS.len() + 2] = restore::GENERATION_KEY;
     keys[schema_validation::KEYS.len()] = key(
         crate::balancer::MOVING_PARTITIONS,
         List,

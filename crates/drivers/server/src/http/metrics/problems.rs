@@ -34,7 +34,24 @@ pub(super) const METRICS: &[Metric] = &[
         count_by_group,
     )
     .labels(&["group", "kind"]),
+    gauge(
+        "ottla_mirror_lag_records",
+        "Offsets of the source that a running mirror has not copied yet; only the leader of its state reports it",
+        mirror_lags,
+    )
+    .labels(&["mirror"]),
 ];
+
+fn mirror_lags(scrape: &Scrape, out: &mut Page) {
+    for problem in &scrape.problems {
+        if let NodeProblem::Mirror(status) = problem
+            && !status.is_stopped
+            && let Some(lag) = status.report.as_ref().and_then(|report| report.lag_offsets)
+        {
+            out.labeled(&[&status.name()], lag);
+        }
+    }
+}
 
 fn count_by_kind(scrape: &Scrape, out: &mut Page) {
     let mut counts = BTreeMap::<_, usize>::new();

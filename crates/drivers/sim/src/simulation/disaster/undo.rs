@@ -3,13 +3,14 @@
 use futures_util::TryStreamExt as _;
 use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_engine::metadata::ResourceType;
+use ottla_protocol::extension::hidden::{Chunk, append_request};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{CreateTopicsRequest, IncrementalAlterConfigsRequest};
 use ottla_protocol::remote::{BackupSummary, Completeness};
 use ottla_restore::At;
-use ottla_restore::topic::{Chunk, TopicRestore};
+use ottla_restore::topic::TopicRestore;
 
 use super::super::PlannedTopic;
 use super::super::backup_requests::{PURGE_REQUEST, RETENTION_MS};
@@ -223,7 +224,7 @@ impl Disaster {
 impl Cluster {
     fn append_restored(&mut self, log: LogId, chunk: &Chunk, restore_id: &str) {
         self.sim.probes.client_id = Some(restore_id.to_owned());
-        self.send_to_leader(log, 13, chunk.to_request(log, TIMEOUT_MS));
+        self.send_to_leader(log, 13, append_request([(log, chunk)], TIMEOUT_MS));
         self.sim.probes.client_id = None;
     }
 }

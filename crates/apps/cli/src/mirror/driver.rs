@@ -1,0 +1,207 @@
+//! Runs the logic of a mirror on tokio, with admin clients.
+
+use std::cell::{Cell, RefCell};
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::{Duration, Instant};
+
+use futures_util::FutureExt as _;
+use futures_util::future::LocalBoxFuture;
+use ottla_client::admin::VersionedRequest;
+use ottla_client::{Admin, ErrorCode, Target};
+use ottla_mirror::{Endpoint, Environment, Event, Now, Phase, Problem, Side, Status};
+use ottla_protocol::ids::Timestamp;
+use ottla_protocol::messages::ResponseBody;
+
+use super::status::{describe_lag, next_step};
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::progress::Progress;
+
+/// The clients for the destination that are kept. Each takeover needs one with a new id, and leaves another unused.
+const MAX_CLIENTS: usize = 4;
+/// Without a progress bar, the lag is printed at most this often.
+const NOTE_INTERVAL: Duration = Duration::from_secs(30);
+
+pub(super) struct Driver<'a> {
+    cx: &'a Context,
+    source: Option<Admin>,
+    destination: Admin,
+    /// The clients with a mirror's id, the most recently used last.
+    hidden: RefCell<Vec<(String, Admin)>>,
+    started_at: Instant,
+    progress: RefCell<Option<Progress>>,
+    compared: Cell<u64>,
+    /// The last note about the lag, and when it was printed.
+    last_note: RefCell<Option<(String, Instant)>>,
+    problems: RefCell<Vec<Problem>>,
+    pub(super) schema_problem: RefCell<Option<String>>,
+}
+
+impl<'a> Driver<'a> {
+    pub(super) async fn connect(cx: &'a Context, source: Option<Admin>) -> Result<Self> {
+        let destination = cx.admin().await?;
+        // The mirror limits its own waits, and a copy has no end.
+        cx.end_wait();
+
+        Ok(Self {
+            cx,
+            source,
+            destination,
+            hidden: RefCell::default(),
+            started_at: Instant::now(),
+            progress: RefCell::default(),
+            compared: Cell::new(0),
+            last_note: RefCell::default(),
+            problems: RefCell::default(),
+            schema_problem: RefCell::default(),
+        })
+    }
+
+    /// Shows the progress of what follows.
+    pub(super) fn show_progress(&self, label: &str) {
+        self.progress.replace(Some(self.cx.progress(label, None)));
+    }
+
+    pub(super) fn hide_progress(&self) {
+        self.progress.take();
+    }
+
+    fn admin(&self, endpoint: &Endpoint) -> ottla_client::Result<Admin> {
+        let client_id = match endpoint {
+            Endpoint::Source => {
+                return Ok(self.source.clone().expect("a command that reads the source has its client"));
+            }
+            Endpoint::Destination { client_id: None } => return Ok(self.destination.clone()),
+            Endpoint::Destination { client_id: Some(client_id) } => client_id,
+        };
+
+        let mut hidden = self.hidden.borrow_mut();
+        let admin = match hidden.iter().position(|(id, _)| id == client_id) {
+            Some(index) => hidden.remove(index).1,
+            None => {
+                let servers = self.cx.connection().expect("the command has connected").bootstrap();
+                self.destination.rebuild(servers).client_id(client_id).build()?
+            }
+        };
+
+        if hidden.len() == MAX_CLIENTS {
+            hidden.remove(0);
+        }
+        hidden.push((client_id.clone(), admin.clone()));
+        Ok(admin)
+    }
+
+    fn on_status(&self, status: &Status) {
+        let known = self.problems.replace(status.problems.clone());
+        for problem in status.problems.iter().filter(|problem| !known.contains(problem)) {
+            self.cx.warn(format!("{problem}{}", next_step(problem)));
+        }
+        if status.problems.is_empty() && !known.is_empty() {
+            self.cx.note("The mirror has no problems any more.");
+        }
+
+        let (Some(progress), Some(lag), Phase::Copying) = (&*self.progress.borrow(), status.lag, status.phase) else {
+            return;
+        };
+        let copied: u64 = status.topics.iter().map(|topic| topic.copied).sum();
+        progress.set_total(copied + lag);
+        progress.set_position(copied);
+
+        let note = describe_lag(status);
+        let mut last_note = self.last_note.borrow_mut();
+        let is_due = |(text, at): &(String, Instant)| {
+            *text != note && (at.elapsed() >= NOTE_INTERVAL || (lag == 0 && self.is_young()))
+        };
+        if last_note.as_ref().is_none_or(is_due) {
+            self.cx.note(format!("The mirror {} {note}.", status.name));
+            *last_note = Some((note, Instant::now()));
+        }
+    }
+
+    /// A short copy should say at once that it is done.
+    fn is_young(&self) -> bool {
+        self.started_at.elapsed() < NOTE_INTERVAL
+    }
+}
+
+impl Environment for Driver<'_> {
+    fn call(
+        &self,
+        to: &Endpoint,
+        target: Target,
+        request: VersionedRequest,
+    ) -> LocalBoxFuture<'_, ottla_mirror::Result<ResponseBody>> {
+        let side = if *to == Endpoint::Source { Side::Source } else { Side::Destination };
+        let admin = self.admin(to);
+        let call = async move { admin?.call_versioned(target, request).await };
+        call.map(move |result| result.map_err(|error| request_error(side, &error))).boxed_local()
+    }
+
+    fn now(&self) -> Now {
+        let mono_us = self.started_at.elapsed().as_micros().try_into().unwrap_or(u64::MAX);
+        Now { mono_us, wall: Timestamp::new(jiff::Timestamp::now().as_millisecond()) }
+    }
+
+    fn sleep(&self, duration: Duration) -> LocalBoxFuture<'_, ()> {
+        tokio::time::sleep(duration).boxed_local()
+    }
+
+    fn random(&self) -> u32 {
+        u32::try_from(RandomState::new().hash_one(std::process::id()) >> 32).expect("32 bits remain")
+    }
+
+    fn notify(&self, event: Event<'_>) {
+        match event {
+            Event::Progress(status) => self.on_status(status),
+            Event::Interrupted(error @ ottla_mirror::Error::Fenced) => {
+                self.cx.note(format!("Waiting, because {error}."));
+            }
+            Event::Interrupted(error) => self.cx.warn(format!("the copy is interrupted, and will continue: {error}")),
+            Event::Compared { offsets, total } => {
+                self.compared.set(self.compared.get() + offsets);
+                if let Some(progress) = &*self.progress.borrow() {
+                    progress.set_total(total.max(self.compared.get()));
+                    progress.set_position(self.compared.get());
+                }
+            }
+        }
+    }
+
+    fn schema_problem(&self) -> Option<String> {
+        self.schema_problem.borrow().clone()
+    }
+}
+
+fn request_error(side: Side, error: &ottla_client::Error) -> ottla_mirror::Error {
+    let without_code =
+        if error.is_retriable() { ErrorCode::NetworkException } else { ErrorCode::SaslAuthenticationFailed };
+    ottla_mirror::Error::Request { side, code: error.code().unwrap_or(without_code), message: Some(error.to_string()) }
+}
+
+pub(super) fn parse_name(name: &str) -> Result<String, String> {
+    ottla_mirror::check_name(name).map(|()| name.to_owned())
+}
+
+impl From<ottla_mirror::Error> for Error {
+    fn from(error: ottla_mirror::Error) -> Self {
+        match error {
+            ottla_mirror::Error::Request { side, code, message } => {
+                let failed = Self::from(ottla_client::Error::Broker { code, message })
+                    .context(format!("a request to {side} has failed"));
+                match (side, code) {
+                    (Side::Destination, ErrorCode::ClusterAuthorizationFailed) => {
+                        failed.hint("a mirror needs ALTER on the cluster")
+                    }
+                    _ => failed,
+                }
+            }
+            ottla_mirror::Error::NotFound(_) => {
+                Self::new(Exit::NotFound, error.to_string()).hint("list the mirrors with `ottla mirror status`")
+            }
+            ottla_mirror::Error::Fenced => Self::new(Exit::Conflict, error.to_string()).hint("run the command again"),
+            ottla_mirror::Error::Blocked(reasons) => {
+                reasons.into_iter().fold(Self::new(Exit::CheckFailed, "the mirror cannot do that now"), Self::why)
+            }
+        }
+    }
+}

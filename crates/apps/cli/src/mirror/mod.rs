@@ -1,0 +1,96 @@
+//! `ottla mirror`. The logic is in `ottla-mirror` (ADR 0042).
+
+mod driver;
+mod promote;
+mod source;
+mod start;
+mod status;
+mod verify;
+
+use clap::{Args, Subcommand};
+use ottla_operations::text::{abbreviate, plural};
+use serde_json::json;
+
+use self::driver::{Driver, parse_name};
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::Result;
+use crate::help::examples;
+use crate::output::Report;
+
+#[derive(Debug, Args)]
+pub(crate) struct MirrorArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Copy topics, group offsets and schemas from another cluster, and keep following it.
+    ///
+    /// Records keep their offsets. Clients cannot see the copies until `ottla mirror promote`, which also ends this
+    /// command. After an interruption, run it again. The flags replace those of earlier runs.
+    #[command(after_help = examples(&[
+        "ottla mirror run shop --source kafka:9092 --dry-run",
+        "ottla mirror run shop --source-config old.properties --topic 'shop.*' --source-registry http://registry:8081",
+    ]))]
+    Run(start::RunArgs),
+    /// Show the progress and the problems of a mirror, or list all mirrors.
+    ///
+    /// With a name, the command exits with 10 if the mirror has stopped or has a problem.
+    #[command(alias = "list", after_help = examples(&["ottla mirror status", "ottla mirror status shop"]))]
+    Status(status::StatusArgs),
+    /// Compare the copies with the source, record by record.
+    ///
+    /// The mirror can keep running. After a promotion, this checks only that the source has received nothing since.
+    /// The command exits with 10 if it finds a difference.
+    #[command(after_help = examples(&["ottla mirror verify shop --source kafka:9092"]))]
+    Verify(verify::VerifyArgs),
+    /// End a mirror, and show its topics to clients.
+    ///
+    /// Stop the applications first. The command checks that the source is quiet, and copies the rest. If a check fails,
+    /// it exits with 10 and the mirror continues.
+    #[command(after_help = examples(&[
+        "ottla mirror promote shop --source kafka:9092",
+        "ottla mirror promote shop --force  # the source is lost",
+    ]))]
+    Promote(promote::PromoteArgs),
+    /// Delete a mirror and its hidden topics. Promoted topics and the source stay as they are.
+    #[command(after_help = examples(&["ottla mirror delete shop --dry-run"]))]
+    Delete {
+        /// The name of the mirror.
+        #[arg(value_parser = parse_name)]
+        name: String,
+        #[command(flatten)]
+        confirm: Confirm,
+    },
+}
+
+pub(crate) async fn run(args: MirrorArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::Run(args) => Box::pin(start::run(args, cx)).await,
+        Command::Status(args) => Box::pin(status::run(args, cx)).await,
+        Command::Verify(args) => Box::pin(verify::run(args, cx)).await,
+        Command::Promote(args) => Box::pin(promote::run(args, cx)).await,
+        Command::Delete { name, confirm } => Box::pin(delete(&name, confirm, cx)).await,
+    }
+}
+
+async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
+    let driver = Driver::connect(cx, None).await?;
+    let topics = ottla_mirror::hidden_topics(&driver, name).await?;
+    let copies = if topics.is_empty() {
+        "which has no hidden topics".to_owned()
+    } else {
+        format!("with {}: {}", plural(topics.len(), "hidden topic"), abbreviate(&topics))
+    };
+
+    cx.note(format!("This deletes the mirror {name}, {copies}."));
+    if !confirm.ask(cx, format!("Delete the mirror {name}?"))? {
+        return Ok(());
+    }
+
+    ottla_mirror::delete(&driver, name).await?;
+    let report = Report::new("DeletedMirror", [json!({ "name": name, "topics": topics })]);
+    cx.print(&report.text(format!("Deleted the mirror {name}.")))
+}

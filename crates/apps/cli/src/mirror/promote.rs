@@ -1,0 +1,144 @@
+//! `ottla mirror promote`.
+
+use std::time::Duration;
+
+use clap::Args;
+use ottla_mirror::{Phase, Promotion, Status};
+use ottla_operations::text::plural;
+
+use super::driver::{Driver, parse_name};
+use super::source::{Source, SourceArgs};
+use super::status;
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Result};
+use crate::output::{Report, format_age};
+use crate::units::parse_positive_duration;
+
+#[derive(Debug, Args)]
+pub(super) struct PromoteArgs {
+    /// The name of the mirror.
+    #[arg(value_parser = parse_name)]
+    name: String,
+    /// How long the source must receive no records and no commits.
+    #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = parse_positive_duration)]
+    settle: Duration,
+    /// Do not wait for the sessions of stopped consumers to time out. Kafka Streams stays in its group for 45 s.
+    #[arg(long)]
+    ignore_members: bool,
+    /// Promote the copies as they are, without the source. What has not been copied is lost.
+    #[arg(long, conflicts_with_all = ["settle", "ignore_members"])]
+    force: bool,
+    #[command(flatten)]
+    confirm: Confirm,
+    #[command(flatten)]
+    source: SourceArgs,
+}
+
+pub(super) async fn run(args: PromoteArgs, cx: &Context) -> Result<()> {
+    let PromoteArgs { name, settle, ignore_members, force, confirm, source } = args;
+    let driver = Driver::connect(cx, None).await?;
+    let status = ottla_mirror::status(&driver, &name).await?;
+
+    let promotion = match status.phase {
+        Phase::Copying if !force => {
+            Box::pin(planned(cx, &status, &source.resolve(cx)?, settle, ignore_members, confirm)).await?
+        }
+        Phase::Copying if !confirm_loss(cx, &status, confirm)? => None,
+        _ if confirm.dry_run.stops(cx) => None,
+        // The copy has ended, so the source no longer matters.
+        Phase::Copying | Phase::Promoting | Phase::Promoted | Phase::Deleting => {
+            cx.end_wait();
+            Some(Box::pin(ottla_mirror::force_promotion(&driver, &name)).await?)
+        }
+    };
+    promotion.map_or(Ok(()), |promotion| cx.print(&report(&promotion)))
+}
+
+/// Returns `None` in a dry run.
+async fn planned(
+    cx: &Context,
+    status: &Status,
+    source: &Source,
+    settle: Duration,
+    ignores_members: bool,
+    confirm: Confirm,
+) -> Result<Option<Promotion>> {
+    let name = &status.name;
+    let schemas = source.schemas(cx)?;
+    if status.settings.copies_schemas && schemas.is_none() {
+        let error =
+            Error::usage(format!("the mirror {name} copies schemas, so its promotion has to copy the last ones"));
+        return Err(error.hint("pass --source-registry URL"));
+    }
+
+    let admin = source.admin(cx)?;
+    let lost = "if the source is lost, `--force` promotes the copies as they are";
+    source.check(&admin).await.map_err(|error| error.hint(lost))?;
+    let driver = Driver::connect(cx, Some(admin)).await?;
+
+    let not_promoted = |error| Error::from(error).context(format!("cannot promote the mirror {name}"));
+    let hint = "stop all applications that use these topics, solve what `ottla mirror status` lists, and try again";
+    let standstill = ottla_mirror::await_standstill(&driver, name, settle, ignores_members).await;
+    let standstill = standstill.map_err(|error| not_promoted(error).hint(hint))?;
+
+    cx.note("The source is quiet.");
+    if confirm.dry_run.stops(cx) {
+        return Ok(None);
+    }
+
+    // A producer registers its schema before it writes, so these are the last ones.
+    if let Some(mut import) = schemas {
+        let plan = import.plan().await?;
+        import.apply(&plan).await?;
+    }
+
+    driver.show_progress("Copying the rest");
+    let promotion = ottla_mirror::promote(&driver, name, standstill).await;
+    Ok(Some(promotion.map_err(|error| not_promoted(error).hint("run the command again"))?))
+}
+
+/// Shows what a forced promotion may lose, and asks.
+fn confirm_loss(cx: &Context, status: &Status, confirm: Confirm) -> Result<bool> {
+    if confirm.dry_run.is_set() || confirm.is_interactive() {
+        cx.print(&status::report(status))?;
+    }
+
+    cx.warn(
+        "records and commits that have not been copied will be missing, and their offsets will be used again. A \
+         transaction may remain in only some of its partitions",
+    );
+    confirm.ask(cx, format!("Promote the mirror {} without its source?", status.name))
+}
+
+fn report(Promotion { status, aborted_transactions }: &Promotion) -> Report {
+    let name = &status.name;
+    let promoted = format!(
+        "Promoted the mirror {name}: {}, and the offsets of {}.",
+        plural(status.topics.len(), "topic"),
+        plural(status.groups, "group")
+    );
+    let next = format!("Start the applications with this cluster's address. Later, run `ottla mirror delete {name}`.");
+    if !status.was_forced {
+        return Report::new("Mirror", [status]).text(format!("{promoted}\n{next}"));
+    }
+
+    let mut missing = vec![match status.source_seen_at {
+        Some(time) => format!(
+            "the lag above, and whatever the source received after it was last read, {}",
+            format_age(time.get())
+        ),
+        None => "any record, because some partitions were never read".to_owned(),
+    }];
+    missing.push("commits since the groups were read, so consumers repeat those records".to_owned());
+    if *aborted_transactions > 0 {
+        missing
+            .push(format!("{}, aborted at the ends of partitions", plural(*aborted_transactions, "open transaction")));
+    }
+    if status.settings.copies_schemas {
+        missing.push("schemas from the last minute of the copy".to_owned());
+    }
+
+    let missing = format!("These may be missing:\n  - {}", missing.join("\n  - "));
+    status::report(status).text(missing).text(format!("{promoted}\n{next}"))
+}

@@ -1,0 +1,70 @@
+//! The flags that name a mirror's source.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use ottla_client::Admin;
+use ottla_operations::registry::{Import, Location, Registry};
+
+use crate::connection::{ClientKind, Connection, parse_bootstrap, parse_registry};
+use crate::context::Context;
+use crate::error::{Error, Result};
+
+/// Names the mirror in the source's logs and quotas.
+const CLIENT_ID: &str = "ottla-mirror";
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Source")]
+pub(super) struct SourceArgs {
+    /// Brokers of the source cluster, comma-separated.
+    #[arg(long = "source", value_name = "HOST:PORT", value_parser = parse_bootstrap)]
+    source_bootstrap: Option<String>,
+    /// Read the source's client properties from a file. They are never stored in the cluster.
+    #[arg(long, value_name = "FILE")]
+    source_config: Option<PathBuf>,
+    /// Use the settings of this profile for the source.
+    #[arg(long, value_name = "NAME")]
+    source_profile: Option<String>,
+    /// Also copy the schemas of this registry, with their ids [default: schema.registry.url of the source].
+    #[arg(long, value_name = "URL", value_parser = parse_registry)]
+    source_registry: Option<String>,
+}
+
+/// The settings for the source cluster.
+pub(super) struct Source(Connection);
+
+impl SourceArgs {
+    pub(super) fn resolve(self, cx: &Context) -> Result<Source> {
+        let Self { source_bootstrap, source_config, source_profile, source_registry } = self;
+        let args =
+            cx.connection_args().of_second_cluster(source_bootstrap, source_config, source_profile, source_registry);
+
+        let connection = args.explicit()?;
+        if connection.origin.is_none() {
+            let hint = "pass --source HOST:PORT, or a --source-config or --source-profile with bootstrap.servers";
+            return Err(Error::usage("the source cluster is not named").hint(hint));
+        }
+        Ok(Source(connection))
+    }
+}
+
+impl Source {
+    /// Returns a client that connects in the background.
+    pub(super) fn admin(&self, cx: &Context) -> Result<Admin> {
+        let properties = self.0.properties_for(ClientKind::Admin, cx.timeout());
+        Ok(Admin::builder("").client_id(CLIENT_ID).set_all(properties).build()?)
+    }
+
+    /// Fails unless the source can be reached, and accepts the credentials.
+    pub(super) async fn check(&self, admin: &Admin) -> Result<()> {
+        let failed = |error| Error::from(error).context(format!("cannot connect to the source {}", self.0.bootstrap()));
+        admin.brokers().await.map(drop).map_err(failed)
+    }
+
+    /// Returns the import of the source's schemas, if it has a registry.
+    pub(super) fn schemas(&self, cx: &Context) -> Result<Option<Import>> {
+        let Some(urls) = self.0.registry() else { return Ok(None) };
+        let source = Registry::new(urls, Location::Explicit, &self.0.effective(), cx.timeout())?;
+        Ok(Some(Import::new(source, crate::registry::locate(cx.connection()?, cx.timeout())?)))
+    }
+}

@@ -1,0 +1,276 @@
+//! Copies the subjects of one registry into another, with the same ids and versions.
+//!
+//! It uses only the REST API, because hosted registries do not expose their topic. Records carry schema ids, so an id that
+//! means something else in the destination is an error. A subject is in `IMPORT` mode only while it is written.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hyper::Method;
+use serde::de::IgnoredAny;
+use serde_json::{Map, Value, json};
+
+use super::{Entry, Error, ErrorKind, Registry, Result, escape, if_found, qualified_subject, unexpected_response};
+
+/// Selects the subjects of all contexts.
+const ALL_CONTEXTS: &str = "subjectPrefix=%3A*%3A";
+/// The fields of a version that define it, besides its number.
+const FIELDS: [&str; 6] = ["id", "schema", "schemaType", "references", "metadata", "ruleSet"];
+
+/// A subject and a version number.
+type Name = (String, i32);
+
+/// Copies one registry, as often as needed.
+#[derive(Debug)]
+pub struct Import {
+    source: Registry,
+    destination: Registry,
+    /// The versions that are known to be in the destination, so that they are not read again.
+    copied: BTreeSet<Name>,
+}
+
+/// What an import would change.
+#[derive(Debug, Default)]
+pub struct ImportPlan {
+    /// The number of the source's subjects.
+    pub subjects: usize,
+    /// The versions that the destination lacks.
+    missing: BTreeMap<Name, Version>,
+    /// The versions that are soft-deleted in the source, but not yet in the destination.
+    deletions: Vec<Name>,
+    /// The names of the source's subjects.
+    names: Vec<String>,
+    /// What has another meaning in the destination, in words.
+    pub conflicts: Vec<String>,
+}
+
+#[derive(Debug)]
+struct Version {
+    entry: Entry,
+    /// The request that imports it.
+    body: Value,
+}
+
+/// The version numbers of a subject.
+#[derive(Debug, Default)]
+struct Versions {
+    all: Vec<i32>,
+    live: Vec<i32>,
+}
+
+impl ImportPlan {
+    /// Returns the number of versions that the destination lacks.
+    #[must_use]
+    pub fn missing_versions(&self) -> usize {
+        self.missing.len()
+    }
+
+    /// Returns the missing versions by id, but each after those that it references.
+    fn in_order(&self) -> Vec<&Name> {
+        let mut names = Vec::from_iter(self.missing.keys());
+        names.sort_by_key(|name| (self.missing[*name].entry.id, name.1));
+
+        let mut ordered = Vec::new();
+        let mut seen = BTreeSet::new();
+        let mut stack = Vec::from_iter(names.into_iter().rev().map(|name| (name, false)));
+        while let Some((name, is_expanded)) = stack.pop() {
+            if is_expanded {
+                ordered.push(name);
+            } else if seen.insert(name) {
+                stack.push((name, true));
+                for reference in &self.missing[name].entry.definition.references {
+                    let referenced = (qualified_subject(&reference.subject, &name.0), reference.version);
+                    stack.extend(self.missing.get_key_value(&referenced).map(|(name, _)| (name, false)));
+                }
+            }
+        }
+
+        ordered
+    }
+}
+
+impl Import {
+    /// Prepares to copy `source`, which is only read.
+    #[must_use]
+    pub const fn new(source: Registry, destination: Registry) -> Self {
+        Self { source, destination, copied: BTreeSet::new() }
+    }
+
+    /// Compares the registries.
+    ///
+    /// # Errors
+    /// Either cannot be read.
+    pub async fn plan(&mut self) -> Result<ImportPlan> {
+        let names =
+            subjects(&mut self.source).await.map_err(|error| error.context("cannot read the source's schemas"))?;
+        let mut plan = ImportPlan { subjects: names.len(), ..ImportPlan::default() };
+
+        for subject in &names {
+            let original = versions(&mut self.source, subject).await?;
+            let copy = versions(&mut self.destination, subject).await?;
+
+            for number in original.all {
+                let name = (subject.clone(), number);
+                let is_present = copy.all.contains(&number);
+                if !(is_present && self.copied.contains(&name)) {
+                    self.compare(&name, is_present, &mut plan).await?;
+                }
+                if !original.live.contains(&number) && (copy.live.contains(&number) || plan.missing.contains_key(&name))
+                {
+                    plan.deletions.push(name);
+                }
+            }
+        }
+
+        plan.names = names;
+        Ok(plan)
+    }
+
+    /// Copies the versions, the soft deletions, and each subject's config.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Conflict`] before any change if the plan has conflicts. Otherwise, a request has failed.
+    pub async fn apply(&mut self, plan: &ImportPlan) -> Result<()> {
+        if !plan.conflicts.is_empty() {
+            let message = "the destination's registry has other schemas with the same ids or versions";
+            return Err(Error::new(ErrorKind::Conflict, message).why(crate::text::abbreviate(&plan.conflicts)));
+        }
+
+        let mut changed = BTreeSet::new();
+        for name @ (subject, number) in plan.in_order() {
+            if changed.insert(subject) {
+                self.set_mode(subject, Some("IMPORT")).await?;
+            }
+
+            let path = format!("/subjects/{}/versions", escape(subject));
+            let body = plan.missing[name].body.to_string().into();
+            let result = self.destination.call::<IgnoredAny>(Method::POST, &path, body).await;
+            result
+                .map_err(|error| error.context(format!("cannot import version {number} of subject \"{subject}\"")))?;
+            self.copied.insert(name.clone());
+        }
+
+        // A version can only be deleted after those that reference it, which are newer.
+        let mut deletions = Vec::from_iter(&plan.deletions);
+        deletions.sort_by_key(|name| std::cmp::Reverse(plan.missing.get(*name).and_then(|version| version.entry.id)));
+        for (subject, number) in deletions {
+            if changed.insert(subject) {
+                self.set_mode(subject, Some("IMPORT")).await?;
+            }
+            self.destination.delete::<IgnoredAny>(&format!("/subjects/{}/versions/{number}", escape(subject))).await?;
+        }
+
+        self.copy_settings(&plan.names).await
+    }
+
+    async fn compare(&mut self, name: &Name, is_present: bool, plan: &mut ImportPlan) -> Result<()> {
+        let (subject, number) = name;
+        let Some(original) = version(&mut self.source, name).await? else { return Ok(()) };
+        let id = original.entry.id.ok_or_else(unexpected_response)?;
+
+        if is_present {
+            let copy = version(&mut self.destination, name).await?;
+            if copy.is_some_and(|copy| copy.entry.id == Some(id) && is_same_schema(&copy.entry, &original.entry)) {
+                self.copied.insert(name.clone());
+            } else {
+                plan.conflicts.push(format!("version {number} of subject \"{subject}\""));
+            }
+            return Ok(());
+        }
+
+        // Each context has its own ids.
+        let path = format!("/schemas/ids/{id}?subject={}", escape(subject));
+        match if_found(self.destination.get::<Entry>(&path).await)? {
+            Some(other) if !is_same_schema(&other, &original.entry) => plan.conflicts.push(format!("id {id}")),
+            Some(_) | None => _ = plan.missing.insert(name.clone(), original),
+        }
+        Ok(())
+    }
+
+    /// Gives each subject the config and the mode that it has in the source. The global config belongs to the
+    /// destination, so a subject gets the source's global level as its own if the two differ.
+    async fn copy_settings(&mut self, subjects: &[String]) -> Result<()> {
+        let source_level = self.source.get::<Value>("/config").await?["compatibilityLevel"].take();
+        let own_level = self.destination.get::<Value>("/config").await?["compatibilityLevel"].take();
+
+        for subject in subjects {
+            let path = format!("/config/{}", escape(subject));
+            let mut config = if_found(self.source.get::<Map<_, _>>(&path).await)?.unwrap_or_default();
+            if source_level != own_level {
+                config.entry("compatibilityLevel").or_insert_with(|| source_level.clone());
+            }
+
+            let current = if_found(self.destination.get::<Map<_, _>>(&path).await)?.unwrap_or_default();
+            if config.iter().any(|(key, value)| !value.is_null() && current.get(key) != Some(value)) {
+                self.set_mode(subject, Some("READWRITE")).await?;
+                if let Some(level) = config.remove("compatibilityLevel") {
+                    config.insert("compatibility".to_owned(), level);
+                }
+                self.destination.put::<IgnoredAny>(&path, &config.into()).await?;
+            }
+
+            // This also ends an import that was interrupted.
+            let mode = mode(&mut self.source, subject).await?;
+            if mode != self::mode(&mut self.destination, subject).await? {
+                self.set_mode(subject, mode.as_deref()).await?;
+            }
+        }
+
+        Ok(())
+    }
+
+    async fn set_mode(&mut self, subject: &str, mode: Option<&str>) -> Result<()> {
+        let path = format!("/mode/{}", escape(subject));
+        let result = match mode {
+            Some(mode) => {
+                self.destination.put::<IgnoredAny>(&format!("{path}?force=true"), &json!({ "mode": mode })).await
+            }
+            None => self.destination.delete(&path).await,
+        };
+        result.map(drop).map_err(|error| error.context(format!("cannot set the mode of subject \"{subject}\"")))
+    }
+}
+
+/// Lists all subjects, including soft-deleted ones. A registry without contexts takes the wildcard for a prefix.
+async fn subjects(registry: &mut Registry) -> Result<Vec<String>> {
+    let mut subjects: BTreeSet<String> = registry.get("/subjects?deleted=true").await?;
+    subjects.extend(registry.get::<Vec<String>>(&format!("/subjects?deleted=true&{ALL_CONTEXTS}")).await?);
+    Ok(subjects.into_iter().collect())
+}
+
+async fn versions(registry: &mut Registry, subject: &str) -> Result<Versions> {
+    let path = format!("/subjects/{}/versions", escape(subject));
+    let Some(all) = if_found(registry.get(&format!("{path}?deleted=true")).await)? else {
+        return Ok(Versions::default());
+    };
+    Ok(Versions { all, live: if_found(registry.get(&path).await)?.unwrap_or_default() })
+}
+
+async fn version(registry: &mut Registry, (subject, number): &Name) -> Result<Option<Version>> {
+    let path = format!("/subjects/{}/versions/{number}?deleted=true", escape(subject));
+    let Some(mut fields) = if_found(registry.get::<Map<String, Value>>(&path).await)? else { return Ok(None) };
+
+    fields.retain(|name, value| FIELDS.contains(&name.as_str()) && !value.is_null());
+    fields.insert("version".to_owned(), json!(number));
+    let body = Value::Object(fields);
+    let entry = serde_json::from_value(body.clone()).map_err(|error| unexpected_response().why(error))?;
+    Ok(Some(Version { entry, body }))
+}
+
+/// Returns a subject's own mode.
+async fn mode(registry: &mut Registry, subject: &str) -> Result<Option<String>> {
+    match registry.get::<Value>(&format!("/mode/{}", escape(subject))).await {
+        Ok(response) => Ok(response["mode"].as_str().map(str::to_owned)),
+        // Some registries have no modes.
+        Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::UnexpectedResponse) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Registries store the same schema with different white space.
+fn is_same_schema(one: &Entry, other: &Entry) -> bool {
+    let meaning = |entry: &Entry| {
+        let text = &entry.definition.text;
+        serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.split_whitespace().collect()))
+    };
+    one.definition.references == other.definition.references && meaning(one) == meaning(other)
+}

@@ -1,0 +1,142 @@
+//! The topics of a cluster, and their leaders.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use ottla_client_core::{Target, TopicPartition};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
+use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, TopicId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::MetadataRequest;
+use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
+
+use super::Client;
+use crate::error::Result;
+
+/// One broker's view of its cluster.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Metadata {
+    pub(crate) cluster_id: Option<String>,
+    pub(crate) brokers: Vec<NodeId>,
+    pub(crate) topics: BTreeMap<Arc<str>, Topic>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Topic {
+    /// Zero before Kafka 2.8 (KIP-516).
+    pub(crate) id: TopicId,
+    pub(crate) is_internal: bool,
+    pub(crate) replication_factor: usize,
+    /// By partition index.
+    pub(crate) leaders: Vec<Option<Leader>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Leader {
+    pub(crate) node: NodeId,
+    /// `None` before Kafka 2.1 (KIP-320), and in some other implementations.
+    pub(crate) epoch: Option<LeaderEpoch>,
+}
+
+impl Metadata {
+    pub(crate) fn leader(&self, partition: &TopicPartition) -> Option<Leader> {
+        let index = usize::try_from(partition.partition.get()).ok()?;
+        *self.topics.get(&partition.topic)?.leaders.get(index)?
+    }
+
+    pub(crate) fn leader_epoch(&self, partition: &TopicPartition) -> Option<LeaderEpoch> {
+        self.leader(partition)?.epoch
+    }
+
+    /// Returns a partition's log, whose topic id is zero if it is unknown.
+    pub(crate) fn log(&self, partition: &TopicPartition) -> LogId {
+        let topic_id = self.topics.get(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
+        LogId { topic_id, partition: partition.partition }
+    }
+
+    pub(crate) fn all_partitions(&self) -> Vec<TopicPartition> {
+        let mut partitions = Vec::new();
+        for (name, topic) in &self.topics {
+            partitions
+                .extend((0..).take(topic.leaders.len()).map(|index| TopicPartition::new(Arc::clone(name), index)));
+        }
+        partitions
+    }
+}
+
+impl Client<'_> {
+    /// Returns all topics that the client may describe.
+    pub(crate) async fn metadata(&self) -> Result<Metadata> {
+        self.metadata_of(Target::Any).await
+    }
+
+    pub(crate) async fn metadata_of(&self, target: Target) -> Result<Metadata> {
+        self.request_metadata(target, all_topics()).await
+    }
+
+    /// Returns one topic, or none if it does not exist.
+    pub(crate) async fn metadata_of_topic(&self, name: &str) -> Result<Metadata> {
+        let topics = Some(vec![MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() }]);
+        self.request_metadata(Target::Any, MetadataRequest { topics, ..all_topics() }).await
+    }
+
+    /// Returns the topics of the destination, whoever hides them.
+    pub(crate) async fn metadata_with_hidden_topics(&self) -> Result<Metadata> {
+        let mut request = all_topics();
+        request.unknown_tagged_fields.push(HIDDEN_TOPICS_TAG, Bytes::new());
+        self.request_metadata(Target::Any, request).await
+    }
+
+    async fn request_metadata(&self, target: Target, request: MetadataRequest) -> Result<Metadata> {
+        let response = self.call(target, request).await?;
+        self.side.check(response.error_code)?;
+
+        // A broker that is still starting lists no brokers, and no topics either.
+        if response.brokers.is_empty() {
+            return Err(self.side.error(ErrorCode::LeaderNotAvailable));
+        }
+
+        Ok(Metadata {
+            cluster_id: response.cluster_id,
+            brokers: response.brokers.iter().map(|broker| NodeId::new(broker.node_id)).collect(),
+            topics: response.topics.into_iter().filter_map(read_topic).collect(),
+        })
+    }
+
+    /// Returns whether a broker runs something else than Ottla, as far as it responds.
+    pub(crate) async fn is_foreign(&self, broker: NodeId) -> bool {
+        match self.call(Target::Broker(broker), ProblemsRequest.to_request()).await {
+            Ok(response) => ProblemsRequest::read(&response) == Err(ErrorCode::UnsupportedVersion),
+            Err(error) => error.code() == Some(ErrorCode::UnsupportedVersion),
+        }
+    }
+}
+
+fn all_topics() -> MetadataRequest {
+    MetadataRequest { topics: None, allow_auto_topic_creation: false, ..Default::default() }
+}
+
+/// Returns `None` for a topic that is being created or deleted.
+fn read_topic(mut topic: MetadataResponseTopic) -> Option<(Arc<str>, Topic)> {
+    topic.partitions.sort_by_key(|partition| partition.partition_index);
+    let has_all_partitions = (0..).zip(&topic.partitions).all(|(index, partition)| partition.partition_index == index);
+    if topic.error_code != 0 || !has_all_partitions {
+        return None;
+    }
+
+    let replication_factor = topic.partitions.first()?.replica_nodes.len();
+    let leaders = topic.partitions.iter().map(|partition| {
+        let node = NodeId::from_wire(partition.leader_id)?;
+        Some(Leader { node, epoch: LeaderEpoch::from_wire(partition.leader_epoch) })
+    });
+
+    let leaders = leaders.collect();
+    Some((
+        topic.name?.into(),
+        Topic { id: topic.topic_id, is_internal: topic.is_internal, replication_factor, leaders },
+    ))
+}

@@ -1,0 +1,144 @@
+//! Decides which configs the copy of a topic gets.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_protocol::config::topic::restore::RESTORE_ID;
+use ottla_protocol::config::{Owner, Scope};
+use ottla_protocol::extension::mirror::MirrorId;
+
+use crate::client::{Client, Configs, NewTopic, TopicConfigs, only};
+use crate::error::Result;
+use crate::settings::Settings;
+
+/// The configs that decide which records a topic accepts and keeps. A different default of the destination must not
+/// change that, so their values are copied even if they are only defaults of the source.
+const COMPARED_BY_VALUE: [&str; 10] = [
+    "cleanup.policy",
+    "delete.retention.ms",
+    "max.compaction.lag.ms",
+    "max.message.bytes",
+    "message.timestamp.after.max.ms",
+    "message.timestamp.before.max.ms",
+    "message.timestamp.type",
+    "min.compaction.lag.ms",
+    "retention.bytes",
+    "retention.ms",
+];
+
+/// The starts of the names of configs that suit the source's brokers, storage or vendor, and not its applications.
+const OF_THE_SOURCE: [&str; 7] = [
+    "min.insync.replicas",
+    "unclean.leader.election.enable",
+    "remote.",
+    "local.retention.",
+    "confluent.",
+    "redpanda.",
+    "ottla.",
+];
+
+/// What the destination gives a new topic.
+#[derive(Debug, Clone)]
+pub(crate) struct Defaults {
+    pub(crate) replication_factor: i16,
+    configs: Configs,
+}
+
+/// The configs of a copy.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Translation {
+    pub(crate) configs: Configs,
+    /// The source topic's own configs that the copy does not get.
+    pub(crate) skipped: Vec<String>,
+}
+
+impl Defaults {
+    /// Lets the controller validate a topic without configs. That also checks the mirror's permissions.
+    pub(crate) async fn read(destination: &Client<'_>, mirror: &str, settings: &Settings) -> Result<Self> {
+        let probe = new_topic(mirror, settings, 1, Configs::new());
+        let topics = BTreeMap::from([(Arc::from(MirrorId::new(mirror).state_topic()), probe)]);
+        let created = only(destination.validate_topics(&topics).await)?;
+        Ok(Self { replication_factor: created.replication_factor, configs: created.effective })
+    }
+
+    pub(crate) fn translate(&self, source: &TopicConfigs, settings: &Settings) -> Translation {
+        let is_wanted = |name: &str| !settings.excluded_configs.iter().any(|excluded| excluded == name);
+        let mut translation = Translation::default();
+
+        for (name, value) in &source.overrides {
+            if is_portable(name) && is_wanted(name) {
+                translation.configs.insert(name.clone(), value.clone());
+            } else if !settings.configs.contains_key(name) {
+                translation.skipped.push(name.clone());
+            }
+        }
+
+        for name in COMPARED_BY_VALUE.into_iter().filter(|name| is_wanted(name)) {
+            if let Some(value) = source.effective.get(name).filter(|value| self.configs.get(name) != Some(value)) {
+                translation.configs.insert(name.to_owned(), value.clone());
+            }
+        }
+
+        translation.configs.extend(settings.configs.clone());
+        translation
+    }
+}
+
+/// Returns a hidden topic of a mirror.
+pub(crate) fn new_topic(mirror: &str, settings: &Settings, partitions: usize, mut configs: Configs) -> NewTopic {
+    configs.insert(RESTORE_ID.to_owned(), MirrorId::new(mirror).to_string());
+    NewTopic { partitions, replication_factor: settings.replication_factor, configs }
+}
+
+/// Returns the changes that turn the configs `old` into `new`.
+pub(crate) fn changes(old: &Configs, new: &Configs) -> Vec<(String, Option<String>)> {
+    let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (name.clone(), None));
+    let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
+    removed.chain(set.map(|(name, value)| (name.clone(), Some(value.clone())))).collect()
+}
+
+/// Returns for how many ms the source keeps a tombstone or a transaction marker that compaction could remove.
+pub(crate) fn tombstone_retention_ms(source: &TopicConfigs) -> Option<i64> {
+    source.effective.get("delete.retention.ms")?.parse().ok()
+}
+
+pub(crate) fn is_compacted(source: &TopicConfigs) -> bool {
+    source.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+}
+
+fn is_portable(name: &str) -> bool {
+    let is_setting = Scope::Topic.find(name).is_some() && Scope::Topic.owner(name) == Owner::Portable;
+    is_setting && !OF_THE_SOURCE.iter().any(|start| name.starts_with(start))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn configs(pairs: &[(&str, &str)]) -> Configs {
+        pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
+    }
+
+    /// KAFKA-12254: a topic that is compacted by the source's default must not get the destination's policy.
+    #[test]
+    fn a_copy_keeps_its_records_as_the_source_does_and_replicates_as_the_destination_does() {
+        let skipped = [
+            "confluent.value.schema.validation",
+            "leader.replication.throttled.replicas",
+            "message.format.version",
+            "min.insync.replicas",
+            "ottla.restore.id",
+            "remote.storage.enable",
+        ];
+        let mut overrides = configs(&skipped.map(|name| (name, "1")));
+        overrides.insert("segment.ms".into(), "5".into());
+        let effective = configs(&[("cleanup.policy", "compact"), ("retention.ms", "7"), ("flush.ms", "1")]);
+
+        let defaults = configs(&[("cleanup.policy", "delete"), ("retention.ms", "7")]);
+        let defaults = Defaults { replication_factor: 3, configs: defaults };
+        let translation = defaults.translate(&TopicConfigs { overrides, effective }, &Settings::default());
+
+        assert_eq!(translation.configs, configs(&[("cleanup.policy", "compact"), ("segment.ms", "5")]));
+        assert_eq!(translation.skipped, skipped);
+    }
+}

@@ -1,0 +1,173 @@
+//! Finds where the copy of a partition ends, and checks that the source's log still leads up to there.
+//!
+//! An out-of-range error would not show a truncation, because the source's log may have grown back.
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt as _, stream};
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::records::{BatchHeader, parse_header};
+
+use super::obstacles::Task;
+use super::{Copier, Cursor};
+use crate::batches::is_thinned;
+use crate::client::{CONCURRENT_REQUESTS, FetchLimits, Metadata};
+use crate::error::{Result, Side};
+use crate::state::Failure;
+
+/// What is known about the source's log before the end of the copy.
+#[derive(Debug, PartialEq, Eq)]
+enum Continuity {
+    Continues,
+    Broken(Failure),
+    /// The source has no leader epoch to tell.
+    Unknown,
+}
+
+impl Copier<'_> {
+    /// Gives each new partition a cursor at the end of its copy.
+    pub(super) async fn find_positions(&mut self) {
+        let partitions = self.state.partitions().map(|(partition, _)| partition);
+        let new = partitions.filter(|partition| self.is_active(partition) && !self.cursors.contains_key(partition));
+
+        for (partition, end) in self.journal.client().settled_ends(&self.copies, &Vec::from_iter(new)).await {
+            if self.is_active(&partition)
+                && let Some(end) = self.note(Task::Append(partition.clone()), end)
+            {
+                self.resume(partition, end);
+            }
+        }
+    }
+
+    fn resume(&mut self, partition: TopicPartition, end: Offset) {
+        let began_at = self.state.topics[&partition.topic].began_at;
+        let state = self.state.partition_mut(&partition);
+
+        // These were saved for appends that never happened, or that the destination has lost.
+        state.epochs.retain(|(first, _)| *first < end);
+        if end < state.end {
+            state.caught_up_at = began_at;
+        }
+        state.advance_to(end);
+
+        if end > Offset::ZERO && state.epochs.is_empty() {
+            return self.fail(&partition.topic, Failure::UnknownOrigin { partition: partition.partition.get() });
+        }
+        self.cursors.insert(partition, Cursor { next: end, ..Cursor::default() });
+    }
+
+    /// Checks each partition that has another leader than at its last check.
+    pub(super) async fn check_positions(&mut self) {
+        let Some(source) = self.source_view.take() else { return };
+
+        let mut unchecked = Vec::new();
+        for (partition, cursor) in &self.cursors {
+            if self.is_active(partition) && (cursor.checked.is_none() || cursor.checked != source.leader(partition)) {
+                unchecked.push(partition.clone());
+            }
+        }
+
+        let mut outcomes = self.compare_epochs(&source, unchecked).await;
+        self.compare_last_batches(&source, &mut outcomes).await;
+
+        for (partition, outcome) in outcomes {
+            let Some(cursor) = self.cursors.get_mut(&partition) else { continue };
+            cursor.checked = None;
+
+            match outcome {
+                // With nothing to compare, only an out-of-range error can show a change.
+                Ok(Continuity::Continues | Continuity::Unknown) => cursor.checked = source.leader(&partition),
+                Ok(Continuity::Broken(failure)) => self.fail(&partition.topic, failure),
+                Err(error) => _ = self.note::<()>(Task::Fetch(partition), Err(error)),
+            }
+        }
+
+        self.source_view = Some(source);
+    }
+
+    /// Asks the source where the epoch of the last copied batch ends, as a follower does (KIP-320).
+    async fn compare_epochs(&self, source: &Metadata, partitions: Vec<TopicPartition>) -> Outcomes {
+        let mut outcomes = Outcomes::new();
+        let mut epochs = BTreeMap::new();
+        for partition in partitions {
+            let copied =
+                self.state.partition(&partition).and_then(|state| state.epoch_before(self.cursors[&partition].next));
+            let has_id = !source.log(&partition).topic_id.is_zero();
+
+            let outcome = match source.leader(&partition).map(|leader| leader.epoch.zip(copied)) {
+                None => Err(Side::Source.error(ErrorCode::LeaderNotAvailable)),
+                Some(None) => Ok(Continuity::Unknown),
+                Some(Some((current, copied))) if current >= copied => {
+                    epochs.insert(partition, copied);
+                    continue;
+                }
+                // Within one topic, only stale metadata has a lower epoch.
+                Some(Some(_)) if has_id => Err(Side::Source.error(ErrorCode::FencedLeaderEpoch)),
+                Some(Some(_)) => Ok(Continuity::Broken(Failure::Recreated)),
+            };
+            outcomes.insert(partition, outcome);
+        }
+
+        for (partition, found) in self.source.epoch_ends(source, &epochs).await {
+            let outcome = match found {
+                Ok(Some(found)) => {
+                    Ok(judge_epoch(&partition, (epochs[&partition], self.cursors[&partition].next), found))
+                }
+                Ok(None) => Ok(Continuity::Unknown),
+                Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Ok(Continuity::Unknown),
+                Err(error) => Err(error),
+            };
+            outcomes.insert(partition, outcome);
+        }
+
+        outcomes
+    }
+
+    /// Fetches the last copied batch again where epochs do not decide. Without topic ids they never do, because a new
+    /// topic has the same ones.
+    async fn compare_last_batches(&self, source: &Metadata, outcomes: &mut Outcomes) {
+        let mut undecided = Vec::new();
+        for (partition, outcome) in &*outcomes {
+            let has_id = !source.log(partition).topic_id.is_zero();
+            let is_undecided =
+                *outcome == Ok(Continuity::Unknown) || (*outcome == Ok(Continuity::Continues) && !has_id);
+            if is_undecided && let Some(last) = self.state.partition(partition).and_then(|state| state.last_batch) {
+                undecided.push((partition.clone(), last, has_id));
+            }
+        }
+
+        let comparisons = stream::iter(undecided).map(async |(partition, (offset, crc), has_id)| {
+            let outcome = match self.source.fetch_at(source, &partition, offset, FetchLimits::ONE_BATCH).await {
+                Ok(fetched)
+                    if parse_header(&fetched.records).is_ok_and(|found| is_other_batch(&found, offset, crc)) =>
+                {
+                    let truncated = Failure::Truncated { partition: partition.partition.get() };
+                    Ok(Continuity::Broken(if has_id { truncated } else { Failure::Recreated }))
+                }
+                Err(error) if error.code() != Some(ErrorCode::OffsetOutOfRange) => Err(error),
+                Ok(_) | Err(_) => Ok(Continuity::Continues),
+            };
+            (partition, outcome)
+        });
+        outcomes.extend(comparisons.buffered(CONCURRENT_REQUESTS).collect::<Vec<_>>().await);
+    }
+}
+
+type Outcomes = BTreeMap<TopicPartition, Result<Continuity>>;
+
+/// Compares the last epoch of the copy and its end with those that the source has found for that epoch. An earlier epoch
+/// means that the source's leader has never had the copy's last batches, however long its log is.
+fn judge_epoch(partition: &TopicPartition, copied: (LeaderEpoch, Offset), found: (LeaderEpoch, Offset)) -> Continuity {
+    if found.0 < copied.0 || found.1 < copied.1 {
+        return Continuity::Broken(Failure::Truncated { partition: partition.partition.get() });
+    }
+    Continuity::Continues
+}
+
+/// Returns whether the source's batch at `offset` differs from the copied one in a way that compaction cannot explain.
+fn is_other_batch(found: &BatchHeader, offset: Offset, crc: u32) -> bool {
+    let may_be_compacted = found.base_offset > offset || is_thinned(found) || found.attributes.has_delete_horizon();
+    found.base_offset < offset || (found.crc != crc && !may_be_compacted)
+}

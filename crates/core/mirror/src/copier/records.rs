@@ -1,0 +1,330 @@
+//! Fetches records from the source, and appends them to the copies.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join;
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::hidden::Chunk;
+use ottla_protocol::ids::{Offset, Timestamp};
+
+use super::obstacles::Task;
+use super::{Copier, Cursor};
+use crate::batches::{Converted, Unusable, abort_and_pad, convert};
+use crate::client::{FetchLimits, Fetched, Metadata, Results, only};
+use crate::error::{Error, Result};
+use crate::state::Failure;
+
+/// How much a round fetches from all brokers together. It also bounds an append, which a leader checks in one step.
+const ROUND_BYTES: u64 = 8 << 20;
+/// Nothing is fetched while this much waits for the destination.
+const MAX_QUEUED_BYTES: usize = 24 << 20;
+/// A smaller limit would often be below the size of a batch, and then only the first partition gets records.
+const MIN_PARTITION_BYTES: u64 = 1 << 20;
+/// A throttled copy fetches this often per second.
+const THROTTLED_ROUNDS_PER_SECOND: u64 = 4;
+
+impl Copier<'_> {
+    /// Appends the first chunk of each queue, and fetches the next ones meanwhile. Returns whether records have moved.
+    pub(super) async fn transfer(&mut self) -> Result<bool> {
+        let source = self.source_view.take();
+        let no_source = Metadata::default();
+        let view = source.as_ref().unwrap_or(&no_source);
+
+        let positions = self.fetch_positions(view);
+        let fronts = self.cursors.iter().filter(|(partition, _)| self.is_same_copy(partition));
+        let chunks = fronts.filter_map(|(partition, cursor)| Some((partition.clone(), cursor.queue.front()?.clone())));
+        let chunks = BTreeMap::from_iter(chunks);
+
+        let sent_at = self.source.env.now().wall;
+        let limits = self.fetch_limits(view, &positions);
+        let fetch = self.source.fetch(view, &positions, limits, |partition| self.is_behind(partition));
+        let (fetched, appended) = join(fetch, self.journal.client().append(&self.copies, &chunks, None)).await;
+        drop(chunks);
+
+        let has_appended = self.on_appended(appended)?;
+        let fetched_bytes = self.on_fetched(view, fetched, sent_at).await;
+        self.throttle(fetched_bytes);
+
+        self.source_view = source;
+        Ok(has_appended || fetched_bytes > 0)
+    }
+
+    /// Deletes from the copies what the source has deleted.
+    pub(super) async fn trim(&mut self) {
+        let mut starts = BTreeMap::new();
+        for (partition, cursor) in &self.cursors {
+            if let Some(state) = self.state.partition(partition).filter(|_| self.is_active(partition))
+                && cursor.trimmed_to < state.source_start
+                && state.source_start <= state.end
+            {
+                starts.insert(partition.clone(), state.source_start);
+            }
+        }
+
+        for (partition, result) in self.journal.client().trim(&self.copies, &starts).await {
+            if self.note(Task::Trim(partition.clone()), result).is_some() {
+                self.cursor_mut(&partition).trimmed_to = starts[&partition];
+            }
+        }
+    }
+
+    /// Returns where to fetch, with the partitions first that have waited longest.
+    fn fetch_positions(&self, source: &Metadata) -> Vec<(TopicPartition, Offset)> {
+        let queued = self.cursors.values().flat_map(|cursor| &cursor.queue).map(|chunk| chunk.batches.len());
+        if queued.sum::<usize>() >= MAX_QUEUED_BYTES || self.now() < self.due.fetch {
+            return Vec::new();
+        }
+
+        let is_ready = |(partition, cursor): &(&TopicPartition, &Cursor)| {
+            // Before a gap, the copy has to be complete, because its open transactions are looked up there.
+            let max_queued = usize::from(cursor.skip_to.is_none());
+            let is_checked = cursor.checked.is_some() && cursor.checked == source.leader(partition);
+            is_checked && self.is_active(partition) && cursor.queue.len() <= max_queued
+        };
+
+        let mut ready = Vec::from_iter(self.cursors.iter().filter(is_ready));
+        ready.sort_by_key(|(_, cursor)| cursor.served_in);
+        ready
+            .into_iter()
+            .map(|(partition, cursor)| (partition.clone(), cursor.skip_to.unwrap_or(cursor.next)))
+            .collect()
+    }
+
+    fn fetch_limits(&self, source: &Metadata, positions: &[(TopicPartition, Offset)]) -> FetchLimits {
+        let rate = self.state.settings.throttle_bytes_per_second;
+        let round_bytes = rate.map_or(ROUND_BYTES, |rate| ROUND_BYTES.min(rate / THROTTLED_ROUNDS_PER_SECOND));
+
+        let behind = positions.iter().filter(|(partition, _)| self.is_behind(partition)).count().max(1);
+        let brokers = source.brokers.len().clamp(1, behind);
+
+        let to_limit = |bytes: u64| i32::try_from(bytes.max(1)).expect("a round has less than 2 GiB");
+        FetchLimits {
+            max_bytes: to_limit(round_bytes / brokers as u64),
+            partition_max_bytes: to_limit(MIN_PARTITION_BYTES.max(round_bytes / behind as u64)),
+        }
+    }
+
+    fn throttle(&mut self, fetched_bytes: usize) {
+        let Some(rate) = self.state.settings.throttle_bytes_per_second else { return };
+
+        // The time that a round takes counts toward its pause, but a long wait earns no burst.
+        let start = self.due.fetch.max(self.now().saturating_sub(Duration::from_secs(1)));
+        self.due.fetch = start + Duration::from_micros((fetched_bytes as u64).saturating_mul(1_000_000) / rate.max(1));
+    }
+
+    fn is_behind(&self, partition: &TopicPartition) -> bool {
+        let source_end = self.state.partition(partition).and_then(|state| state.source_end);
+        source_end.is_some_and(|end| self.cursors[partition].next < end)
+    }
+
+    /// The operator may have replaced a copy while the source could not be read.
+    fn is_same_copy(&self, partition: &TopicPartition) -> bool {
+        self.state.topics[&partition.topic].copy_id == self.copies.log(partition).topic_id
+    }
+
+    /// Returns whether any append has succeeded.
+    fn on_appended(&mut self, results: Results<Offset>) -> Result<bool> {
+        let mut has_appended = false;
+        for (partition, result) in results {
+            if result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::OffsetOutOfRange)) {
+                return Err(Error::blocked(format!("the destination has lost the end of {partition}")));
+            }
+
+            if self.note(Task::Append(partition.clone()), result).is_some() {
+                let chunk = self.cursor_mut(&partition).queue.pop_front().expect("the first chunk was sent");
+                self.state.partition_mut(&partition).advance_to(chunk.offsets.end);
+                self.pass_mark(&partition);
+                has_appended = true;
+
+                // The log start should be set before the first segment is closed and tiered.
+                if chunk.offsets.start < self.state.partition_mut(&partition).source_start {
+                    self.trim_soon();
+                }
+            }
+        }
+        Ok(has_appended)
+    }
+
+    /// Returns the number of fetched bytes.
+    async fn on_fetched(&mut self, source: &Metadata, results: Results<Fetched>, sent_at: Timestamp) -> usize {
+        let mut fetched_bytes = 0;
+        let mut out_of_range = Vec::new();
+        for (partition, result) in results {
+            // Another partition may have failed the topic.
+            if !self.is_active(&partition) {
+                continue;
+            }
+
+            let result = match result {
+                Ok(fetched) => self.accept(&partition, &fetched, sent_at).await.map(|()| fetched.records.len()),
+                Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+                    out_of_range.push(partition);
+                    continue;
+                }
+                Err(error) => {
+                    self.cursor_mut(&partition).checked = None;
+                    Err(error)
+                }
+            };
+            fetched_bytes += self.note(Task::Fetch(partition), result).unwrap_or(0);
+        }
+
+        self.locate(source, &out_of_range).await;
+        fetched_bytes
+    }
+
+    /// Finds out on which side of the source's log the copies end.
+    async fn locate(&mut self, source: &Metadata, partitions: &[TopicPartition]) {
+        let starts = self.source.log_starts(source, partitions).await;
+        let ends = self.source.high_watermarks(source, partitions).await;
+
+        for ((partition, start), end) in starts.into_iter().zip(ends.into_values()) {
+            let Some(cursor) = self.cursors.get_mut(&partition) else { continue };
+            match start.and_then(|start| Ok(start..end?)) {
+                Ok(log) if cursor.next < log.start => cursor.skip_to = Some(log.start),
+                Ok(log) if cursor.next > log.end => {
+                    self.fail(&partition.topic, Failure::Truncated { partition: partition.partition.get() });
+                }
+                // The log has changed in between.
+                Ok(_) => {
+                    cursor.skip_to = None;
+                    cursor.checked = None;
+                }
+                Err(error) => _ = self.note::<()>(Task::Fetch(partition), Err(error)),
+            }
+        }
+    }
+
+    /// Queues the batches of a response.
+    async fn accept(&mut self, partition: &TopicPartition, fetched: &Fetched, sent_at: Timestamp) -> Result<()> {
+        let index = partition.partition.get();
+        let cursor = self.cursor_mut(partition);
+        let next = cursor.next;
+        let fetch_offset = cursor.skip_to.unwrap_or(next);
+        cursor.mark.get_or_insert((sent_at, fetched.high_watermark));
+
+        let state = self.state.partition_mut(partition);
+        state.source_start = fetched.log_start;
+        state.source_end = Some(fetched.high_watermark);
+        state.source_seen_at = Some(sent_at);
+        state.first_source_start.get_or_insert(fetch_offset);
+        // An empty copy has nothing that a missed tombstone could have deleted.
+        if next == Offset::ZERO {
+            state.caught_up_at = sent_at;
+        }
+
+        let failure = match convert(&fetched.records, next, fetch_offset) {
+            Ok(Some(converted)) if converted.has_gaps && self.may_have_missed_tombstones(partition) => {
+                Some(Failure::OvertakenByCompaction { partition: index })
+            }
+            Ok(Some(converted)) => self.enqueue(partition, converted).await?,
+            // The source has deleted everything, and its offsets must not be used again.
+            Ok(None) if next < fetch_offset && fetch_offset == fetched.high_watermark => {
+                self.bridge(partition, fetch_offset, fetch_offset).await?
+            }
+            Ok(None) => None,
+            Err(Unusable::OldFormat) => Some(Failure::OldFormat { partition: index, offset: fetch_offset.get() }),
+            Err(Unusable::Overlap(offset)) => Some(Failure::Overlap { partition: index, offset: offset.get() }),
+            Err(Unusable::Damaged(error)) => {
+                return Err(Error::blocked(format!("the source's batch at offset {fetch_offset} is damaged: {error}")));
+            }
+        };
+
+        match failure {
+            Some(failure) => self.fail(&partition.topic, failure),
+            None => self.pass_mark(partition),
+        }
+        Ok(())
+    }
+
+    /// Compaction removes a tombstone or a marker `delete.retention.ms` after the records that it concerns, and leaves a
+    /// gap like any other. The copy got those records after it had last caught up, at the earliest.
+    fn may_have_missed_tombstones(&self, partition: &TopicPartition) -> bool {
+        let retention_ms = self.state.topics[&partition.topic].tombstone_retention_ms;
+        let is_empty = self.cursors[partition].next == Offset::ZERO;
+        let Some((retention_ms, state)) = retention_ms.zip(self.state.partition(partition)) else { return false };
+        !is_empty && self.source.env.now().wall.get().saturating_sub(state.caught_up_at.get()) > retention_ms
+    }
+
+    async fn enqueue(&mut self, partition: &TopicPartition, mut converted: Converted) -> Result<Option<Failure>> {
+        if self.cursors[partition].skip_to.is_some()
+            && let Some(failure) = self.bridge(partition, converted.first_batch, Offset::ZERO).await?
+        {
+            return Ok(Some(failure));
+        }
+
+        let round = self.round;
+        let cursor = self.cursor_mut(partition);
+        let start = cursor.next;
+        cursor.served_in = round;
+        converted.chunk.offsets.start = start;
+        cursor.push(converted.chunk);
+
+        let state = self.state.partition_mut(partition);
+        state.last_batch = Some(converted.last_batch);
+        let mut has_new_epoch = false;
+        for (first, epoch) in converted.epochs {
+            has_new_epoch |= state.begin_epoch(first.max(start), epoch);
+        }
+
+        if has_new_epoch {
+            self.save_soon();
+        }
+        Ok(None)
+    }
+
+    /// Continues a copy after records that the source has deleted, up to its next batch at `gap_end`.
+    ///
+    /// The gap may have had the markers of the transactions that are open in the copy, which would then block
+    /// `read_committed` forever. So they are aborted within the gap. Their records are about to be deleted anyway.
+    async fn bridge(
+        &mut self,
+        partition: &TopicPartition,
+        gap_end: Offset,
+        min_end: Offset,
+    ) -> Result<Option<Failure>> {
+        let next = self.cursors[partition].next;
+        let mut open = Vec::new();
+        if Offset::ZERO < next && next < gap_end {
+            let found = self.journal.client().open_transactions(&self.copies, std::slice::from_ref(partition)).await;
+            open = only(found)?.1;
+        }
+
+        let chunk = abort_and_pad(next, &open, min_end);
+        if chunk.offsets.end > gap_end {
+            return Ok(Some(Failure::OpenTransactions { partition: partition.partition.get() }));
+        }
+
+        let state = self.state.partition_mut(partition);
+        state.overtaken_offsets += gap_end.distance_from(next.max(state.first_source_start.unwrap_or(gap_end)));
+        if !chunk.batches.is_empty() {
+            state.begin_epoch(next, None);
+            self.cursor_mut(partition).push(chunk);
+        }
+
+        self.cursor_mut(partition).skip_to = None;
+        self.save_soon();
+        Ok(None)
+    }
+
+    fn pass_mark(&mut self, partition: &TopicPartition) {
+        let end = self.state.partition_mut(partition).end;
+        if let Some((time, _)) = self.cursor_mut(partition).mark.take_if(|(_, offset)| *offset <= end) {
+            self.state.partition_mut(partition).caught_up_at = time;
+        }
+    }
+
+    fn cursor_mut(&mut self, partition: &TopicPartition) -> &mut Cursor {
+        self.cursors.get_mut(partition).expect("a partition with a request in flight has a cursor")
+    }
+}
+
+impl Cursor {
+    fn push(&mut self, chunk: Chunk) {
+        assert_eq!(chunk.offsets.start, self.next, "the chunks of a partition are contiguous");
+        self.next = chunk.offsets.end;
+        self.queue.push_back(chunk);
+    }
+}

@@ -1,0 +1,180 @@
+//! Keeps the hidden topics, their partitions and their configs as the source has them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use futures_util::future::join;
+use ottla_protocol::ErrorCode;
+
+use super::obstacles::Task;
+use super::{CONFIG_INTERVAL, Copier};
+use crate::client::{Metadata, Topic};
+use crate::configs::{changes, new_topic, tombstone_retention_ms};
+use crate::error::Error;
+use crate::plan::NAME_IS_TAKEN;
+use crate::state::{Failure, PartitionState, TopicState};
+
+const MISSING_IN_SOURCE: &str = "the source does not list the topic, so it was deleted or its ACLs have changed. To \
+    give up its copy, run `ottla topic delete` in the destination";
+
+impl Copier<'_> {
+    /// Reads the metadata of both sides, and creates what the destination lacks.
+    pub(super) async fn follow_topics(&mut self) {
+        let (source, copies) = join(self.source.metadata(), self.journal.copies()).await;
+        let source = source.and_then(|source| self.state.check_source(&source).map(|()| source));
+        self.source_view = None;
+
+        let source = self.note(Task::ReadSource, source);
+        let Some(mut copies) = self.note(Task::ReadDestination, copies) else { return };
+        copies.topics.retain(|_, copy| !self.replaced.contains(&copy.id));
+        self.copies = copies;
+        let Some(source) = source else { return };
+        if self.state.source_cluster_id.is_none() {
+            self.state.source_cluster_id.clone_from(&source.cluster_id);
+        }
+
+        let selected = BTreeSet::from_iter(self.state.settings.selected_topics(&source).cloned());
+        let known = self.copies.topics.keys().chain(self.state.topics.keys()).cloned().chain(self.obstacles.topics());
+        let names = BTreeSet::from_iter(known.chain(selected.iter().cloned()));
+
+        self.active.clear();
+        let mut missing = Vec::new();
+        let mut too_small = BTreeMap::new();
+        for name in names {
+            match (source.topics.get(&name), self.copies.topics.get(&name).cloned()) {
+                (Some(topic), Some(copy)) => {
+                    if self.compare(&name, topic, &copy) && copy.leaders.len() < topic.leaders.len() {
+                        too_small.insert(name, topic.leaders.len());
+                    } else {
+                        self.obstacles.clear(&Task::Define(name));
+                    }
+                }
+                (None, Some(_)) => _ = self.note::<()>(Task::Define(name), Err(Error::blocked(MISSING_IN_SOURCE))),
+                (Some(_), None) if selected.contains(&name) => missing.push(name),
+                (Some(_) | None, None) => {
+                    self.forget(&name);
+                    self.state.topics.remove(&name);
+                }
+            }
+        }
+
+        self.create_topics(&source, missing).await;
+        for (name, result) in self.journal.client().create_partitions(&too_small).await {
+            self.note(Task::Define(name), result);
+            self.sync_soon();
+        }
+
+        self.copy_configs().await;
+        self.source_view = Some(source);
+    }
+
+    /// Brings the state of a topic up to date with both sides. Returns whether it can be copied.
+    fn compare(&mut self, name: &Arc<str>, source: &Topic, copy: &Topic) -> bool {
+        if self.state.topics.get(name).is_none_or(|state| state.copy_id != copy.id) {
+            self.begin_copy(name, source, copy);
+        }
+
+        let state = self.state.topics.get_mut(name).expect("the copy has begun");
+        if state.failure.is_some() {
+            return false;
+        }
+
+        if is_recreated(state, source) {
+            self.fail(name, Failure::Recreated);
+            return false;
+        }
+
+        // An upgrade of the source gives its topics ids.
+        if state.source_id.is_zero() {
+            state.source_id = source.id;
+        }
+
+        let count = source.leaders.len().min(copy.leaders.len()).max(state.partitions.len());
+        state.partitions.resize_with(count, PartitionState::default);
+        self.active.insert(Arc::clone(name));
+        true
+    }
+
+    fn begin_copy(&mut self, name: &Arc<str>, source: &Topic, copy: &Topic) {
+        let began_at = self.source.env.now().wall;
+        let state = TopicState { copy_id: copy.id, source_id: source.id, began_at, ..TopicState::default() };
+        if let Some(deleted) = self.state.topics.insert(Arc::clone(name), state) {
+            self.replaced.insert(deleted.copy_id);
+        }
+
+        self.forget(name);
+        self.groups.start_over();
+        self.save_soon();
+    }
+
+    /// A copy gets its configs when it is created, because it must never exist with the wrong cleanup policy.
+    async fn create_topics(&mut self, source: &Metadata, names: Vec<Arc<str>>) {
+        let mut topics = BTreeMap::new();
+        for (name, described) in self.source.describe_configs(names).await {
+            match described {
+                Ok(described) => {
+                    let configs = self.defaults.translate(&described, &self.state.settings).configs;
+                    let partitions = source.topics[&name].leaders.len();
+                    topics.insert(name, new_topic(self.journal.name(), &self.state.settings, partitions, configs));
+                }
+                Err(error) => _ = self.note::<()>(Task::Define(name), Err(error)),
+            }
+        }
+
+        for (name, result) in self.journal.client().create_topics(&topics).await {
+            // The topic may also be an earlier attempt, which the metadata will show soon.
+            let is_taken = result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists));
+            let result = if is_taken { Err(Error::blocked(NAME_IS_TAKEN)) } else { result };
+            if self.note(Task::Define(name), result).is_some() {
+                self.sync_soon();
+            }
+        }
+    }
+
+    /// Copies the configs of new topics, and from time to time those of all.
+    async fn copy_configs(&mut self) {
+        let is_due = self.now() >= self.due.configs;
+        if is_due {
+            self.due.configs = self.now() + CONFIG_INTERVAL;
+        }
+
+        let names = self.active.iter().filter(|name| is_due || !self.configured.contains(*name));
+        let mut wanted = BTreeMap::new();
+        let mut altered = BTreeMap::new();
+        for (name, described) in self.source.describe_configs(Vec::from_iter(names.cloned())).await {
+            let described = match described {
+                Ok(described) => described,
+                Err(error) => {
+                    self.note::<()>(Task::Configure(name), Err(error));
+                    continue;
+                }
+            };
+
+            let configs = self.defaults.translate(&described, &self.state.settings).configs;
+            let state = self.state.topics.get_mut(&name).expect("an active topic has a state");
+            let retentions = [state.tombstone_retention_ms, tombstone_retention_ms(&described)];
+            state.tombstone_retention_ms = retentions.into_iter().flatten().min();
+
+            if configs != state.configs {
+                altered.insert(Arc::clone(&name), changes(&state.configs, &configs));
+            }
+            wanted.insert(name, configs);
+        }
+
+        let mut results = self.journal.client().alter_configs(&altered).await;
+        for (name, configs) in wanted {
+            if self.note(Task::Configure(Arc::clone(&name)), results.remove(&name).unwrap_or(Ok(()))).is_some() {
+                self.state.topics.get_mut(&name).expect("an active topic has a state").configs = configs;
+                self.configured.insert(name);
+            }
+        }
+    }
+}
+
+/// Without topic ids, only a lower number of partitions shows here that a topic is new. Its logs are checked later.
+fn is_recreated(state: &TopicState, source: &Topic) -> bool {
+    if state.source_id.is_zero() || source.id.is_zero() {
+        return source.leaders.len() < state.partitions.len();
+    }
+    state.source_id != source.id
+}

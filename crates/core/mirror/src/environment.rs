@@ -1,0 +1,67 @@
+//! What a driver provides.
+
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use ottla_client_core::{Now, Target, VersionedRequest};
+use ottla_protocol::messages::ResponseBody;
+
+use crate::error::{Error, Result};
+use crate::status::Status;
+
+/// The clusters, the clock and the user of a mirror.
+pub trait Environment {
+    /// Sends a request once, in the highest common version. The error codes in the response are not inspected. The
+    /// caller limits the time, and may drop the future.
+    fn call(
+        &self,
+        to: &Endpoint,
+        target: Target,
+        request: VersionedRequest,
+    ) -> LocalBoxFuture<'_, Result<ResponseBody>>;
+
+    /// Returns the current time.
+    fn now(&self) -> Now;
+
+    /// Completes after `duration`.
+    fn sleep(&self, duration: Duration) -> LocalBoxFuture<'_, ()>;
+
+    /// Returns a random number, which tells processes apart that start at the same time.
+    fn random(&self) -> u32;
+
+    /// Tells the user what has happened.
+    fn notify(&self, event: Event<'_>);
+
+    /// Returns why the driver cannot copy the schemas, so that the mirror's status includes it.
+    fn schema_problem(&self) -> Option<String> {
+        None
+    }
+}
+
+/// A cluster, and the identity of its client.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Endpoint {
+    /// The cluster that is read.
+    Source,
+    /// The Ottla cluster, with the client id that decides which of its topics exist (ADR 0028).
+    Destination {
+        /// `None` for an ordinary client.
+        client_id: Option<String>,
+    },
+}
+
+/// Something that the user of a long command should see.
+#[derive(Debug, Clone, Copy)]
+pub enum Event<'a> {
+    /// The mirror has stored its state.
+    Progress(&'a Status),
+    /// A process has stopped copying. It continues once that is possible.
+    Interrupted(&'a Error),
+    /// A comparison has covered this many more offsets, of this many in total.
+    Compared {
+        /// The offsets since the last event.
+        offsets: u64,
+        /// The offsets of all partitions.
+        total: u64,
+    },
+}

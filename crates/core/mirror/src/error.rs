@@ -1,0 +1,82 @@
+//! Why a command or a request has failed.
+
+use std::fmt;
+
+use ottla_protocol::ErrorCode;
+
+/// The result of a command or a request.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// One of the two clusters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    /// The cluster that is read.
+    Source,
+    /// The cluster that has the copy.
+    Destination,
+}
+
+/// Why a command or a request has failed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// A request got an error, or no response.
+    #[error("{side}: {}", message.as_deref().unwrap_or(code.name()))]
+    Request {
+        /// The cluster.
+        side: Side,
+        /// The error, or the closest one if there was no response.
+        code: ErrorCode,
+        /// The explanation, if there is more to say than the code.
+        message: Option<String>,
+    },
+    /// The destination has no mirror with this name.
+    #[error("there is no mirror {0}")]
+    NotFound(String),
+    /// Another process writes to the mirror now.
+    #[error("another process has taken over the mirror")]
+    Fenced,
+    /// The command must not continue, for each of these reasons.
+    #[error("{}", .0.join("; "))]
+    Blocked(Vec<String>),
+}
+
+impl Error {
+    pub(crate) fn blocked(reason: impl Into<String>) -> Self {
+        Self::Blocked(vec![reason.into()])
+    }
+
+    pub(crate) const fn code(&self) -> Option<ErrorCode> {
+        if let Self::Request { code, .. } = self { Some(*code) } else { None }
+    }
+
+    pub(crate) fn is_retriable(&self) -> bool {
+        // A client reports the second for a broker that has left the metadata.
+        self.code().is_some_and(|code| code.is_retriable() || code == ErrorCode::BrokerNotAvailable)
+    }
+}
+
+impl Side {
+    pub(crate) const fn error(self, code: ErrorCode) -> Error {
+        Error::Request { side: self, code, message: None }
+    }
+
+    /// Converts an error code of a response.
+    pub(crate) fn check(self, code: i16) -> Result<()> {
+        self.check_with(code, None)
+    }
+
+    /// Converts an error code and an error message of a response.
+    pub(crate) fn check_with(self, code: i16, message: Option<&str>) -> Result<()> {
+        let message = message.filter(|text| !text.is_empty()).map(|text| text.trim_end_matches('.').to_owned());
+        ottla_protocol::error_code::check(code).map_err(|code| Error::Request { side: self, code, message })
+    }
+}
+
+impl fmt::Display for Side {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Source => "the source",
+            Self::Destination => "the destination",
+        })
+    }
+}

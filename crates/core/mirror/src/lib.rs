@@ -1,0 +1,43 @@
+//! Copies topics from any Kafka cluster into Ottla, with their offsets (ADR 0042).
+//!
+//! The source sees a consumer. The destination sees a restore, whose topics stay hidden until they are promoted. The
+//! functions here are `async`, but perform no I/O: they send requests and sleep through an [`Environment`], which is
+//! tokio in `ottla mirror`, and a virtual clock in the simulator.
+//!
+//! # Modules
+//!
+//! - `plan`, `run`, `status`, `verify`, `promote` and `delete` are the commands.
+//! - `copier` is the loop that `run` and `promote` share. It converts `batches`, and follows `configs` and `groups`.
+//! - `state` is what a mirror remembers, and `journal` stores that in a hidden topic. `settings` selects what to copy.
+//! - `client` has the requests.
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+mod batches;
+mod client;
+mod configs;
+mod copier;
+mod delete;
+mod environment;
+mod error;
+mod groups;
+mod journal;
+mod plan;
+mod promote;
+mod run;
+mod settings;
+mod state;
+mod status;
+mod verify;
+
+pub use delete::{delete, hidden_topics};
+pub use environment::{Endpoint, Environment, Event};
+pub use error::{Error, Result, Side};
+pub use ottla_client_core::Now;
+pub use plan::{Plan, PlannedTopic, Verdict, plan};
+pub use promote::{Promotion, Standstill, await_standstill, force_promotion, promote};
+pub use run::run;
+pub use settings::{Settings, check_name};
+pub use state::{Failure, Phase};
+pub use status::{Problem, Status, TopicStatus, list, status};
+pub use verify::{Comparison, Difference, verify};

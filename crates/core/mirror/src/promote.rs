@@ -1,0 +1,354 @@
+//! `ottla mirror promote`: ends the copy, and shows its topics to clients.
+//!
+//! Saving [`Phase::Promoting`] is the point of no return. Before it, an error leaves the mirror as it was, and a waiting
+//! process continues the copy. After it, any promotion finishes the work without the source.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use ottla_client_core::{Target, TopicPartition};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::config::topic::restore::RESTORE_ID;
+use ottla_protocol::ids::Offset;
+use ottla_text::{abbreviate, plural};
+
+use crate::batches::abort_and_pad;
+use crate::client::{Client, Metadata, RETRY_BACKOFF, RETRY_TIMEOUT, all};
+use crate::configs::Defaults;
+use crate::copier::Copier;
+use crate::environment::Environment;
+use crate::error::{Error, Result, Side};
+use crate::groups::Snapshot;
+use crate::journal::{Journal, Reader};
+use crate::state::{Phase, State};
+use crate::status::{Status, failures};
+
+/// How long a promotion waits for each broker to show the topics.
+const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
+
+/// The proof that the source's applications have stopped, with what they have left.
+#[derive(Debug, Clone)]
+pub struct Standstill(Snapshot);
+
+/// The outcome of a promotion.
+#[derive(Debug, Clone)]
+pub struct Promotion {
+    /// The mirror at its end. After a forced promotion, its lag and its problems are what may be missing.
+    pub status: Status,
+    /// The number of open transactions that were aborted, counted once per partition.
+    pub aborted_transactions: usize,
+}
+
+/// Checks that nothing writes to the mirror's topics in the source, or commits offsets in them, during `period`. This
+/// changes nothing, and the copy continues meanwhile.
+///
+/// With `ignores_members`, groups may still list members. A consumer that stops without leaving stays listed until its
+/// session times out.
+///
+/// # Errors
+/// [`Error::Blocked`] names everything that is still active, or that has failed.
+pub async fn await_standstill(
+    env: &dyn Environment,
+    name: &str,
+    period: Duration,
+    ignores_members: bool,
+) -> Result<Standstill> {
+    let state = Reader::new(env, name).state().await?;
+    state.check_is_copying(name)?;
+    let source = Client::source(env);
+
+    let before = read_stable(&source, &state).await?;
+    env.sleep(period).await;
+    let after = read_stable(&source, &state).await?;
+
+    let mut reasons = Vec::from_iter(failures(&state).map(|problem| problem.to_string()));
+    reasons.extend(changes(&before, &after));
+    reasons.extend(open_transactions(&source, &after).await?);
+    if !ignores_members {
+        reasons.extend(active_groups(&source, &after).await?);
+    }
+
+    if reasons.is_empty() { Ok(Standstill(after)) } else { Err(Error::Blocked(reasons)) }
+}
+
+/// Copies the rest, checks that the source is still as in `standstill`, and publishes the topics.
+///
+/// # Errors
+/// [`Error::Blocked`] if the source has changed, or the copy cannot become complete. The mirror is then unchanged.
+pub async fn promote(env: &dyn Environment, name: &str, standstill: Standstill) -> Result<Promotion> {
+    let (journal, state) = Journal::take_over(env, name).await?;
+    if state.phase != Phase::Copying {
+        return finish(journal, state).await;
+    }
+
+    let client = journal.client().clone();
+    let defaults = client.retry(async || Defaults::read(&client, name, &state.settings).await).await?;
+    let mut copier = Copier::new(journal, state, defaults);
+    let result = complete(&mut copier, &standstill.0).await;
+
+    let Copier { mut journal, mut state, .. } = copier;
+    if let Err(error) = result {
+        journal.release(&mut state).await;
+        return Err(error);
+    }
+
+    state.phase = Phase::Promoting;
+    state.obstacles.clear();
+    journal.save(&mut state).await?;
+    finish(journal, state).await
+}
+
+/// Publishes the copies as they are, without the source and without the mirror's process. Open transactions are
+/// aborted. This also finishes a promotion that was interrupted.
+///
+/// # Errors
+/// The destination has a partition without a leader, or another process has taken over.
+pub async fn force_promotion(env: &dyn Environment, name: &str) -> Result<Promotion> {
+    let (mut journal, mut state) = Journal::take_over(env, name).await?;
+    if state.phase == Phase::Copying {
+        let (copies, ends) = match settled_copies(&journal).await {
+            Ok(found) => found,
+            Err(error) => {
+                journal.release(&mut state).await;
+                return Err(error);
+            }
+        };
+
+        state.topics.retain(|name, topic| copies.topics.get(name).is_some_and(|copy| copy.id == topic.copy_id));
+        for (partition, end) in ends {
+            if state.partition(&partition).is_some() {
+                state.partition_mut(&partition).advance_to(end);
+            }
+        }
+
+        state.phase = Phase::Promoting;
+        state.was_forced = true;
+        journal.save(&mut state).await?;
+    }
+
+    finish(journal, state).await
+}
+
+/// Makes the copies and the groups equal to `expected`, which the source must still be.
+async fn complete(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
+    catch_up(copier, expected).await?;
+
+    let client = copier.journal.client().clone();
+    let commit = async || {
+        copier.groups.set_final(expected.clone());
+        copier.groups.commit(&client, &copier.journal.copies().await?, &mut copier.state).await
+    };
+    client.retry(commit).await?;
+
+    let (copies, ends) = settled_copies(&copier.journal).await?;
+    let mut reasons = differences(&copies, &ends, &copier.state, expected);
+    reasons.extend(changes(expected, &read_stable(&Client::source(client.env), &copier.state).await?));
+    if reasons.is_empty() { Ok(()) } else { Err(Error::Blocked(reasons)) }
+}
+
+/// Copies for as long as that makes progress.
+async fn catch_up(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
+    let client = copier.journal.client().clone();
+    let mut last_progress = (0, client.uptime());
+    loop {
+        copier.trim_soon();
+        copier.copy_records().await?;
+
+        let failed = Vec::from_iter(failures(&copier.state).map(|problem| problem.to_string()));
+        if !failed.is_empty() {
+            return Err(Error::Blocked(failed));
+        }
+
+        let has_grown = |(partition, end): &(&TopicPartition, &Offset)| {
+            copier.state.partition(partition).is_some_and(|state| state.source_end > Some(**end))
+        };
+        if let Some((partition, _)) = expected.ends.iter().find(has_grown) {
+            return Err(Error::blocked(format!("{partition} has received records since the check")));
+        }
+
+        let incomplete = expected.ends.iter().filter(|(partition, end)| !copier.is_complete(partition, **end));
+        let incomplete = Vec::from_iter(incomplete.map(|(partition, _)| partition));
+        if incomplete.is_empty() {
+            // A forced promotion relies on the saved ends to cover the commits that follow.
+            return copier.save().await;
+        }
+
+        let copied: i128 = copier.state.partitions().map(|(_, state)| i128::from(state.end.get())).sum();
+        if copied != last_progress.0 {
+            last_progress = (copied, client.uptime());
+        } else if client.uptime() >= last_progress.1 + RETRY_TIMEOUT {
+            let stuck = format!("the copy of {} makes no progress", abbreviate(&incomplete));
+            return Err(Error::Blocked([vec![stuck], copier.obstacles()].concat()));
+        }
+    }
+}
+
+/// Ends the open transactions, and publishes the topics that are still hidden. Every step can be repeated.
+async fn finish(mut journal: Journal<'_>, mut state: State) -> Result<Promotion> {
+    let mut aborted_transactions = 0;
+    match state.phase {
+        Phase::Promoting => {
+            aborted_transactions = seal(&journal, &state).await?;
+            publish(&journal).await?;
+
+            state.phase = Phase::Promoted;
+            journal.save(&mut state).await?;
+            await_publication(&journal).await;
+        }
+        Phase::Promoted => {}
+        Phase::Copying | Phase::Deleting => state.check_is_copying(journal.name())?,
+    }
+
+    let status = Status::of(journal.name(), &state, state.saved_at);
+    Ok(Promotion { status, aborted_transactions })
+}
+
+/// Aborts the open transactions, which would block `read_committed` forever. Returns their number.
+///
+/// If the destination has lost the end of a copy, its offsets are not used again. A group may have committed them.
+async fn seal(journal: &Journal<'_>, state: &State) -> Result<usize> {
+    let aborted = RefCell::new(BTreeSet::new());
+    let attempt = async || {
+        let client = journal.client();
+        let copies = journal.copies().await?;
+        let partitions = copies.all_partitions();
+
+        let mut chunks = BTreeMap::new();
+        for (partition, (end, open)) in all(client.open_transactions(&copies, &partitions).await)? {
+            let min_end = state.partition(&partition).map_or(end, |state| state.max_end);
+            aborted.borrow_mut().extend(open.iter().map(|marker| (partition.clone(), marker.producer_id)));
+            chunks.insert(partition, abort_and_pad(end, &open, min_end));
+        }
+        all(client.append(&copies, &chunks, None).await)?;
+
+        // A late append of an earlier attempt may have taken the offset of a marker.
+        let stable = all(client.stable_offsets(&copies, &partitions).await)?;
+        let is_sealed = stable.iter().all(|(partition, offset)| *offset == chunks[partition].offsets.end);
+        if is_sealed { Ok(()) } else { Err(Side::Destination.error(ErrorCode::OffsetNotAvailable)) }
+    };
+
+    journal.retry(attempt).await?;
+    Ok(aborted.into_inner().len())
+}
+
+/// Setting a topic's restore id to its topic id removes it (ADR 0028).
+async fn publish(journal: &Journal<'_>) -> Result<()> {
+    let attempt = async || {
+        let copies = journal.copies().await?.topics.into_iter();
+        let changes = copies.map(|(name, copy)| (name, vec![(RESTORE_ID.to_owned(), Some(copy.id.to_string()))]));
+        all(journal.client().alter_configs(&changes.collect()).await).map(drop)
+    };
+    journal.retry(attempt).await
+}
+
+/// Waits briefly until no broker hides a topic. The publication is committed, so a slow broker is no failure.
+async fn await_publication(journal: &Journal<'_>) {
+    let client = journal.client();
+    let deadline = client.uptime() + PROPAGATION_LIMIT;
+    let brokers = client.metadata().await.map(|metadata| metadata.brokers).unwrap_or_default();
+
+    let polls = brokers.into_iter().map(async |broker| {
+        // Only the state topic stays hidden.
+        while client.metadata_of(Target::Broker(broker)).await.is_ok_and(|hidden| hidden.topics.len() > 1)
+            && client.uptime() < deadline
+        {
+            client.env.sleep(RETRY_BACKOFF).await;
+        }
+    });
+    join_all(polls).await;
+}
+
+/// Returns the hidden topics, and their ends after all earlier appends.
+async fn settled_copies(journal: &Journal<'_>) -> Result<(Metadata, BTreeMap<TopicPartition, Offset>)> {
+    let attempt = async || {
+        let copies = journal.copies().await?;
+        let ends = all(journal.client().settled_ends(&copies, &copies.all_partitions()).await)?;
+        Ok((copies, ends))
+    };
+    journal.retry(attempt).await
+}
+
+async fn read_stable(source: &Client<'_>, state: &State) -> Result<Snapshot> {
+    source.retry(async || Snapshot::read(source, state, true).await).await
+}
+
+/// Describes how the source has changed between two snapshots.
+fn changes(before: &Snapshot, after: &Snapshot) -> Vec<String> {
+    let mut reasons = Vec::new();
+    if !before.topic_ids().eq(after.topic_ids()) {
+        reasons.push("topics are being created or deleted in the source".to_owned());
+    }
+
+    let grown = after.ends.iter().filter(|(partition, end)| before.ends.get(*partition) != Some(*end));
+    let written = topics_of(grown.map(|(partition, _)| partition));
+    if !written.is_empty() {
+        reasons.push(format!("the source still receives records in {}", abbreviate(&written)));
+    }
+
+    let moved =
+        after.groups.iter().filter(|(id, (_, commits))| before.groups.get(*id).map(|it| &it.1) != Some(commits));
+    let moved = Vec::from_iter(moved.map(|(id, _)| id));
+    if !moved.is_empty() {
+        reasons.push(format!("the source still receives commits from {}", name_groups(&moved)));
+    }
+
+    reasons
+}
+
+async fn open_transactions(source: &Client<'_>, snapshot: &Snapshot) -> Result<Option<String>> {
+    let read =
+        async || all(source.stable_offsets(&source.metadata().await?, &snapshot.metadata.all_partitions()).await);
+    let stable = source.retry(read).await?;
+
+    let open =
+        topics_of(stable.iter().filter(|(partition, offset)| **offset < snapshot.ends[*partition]).map(|it| it.0));
+    Ok((!open.is_empty()).then(|| format!("the source has open transactions in {}", abbreviate(&open))))
+}
+
+async fn active_groups(source: &Client<'_>, snapshot: &Snapshot) -> Result<Option<String>> {
+    let mut active = Vec::new();
+    for (id, (group, _)) in &snapshot.groups {
+        if source.has_members(group).await? {
+            active.push(id);
+        }
+    }
+    Ok((!active.is_empty()).then(|| format!("the source still has members in {}", name_groups(&active))))
+}
+
+/// Describes how the hidden topics differ from the source's.
+fn differences(
+    copies: &Metadata,
+    ends: &BTreeMap<TopicPartition, Offset>,
+    state: &State,
+    source: &Snapshot,
+) -> Vec<String> {
+    let mut reasons = Vec::new();
+    for (name, copy) in &copies.topics {
+        let is_same_topic = state.topics.get(name).zip(source.metadata.topics.get(name));
+        if !is_same_topic.is_some_and(|(state, source)| state.copy_id == copy.id && state.source_id == source.id) {
+            reasons.push(format!("the source no longer has {name}; delete its copy, or use --force to keep it"));
+        }
+    }
+
+    if reasons.is_empty() && *ends != source.ends {
+        let partitions = ends.keys().chain(source.ends.keys());
+        let unequal = topics_of(partitions.filter(|partition| ends.get(partition) != source.ends.get(partition)));
+        reasons.push(format!("the partitions of {} differ from the source's", abbreviate(&unequal)));
+    }
+
+    reasons
+}
+
+fn topics_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> Vec<Arc<str>> {
+    let mut topics = Vec::from_iter(partitions.map(|partition| Arc::clone(&partition.topic)));
+    topics.sort();
+    topics.dedup();
+    topics
+}
+
+fn name_groups(ids: &[&String]) -> String {
+    format!("{}: {}", plural(ids.len(), "group"), abbreviate(ids))
+}

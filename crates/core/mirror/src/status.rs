@@ -1,0 +1,173 @@
+//! What a mirror's state means for its operator.
+
+use std::fmt;
+use std::sync::Arc;
+
+use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorId, MirrorReport};
+use ottla_protocol::ids::Timestamp;
+use serde::Serialize;
+
+use crate::client::Client;
+use crate::environment::Environment;
+use crate::error::Result;
+use crate::journal::Reader;
+use crate::settings::Settings;
+use crate::state::{Failure, PartitionState, Phase, State, TopicState};
+
+/// Keeps a report within the size that a broker accepts.
+const MAX_REPORTED_CHARS: usize = 500;
+
+/// A mirror, as its process has last saved it.
+#[derive(Debug, Clone, Serialize)]
+pub struct Status {
+    /// The name of the mirror.
+    pub name: String,
+    /// Its stage.
+    pub phase: Phase,
+    /// Whether it was promoted without a check of the source.
+    pub was_forced: bool,
+    /// When the end of the least recently read partition was seen. `None` if one has never been read.
+    pub source_seen_at: Option<Timestamp>,
+    /// When the state was saved. All other figures are as of then.
+    pub saved_at: Timestamp,
+    /// Whether a process should be running, but has not saved the state for a minute.
+    pub is_stopped: bool,
+    /// The id of the source cluster, if it has one.
+    pub source_cluster_id: Option<String>,
+    /// The number of offsets that the copies lack. `None` until the ends of all partitions are known.
+    pub lag: Option<u64>,
+    /// The estimated time until the lag is 0. `None` if the lag does not shrink.
+    pub remaining_seconds: Option<u64>,
+    /// The copies.
+    pub topics: Vec<TopicStatus>,
+    /// The number of groups whose offsets have been copied.
+    pub groups: usize,
+    /// When those offsets were read from the source.
+    pub groups_read_at: Option<Timestamp>,
+    /// What keeps the copy from becoming complete.
+    pub problems: Vec<Problem>,
+    /// What the mirror copies.
+    pub settings: Settings,
+}
+
+/// The copy of one topic.
+#[derive(Debug, Clone, Serialize)]
+pub struct TopicStatus {
+    /// The name of the topic, on both sides.
+    pub name: Arc<str>,
+    /// The number of partitions.
+    pub partitions: usize,
+    /// The number of the source's offsets that the copy has. Markers and compaction make that more than its records.
+    pub copied: u64,
+    /// The number of offsets that it lacks. `None` until the ends of all partitions are known.
+    pub lag: Option<u64>,
+    /// The number of offsets that the source has deleted before they were copied.
+    pub overtaken: u64,
+    /// Why the copy no longer matches the source.
+    pub failure: Option<Failure>,
+}
+
+/// Something that keeps the copy from becoming complete.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Problem {
+    /// A topic has to be copied again.
+    Failed {
+        /// The topic.
+        topic: Arc<str>,
+        /// Why.
+        failure: Failure,
+    },
+    /// A request keeps failing. The mirror continues by itself once it succeeds.
+    Obstacle {
+        /// What fails, and why.
+        reason: String,
+    },
+}
+
+impl Status {
+    pub(crate) fn of(name: &str, state: &State, now: Timestamp) -> Self {
+        let topics = Vec::from_iter(state.topics.iter().map(|(name, topic)| TopicStatus::of(name, topic)));
+        let lag = topics.iter().map(|topic| topic.lag).sum::<Option<u64>>();
+        let remaining_seconds =
+            lag.and_then(|lag| if lag == 0 { Some(0) } else { lag.checked_div(state.catch_up_rate) });
+
+        let silence_ms = u64::try_from(now.get().saturating_sub(state.saved_at.get())).unwrap_or(0);
+        let obstacles = state.obstacles.iter().map(|reason| Problem::Obstacle { reason: reason.clone() });
+        Self {
+            name: name.to_owned(),
+            phase: state.phase,
+            was_forced: state.was_forced,
+            source_seen_at: state.partitions().map(|(_, partition)| partition.source_seen_at).min().flatten(),
+            saved_at: state.saved_at,
+            is_stopped: state.phase != Phase::Promoted && silence_ms >= MAX_SILENCE_MS,
+            source_cluster_id: state.source_cluster_id.clone(),
+            // A mirror without topics has yet to create them.
+            lag: lag.filter(|_| !topics.is_empty()),
+            remaining_seconds: remaining_seconds.filter(|_| !topics.is_empty()),
+            topics,
+            groups: state.groups,
+            groups_read_at: state.groups_read_at,
+            problems: failures(state).chain(obstacles).collect(),
+            settings: state.settings.clone(),
+        }
+    }
+
+    pub(crate) fn to_report(&self) -> MirrorReport {
+        let shorten =
+            |problem: &Problem| String::from_iter(problem.to_string().chars().take(MAX_REPORTED_CHARS)).into();
+        MirrorReport {
+            is_promoted: self.phase == Phase::Promoted,
+            topics: self.topics.len(),
+            lag_offsets: self.lag,
+            problems: self.problems.len(),
+            first_problem: self.problems.first().map(shorten),
+        }
+    }
+}
+
+impl TopicStatus {
+    fn of(name: &Arc<str>, topic: &TopicState) -> Self {
+        let partitions = || topic.partitions.iter();
+        Self {
+            name: Arc::clone(name),
+            partitions: topic.partitions.len(),
+            copied: partitions().map(|partition| partition.end.distance_from(partition.source_start)).sum(),
+            lag: partitions().map(PartitionState::lag).sum(),
+            overtaken: partitions().map(|partition| partition.overtaken_offsets).sum(),
+            failure: topic.failure.clone(),
+        }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Failed { topic, failure } => write!(f, "the copy of {topic} has failed, because {failure}"),
+            Self::Obstacle { reason } => f.write_str(reason),
+        }
+    }
+}
+
+pub(crate) fn failures(state: &State) -> impl Iterator<Item = Problem> {
+    let failed = state.topics.iter().filter_map(|(name, topic)| Some((name, topic.failure.clone()?)));
+    failed.map(|(name, failure)| Problem::Failed { topic: Arc::clone(name), failure })
+}
+
+/// Reads the status of a mirror from the destination.
+///
+/// # Errors
+/// The mirror does not exist, or its state cannot be read.
+pub async fn status(env: &dyn Environment, name: &str) -> Result<Status> {
+    Ok(Status::of(name, &Reader::new(env, name).state().await?, env.now().wall))
+}
+
+/// Returns the names of the destination's mirrors.
+///
+/// # Errors
+/// The metadata cannot be read.
+pub async fn list(env: &dyn Environment) -> Result<Vec<String>> {
+    let client = Client::destination(env);
+    let metadata = client.retry(async || client.metadata_with_hidden_topics().await).await?;
+    Ok(metadata.topics.keys().filter_map(|topic| Some(MirrorId::of_state_topic(topic)?.name.to_owned())).collect())
+}

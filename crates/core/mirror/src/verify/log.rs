@@ -1,0 +1,181 @@
+//! Reads one partition as a sequence of records and markers.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Timestamp};
+use ottla_protocol::records::{
+    BatchError, BatchView, MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches, foreign_producer,
+};
+
+use crate::client::{Client, FetchLimits, Metadata, only};
+use crate::error::{Error, Result};
+
+const LIMITS: FetchLimits = FetchLimits { max_bytes: 1 << 20, partition_max_bytes: 1 << 20 };
+
+/// Everything about a record that a consumer can observe, except the leader epoch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Entry {
+    pub(super) offset: Offset,
+    pub(super) timestamp: Timestamp,
+    pub(super) key: Option<Bytes>,
+    pub(super) value: Option<Bytes>,
+    pub(super) headers: Vec<(Bytes, Option<Bytes>)>,
+    /// As the copy has it.
+    pub(super) producer: Option<(ProducerId, ProducerEpoch)>,
+    pub(super) kind: Kind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Plain,
+    Transactional,
+    /// A transaction marker, or a control record of another type.
+    Control(Option<TransactionResult>),
+}
+
+pub(super) struct LogReader<'a> {
+    client: &'a Client<'a>,
+    partition: TopicPartition,
+    metadata: Metadata,
+    /// The log start offset as last seen, and the end up to which the log is read.
+    pub(super) start: Offset,
+    pub(super) end: Offset,
+    /// The offset after the batches in `entries`.
+    next: Offset,
+    /// The fetched batches that are not decoded yet.
+    fetched: Bytes,
+    entries: VecDeque<Entry>,
+}
+
+impl<'a> LogReader<'a> {
+    pub(super) async fn open(client: &'a Client<'a>, partition: &TopicPartition) -> Result<Self> {
+        let mut reader = Self {
+            client,
+            partition: partition.clone(),
+            metadata: Metadata::default(),
+            start: Offset::ZERO,
+            end: Offset::ZERO,
+            next: Offset::ZERO,
+            fetched: Bytes::new(),
+            entries: VecDeque::new(),
+        };
+        reader.refresh().await?;
+        Ok(reader)
+    }
+
+    /// Extends the reader to the current end of the log.
+    pub(super) async fn refresh(&mut self) -> Result<()> {
+        let client = self.client;
+        let read = async || {
+            self.locate().await?;
+            only(client.high_watermarks(&self.metadata, std::slice::from_ref(&self.partition)).await)
+        };
+        self.end = client.retry(read).await?;
+        Ok(())
+    }
+
+    /// Reads until there is an entry, or the log ends.
+    pub(super) async fn fill(&mut self) -> Result<()> {
+        let client = self.client;
+        while self.entries.is_empty() && self.next < self.end {
+            if !self.decode_batch()? {
+                client.retry(async || self.fetch().await).await?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn peek(&self) -> Option<&Entry> {
+        self.entries.front()
+    }
+
+    pub(super) fn pop(&mut self) -> Option<Entry> {
+        self.entries.pop_front()
+    }
+
+    /// Drops the entries before `offset`. Returns whether there were any.
+    pub(super) fn skip_to(&mut self, offset: Offset) -> bool {
+        let count = self.entries.partition_point(|entry| entry.offset < offset);
+        self.entries.drain(..count);
+        count > 0
+    }
+
+    /// Finds the leader, and the start of the log.
+    async fn locate(&mut self) -> Result<()> {
+        self.metadata = self.client.metadata_of_topic(&self.partition.topic).await?;
+        let start = only(self.client.log_starts(&self.metadata, std::slice::from_ref(&self.partition)).await)?;
+        self.start = self.start.max(start);
+        self.next = self.next.max(start);
+        Ok(())
+    }
+
+    async fn fetch(&mut self) -> Result<()> {
+        match self.client.fetch_at(&self.metadata, &self.partition, self.next, LIMITS).await {
+            Ok(fetched) if !fetched.records.is_empty() => {
+                self.fetched = fetched.records;
+                Ok(())
+            }
+            Err(error) if !error.is_retriable() && error.code() != Some(ErrorCode::OffsetOutOfRange) => Err(error),
+            result => {
+                let previous = self.next;
+                self.locate().await?;
+                if self.next > previous {
+                    return Ok(());
+                }
+                Err(result.err().unwrap_or(self.client.side.error(ErrorCode::OffsetNotAvailable)))
+            }
+        }
+    }
+
+    /// Decodes the next fetched batch. Returns `false` if there is no complete one.
+    fn decode_batch(&mut self) -> Result<bool> {
+        let fetched = self.fetched.clone();
+        let decoded = match batches(&fetched).next() {
+            None | Some(Err(BatchError::Incomplete { .. })) => return Ok(false),
+            Some(Err(error)) => Err(error.to_string()),
+            Some(Ok(batch)) => entries(&batch).map(|entries| (batch, entries)),
+        };
+
+        let (batch, entries) = decoded.map_err(|reason| {
+            Error::blocked(format!(
+                "{} has an unreadable batch at offset {} of {}: {reason}",
+                self.client.side, self.next, self.partition
+            ))
+        })?;
+        self.entries.extend(entries.into_iter().filter(|entry| entry.offset >= self.next));
+        self.next = self.next.max(batch.header().next_offset());
+        self.fetched = fetched.slice(batch.bytes().len()..);
+        Ok(true)
+    }
+}
+
+fn entries(batch: &BatchView<'_>) -> Result<Vec<Entry>, String> {
+    batch.check_crc().map_err(|error| error.to_string())?;
+    let header = batch.header();
+    let body = Bytes::from(batch.decompressed(MAX_DECOMPRESSED_BYTES).map_err(|error| error.to_string())?.into_owned());
+    let share = |field: Option<&[u8]>| field.map(|field| body.slice_ref(field));
+
+    let kind = match (header.attributes.is_control(), header.attributes.is_transactional()) {
+        (true, _) => Kind::Control(batch.transaction_result()),
+        (false, true) => Kind::Transactional,
+        (false, false) => Kind::Plain,
+    };
+
+    let mut entries = Vec::new();
+    for record in RecordIter::new(header, &body) {
+        let record = record.map_err(|error| error.to_string())?;
+        entries.push(Entry {
+            offset: record.offset,
+            timestamp: record.timestamp,
+            key: share(record.key),
+            value: share(record.value),
+            headers: record.headers().map(|header| (body.slice_ref(header.key), share(header.value))).collect(),
+            producer: header.producer().map(|producer| (foreign_producer(producer.id), producer.epoch)),
+            kind,
+        });
+    }
+    Ok(entries)
+}

@@ -1,0 +1,183 @@
+//! `ottla mirror verify`: compares the copies with the source, record by record.
+
+mod log;
+mod survivors;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ids::Offset;
+
+use self::log::{Entry, LogReader};
+use self::survivors::Survivors;
+use crate::client::{Client, all};
+use crate::environment::{Environment, Event};
+use crate::error::Result;
+use crate::journal::Reader;
+use crate::state::{Phase, State};
+
+/// The number of partitions that are compared at a time. Each holds a response of both sides in memory.
+const CONCURRENT_PARTITIONS: usize = 4;
+/// The progress is reported after this many offsets.
+const OFFSETS_PER_EVENT: u64 = 10_000;
+
+/// The result for one partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Comparison {
+    /// The number of records and markers that are equal on both sides.
+    pub equal: u64,
+    /// The number of records and markers that the copy has, and that the source has compacted since.
+    pub compacted: u64,
+    /// The number of the source's offsets after the end of the copy.
+    pub lag: u64,
+    /// The first difference.
+    pub difference: Option<Difference>,
+}
+
+/// How a copy differs from its source, at an offset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Difference {
+    /// The copy lacks the source's record.
+    Missing(Offset),
+    /// The records differ in their key, value, headers, timestamp, producer or transaction.
+    Unequal(Offset),
+    /// The copy has a record that the source has not, and no later record replaces it.
+    Extra(Offset),
+    /// The source has received records from here on, after the promotion.
+    WrittenAfterPromotion(Offset),
+}
+
+/// Compares each partition up to the current end of its copy. The mirror can keep running.
+///
+/// After a promotion, applications change the copies, and so do retention and compaction. This then checks only that
+/// the source has received nothing since.
+///
+/// # Errors
+/// The mirror does not exist, or a partition cannot be read.
+pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicPartition, Comparison>> {
+    let reader = Reader::new(env, name);
+    let state = reader.state().await?;
+    let source = Client::source(env);
+    state.check_source(&source.retry(async || source.metadata().await).await?)?;
+
+    if state.phase == Phase::Promoted {
+        return compare_ends(&source, &state).await;
+    }
+    state.check_is_copying(name)?;
+
+    let partitions = Vec::from_iter(state.partitions().map(|(partition, _)| partition));
+    let total = state.partitions().map(|(_, state)| state.end.distance_from(state.source_start)).sum();
+    let comparisons = stream::iter(partitions).map(async |partition| {
+        // The copy's end comes first, so that the source's end is not below it.
+        let copy = LogReader::open(&reader.client, &partition).await?;
+        let original = LogReader::open(&source, &partition).await?;
+        let comparison = compare(original, copy, |offsets| env.notify(Event::Compared { offsets, total })).await?;
+        Ok((partition, comparison))
+    });
+    comparisons.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await
+}
+
+async fn compare(mut source: LogReader<'_>, mut copy: LogReader<'_>, on_progress: impl Fn(u64)) -> Result<Comparison> {
+    let mut comparison =
+        Comparison { lag: source.end.distance_from(copy.end.max(source.start)), ..Comparison::default() };
+    let mut survivors = Survivors::default();
+    let mut reported = source.start.max(copy.start);
+
+    loop {
+        // Retention may move either start at any time.
+        source.fill().await?;
+        copy.fill().await?;
+        let start = source.start.max(copy.start);
+        if source.skip_to(start) | copy.skip_to(start) {
+            continue;
+        }
+
+        let Some(entry) = copy.peek() else { break };
+        let offset = entry.offset;
+        match source.peek() {
+            Some(original) if original.offset < offset => {
+                return Ok(comparison.with(Difference::Missing(original.offset)));
+            }
+            Some(original) if original.offset == offset => {
+                if original != entry {
+                    return Ok(comparison.with(Difference::Unequal(offset)));
+                }
+                survivors.on_shared(entry);
+                comparison.equal += 1;
+                source.pop();
+            }
+            _ if offset >= source.end => return Ok(comparison.with(Difference::Extra(offset))),
+            Some(_) | None => {
+                survivors.on_extra(entry);
+                comparison.compacted += 1;
+            }
+        }
+        copy.pop();
+
+        if offset.distance_from(reported) >= OFFSETS_PER_EVENT {
+            on_progress(offset.distance_from(reported));
+            reported = offset;
+        }
+    }
+
+    if let Some(Entry { offset, .. }) = source.peek().filter(|entry| entry.offset < copy.end) {
+        return Ok(comparison.with(Difference::Missing(*offset)));
+    }
+
+    comparison.difference = first_survivor(&mut source, survivors).await?.map(Difference::Extra);
+    Ok(comparison)
+}
+
+/// Reads the rest of the source, whose records may replace those that only the copy has.
+async fn first_survivor(source: &mut LogReader<'_>, mut survivors: Survivors) -> Result<Option<Offset>> {
+    if survivors.first(source.start).is_some() {
+        source.refresh().await?;
+    }
+
+    while survivors.first(source.start).is_some() {
+        source.fill().await?;
+        let Some(entry) = source.pop() else { break };
+        survivors.on_shared(&entry);
+    }
+    Ok(survivors.first(source.start))
+}
+
+async fn compare_ends(source: &Client<'_>, state: &State) -> Result<BTreeMap<TopicPartition, Comparison>> {
+    let read = async || {
+        // The operator may have deleted old topics by now.
+        let mut metadata = source.metadata().await?;
+        metadata.topics.retain(|name, _| state.topics.contains_key(name));
+        all(source.high_watermarks(&metadata, &metadata.all_partitions()).await)
+    };
+
+    let mut comparisons = BTreeMap::new();
+    for (partition, end) in source.retry(read).await? {
+        let copied = state.partition(&partition).map_or(Offset::ZERO, |state| state.end);
+        let difference = (end > copied).then_some(Difference::WrittenAfterPromotion(copied));
+        comparisons
+            .insert(partition, Comparison { lag: end.distance_from(copied), difference, ..Comparison::default() });
+    }
+    Ok(comparisons)
+}
+
+impl Comparison {
+    const fn with(mut self, difference: Difference) -> Self {
+        self.difference = Some(difference);
+        self
+    }
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Missing(offset) => write!(f, "the copy lacks the record at offset {offset}"),
+            Self::Unequal(offset) => write!(f, "the records at offset {offset} differ"),
+            Self::Extra(offset) => write!(f, "the copy has a record at offset {offset} that the source has not"),
+            Self::WrittenAfterPromotion(offset) => {
+                write!(f, "the source has records from offset {offset} on that were not copied before the promotion")
+            }
+        }
+    }
+}
